@@ -12,6 +12,8 @@ static const char *take_object(struct dry_run *, json_t *, const json_t *);
 static const char *add_policy(struct dry_run *, const json_t *);
 static bool add_present(struct dry_run *, struct namespace *);
 static const char *add_tiers(struct dry_run *);
+static bool is_network_policy(const json_t *, bool);
+static bool is_cluster_policy(const json_t *, bool);
 
 struct namespace dry_run_real_namespace(
     struct cluster *real, struct intern *name)
@@ -47,6 +49,26 @@ dry_run_deletes(const json_t *policy)
 	return has_text(policy, "$patch", "delete");
 }
 
+static bool
+is_network_policy(const json_t *type, bool in_typed_list)
+{
+	const char *kind =
+	    in_typed_list ? "NetworkPolicyList" : "NetworkPolicy";
+
+	return has_text(type, "kind", kind) &&
+	    has_text(type, "apiVersion", "networking.k8s.io/v1");
+}
+
+static bool
+is_cluster_policy(const json_t *type, bool in_typed_list)
+{
+	const char *kind =
+	    in_typed_list ? "ClusterNetworkPolicyList" : "ClusterNetworkPolicy";
+
+	return has_text(type, "kind", kind) &&
+	    has_text(type, "apiVersion", "policy.networking.k8s.io/v1alpha2");
+}
+
 /*
  * Adds an object of the file. The items of a typed list have no kind of their
  * own. Returns NULL, or an error message.
@@ -56,19 +78,13 @@ take_object(struct dry_run *dry_run, json_t *object, const json_t *list)
 {
 	const bool in_typed_list = json_object_get(object, "kind") == NULL;
 	const json_t *type = in_typed_list ? list : object;
-	const bool cluster_wide = has_text(type, "kind",
-				      in_typed_list ? "ClusterNetworkPolicyList"
-						    : "ClusterNetworkPolicy") &&
-	    has_text(type, "apiVersion", "policy.networking.k8s.io/v1alpha2");
+	const bool cluster_wide = is_cluster_policy(type, in_typed_list);
 	const char *namespace_name =
 	    cluster_wide ? "" : object_name(object, "namespace");
 	const char *name = object_name(object, "name");
 	char key[2 * NODE_NAME_MAX];
 
-	if (!cluster_wide &&
-	    (!has_text(type, "kind",
-		 in_typed_list ? "NetworkPolicyList" : "NetworkPolicy") ||
-		!has_text(type, "apiVersion", "networking.k8s.io/v1"))) {
+	if (!cluster_wide && !is_network_policy(type, in_typed_list)) {
 		dry_run->left_out++;
 		return json_object_get(object, "items") != NULL
 		    ? "the file has a list inside a list"

@@ -46,6 +46,12 @@
 #define REASONS_MAX 8 /* most isolating policies named for one side */
 #define SAMPLES_MAX 16384 /* most connections evaluated for one flow */
 
+/* The policies to evaluate; also the index into stand_in->namespaces. */
+enum policy_version {
+	CURRENT,
+	DRY_RUN
+};
+
 /* One of the connections that a flow stands for. */
 struct sample {
 	const struct flow *flow;
@@ -85,8 +91,6 @@ static void collect_pods(const struct evaluator *, struct stand_in *);
 static json_t *name_decider(const struct side *);
 static void add_deciders(const struct connection *, bool, json_t *);
 static void add_reasons(const struct connection *, json_t *);
-static enum sample_verdict evaluate_sample(
-    const struct evaluator *, const struct sample *, bool, json_t *);
 static void try_sample(
     const struct evaluator *, const struct sample *, struct tally *);
 static uint32_t next_port(const struct evaluator *, const struct sample *);
@@ -96,6 +100,12 @@ static enum outcome try_pods(
     const struct evaluator *, struct sample, struct tally *);
 static bool choose_pods(struct sample *, size_t);
 static struct sample last_sample(const struct flow *);
+static bool mark_recorded_namespaces(struct evaluator *);
+static void add_isolating(const struct pod *, enum direction, json_t *);
+static struct conn_end sample_conn_end(const struct cluster *,
+    const struct sample *, enum direction, enum policy_version, struct pod *);
+static enum sample_verdict evaluate_sample(const struct evaluator *,
+    const struct sample *, enum policy_version, json_t *);
 
 /*
  * Appends a value at which a verdict may change to an array of the evaluator.
@@ -207,19 +217,19 @@ mark_tiers(struct evaluator *evaluator, const struct cluster *cluster)
 	}
 }
 
-bool
-evaluator_begin(
-    struct evaluator *evaluator, struct flows *flows, struct dry_run *dry_run)
+/* Marks the policies of all namespaces with flows. Fails without memory. */
+static bool
+mark_recorded_namespaces(struct evaluator *evaluator)
 {
+	struct flows *flows = evaluator->flows;
 	struct interns *interns = flows->cluster->interns;
 	struct namespace namespace;
 	const char *last_namespace = "";
 	struct intern *name;
 	struct end *end;
 
-	*evaluator = (struct evaluator){flows, dry_run};
 	RB_FOREACH(end, end_tree, &flows->ends) {
-		end->scratch = NULL;
+		end->scratch = NULL; /* no end has a stand-in yet */
 		if (strcmp(end->namespace, last_namespace) == 0)
 			continue;
 		last_namespace = end->namespace;
@@ -229,6 +239,16 @@ evaluator_begin(
 		mark_namespace(evaluator, &namespace);
 		intern_unref(interns, name);
 	}
+	return true;
+}
+
+bool
+evaluator_begin(
+    struct evaluator *evaluator, struct flows *flows, struct dry_run *dry_run)
+{
+	*evaluator = (struct evaluator){flows, dry_run};
+	if (!mark_recorded_namespaces(evaluator))
+		return false;
 	mark_tiers(evaluator, flows->cluster);
 	for (size_t i = 0; dry_run != NULL && i < dry_run->nnamespaces; i++)
 		mark_namespace(evaluator, &dry_run->namespaces[i]);
@@ -254,7 +274,7 @@ evaluator_end(struct evaluator *evaluator)
 	while ((stand_in = evaluator->stand_ins) != NULL) {
 		evaluator->stand_ins = stand_in->next;
 		pod_clear(interns, &stand_in->last);
-		intern_unref(interns, stand_in->namespaces[0].name);
+		intern_unref(interns, stand_in->namespaces[CURRENT].name);
 		json_decref(stand_in->shown);
 		free(stand_in);
 	}
@@ -286,12 +306,13 @@ pod_signature(const struct evaluator *evaluator, const struct pod *pod)
 		builder_add(&builder, intern_ref(pod->labels));
 	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
 		struct intern *label = pod->labels->parts[i];
+		struct intern *key = label->parts[0], *value = label->parts[1];
 
-		if (is_marked(evaluator, label->parts[0]))
-			builder_add(&builder,
-			    intern_ref(is_marked(evaluator, label->parts[1])
-				    ? label
-				    : label->parts[0]));
+		if (!is_marked(evaluator, key))
+			continue;
+		/* Values that no policy names are all treated alike. */
+		builder_add(&builder,
+		    intern_ref(is_marked(evaluator, value) ? label : key));
 	}
 	builder_sort(&builder);
 	return builder_finish(&builder, INTERN_VALUES);
@@ -305,16 +326,20 @@ collect_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
 	struct intern *known[EVALUATOR_PODS_MAX], *signature;
 	struct pod *pod;
 	size_t n = 0, i;
+	bool is_duplicate;
 
-	RB_FOREACH(pod, pod_tree, &stand_in->namespaces[0].pods) {
+	RB_FOREACH(pod, pod_tree, &stand_in->namespaces[CURRENT].pods) {
 		if (pod->address == NULL || !workload_has(stand_in->shown, pod))
 			continue;
 		signature = pod_signature(evaluator, pod);
 		for (i = 0; i < n; i++)
 			if (known[i] == signature)
 				break;
-		stand_in->more |= signature == NULL || i == EVALUATOR_PODS_MAX;
-		if (i < n || stand_in->more) {
+		is_duplicate = i < n;
+		if (signature == NULL ||
+		    (!is_duplicate && n == EVALUATOR_PODS_MAX))
+			stand_in->more = true;
+		if (is_duplicate || stand_in->more) {
 			intern_unref(interns, signature);
 			continue;
 		}
@@ -337,9 +362,10 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	json_t *json;
 	bool good;
 
-	if (stand_in != NULL ||
-	    (stand_in = calloc(1, sizeof(*stand_in))) == NULL)
+	if (stand_in != NULL)
 		return stand_in;
+	if ((stand_in = calloc(1, sizeof(*stand_in))) == NULL)
+		return NULL;
 	stand_in->next = evaluator->stand_ins;
 	evaluator->stand_ins = stand_in;
 	namespaces = stand_in->namespaces;
@@ -347,15 +373,19 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	good = json != NULL && pod_parse(cluster, json, &stand_in->last);
 	json_decref(json);
 	stand_in->shown = json_loads(end->shown, 0, NULL);
-	namespaces[0].name = intern_text(cluster->interns, end->namespace);
-	if (!good || stand_in->shown == NULL || namespaces[0].name == NULL)
+	namespaces[CURRENT].name =
+	    intern_text(cluster->interns, end->namespace);
+	if (!good || stand_in->shown == NULL ||
+	    namespaces[CURRENT].name == NULL)
 		return NULL;
-	namespaces[0] = dry_run_real_namespace(cluster, namespaces[0].name);
-	stand_in->last.namespace = &namespaces[0];
+	namespaces[CURRENT] =
+	    dry_run_real_namespace(cluster, namespaces[CURRENT].name);
+	stand_in->last.namespace = &namespaces[CURRENT];
 	if (evaluator->dry_run != NULL) {
 		dry_run = dry_run_namespace(evaluator->dry_run, end->namespace);
-		namespaces[1] = dry_run != NULL ? *dry_run : namespaces[0];
-		namespaces[1].cluster = &evaluator->dry_run->cluster;
+		namespaces[DRY_RUN] =
+		    dry_run != NULL ? *dry_run : namespaces[CURRENT];
+		namespaces[DRY_RUN].cluster = &evaluator->dry_run->cluster;
 	}
 	addr = json_string_value(json_object_get(stand_in->shown, "Address"));
 	if (addr != NULL)
@@ -379,20 +409,39 @@ name_decider(const struct side *side)
 	    tier_rule(last->rule)->number, last->policy->name);
 }
 
-/* Adds the rules of cluster policies that have led to this outcome. */
+/*
+ * Adds the deciding rules of cluster policies: of the sides that refuse if the
+ * connection is refused, otherwise of the sides that allow it.
+ */
 static void
 add_deciders(
-    const struct connection *connection, bool allowed, json_t *deciders)
+    const struct connection *connection, bool refused, json_t *deciders)
 {
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		const struct side side = verdict_side(connection, i);
 		json_t *name;
 
-		if ((side.verdict < VERDICT_REFUSED) == allowed &&
-		    (name = name_decider(&side)) != NULL)
+		if (verdict_refuses(side.verdict) != refused)
+			continue;
+		if ((name = name_decider(&side)) != NULL)
 			json_object_set_new(deciders,
 			    i == INGRESS ? "Ingress" : "Egress", name);
 	}
+}
+
+/* Appends the names of the policies that isolate the pod, up to a limit. */
+static void
+add_isolating(const struct pod *pod, enum direction direction, json_t *names)
+{
+	struct policy *policy;
+
+	RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
+		if (json_array_size(names) < REASONS_MAX &&
+		    policy_isolates(policy, pod, direction))
+			json_array_append_new(names,
+			    json_sprintf("%s/%s",
+				intern_string(pod->namespace->name),
+				policy->name));
 }
 
 /*
@@ -405,25 +454,50 @@ add_reasons(const struct connection *connection, json_t *reasons)
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		const struct pod *pod = verdict_conn_end(connection, i)->pod;
 		const struct side side = verdict_side(connection, i);
-		const bool denied = side.verdict == VERDICT_DENIED;
-		struct policy *policy;
 		json_t *names;
 
-		if (pod == NULL || side.verdict < VERDICT_REFUSED)
+		if (pod == NULL || !verdict_refuses(side.verdict))
 			continue;
 		names = json_array();
-		if (denied)
+		if (side.verdict == VERDICT_DENIED)
 			json_array_append_new(names, name_decider(&side));
-		RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
-			if (!denied && json_array_size(names) < REASONS_MAX &&
-			    policy_isolates(policy, pod, i))
-				json_array_append_new(names,
-				    json_sprintf("%s/%s",
-					intern_string(pod->namespace->name),
-					policy->name));
+		else
+			add_isolating(pod, i, names);
 		json_object_set_new(
 		    reasons, i == INGRESS ? "Ingress" : "Egress", names);
 	}
+}
+
+/*
+ * Returns one end of the sample's connection. The result may point to *pod,
+ * which gets a copy of the sample's pod, placed as the flow has recorded it.
+ */
+static struct conn_end
+sample_conn_end(const struct cluster *cluster, const struct sample *sample,
+    enum direction side, enum policy_version version, struct pod *pod)
+{
+	/* A placeholder: the verdict only asks whether a pod has an address. */
+	static struct address claimed;
+	const struct flow *flow = sample->flow;
+	struct stand_in *stand_in = flow->ends[side]->scratch;
+	const enum end_kind kind = flow->ends[side]->kind;
+	const bool on_our_node = kind == END_NODE || flow->is.own_node;
+	const bool at_main_address =
+	    kind == END_WORKLOAD && !flow->is.further[side];
+	struct conn_end conn_end;
+
+	*pod = *sample->pods[side];
+	pod->namespace = &stand_in->namespaces[version];
+	pod->host_network = kind == END_NODE;
+	pod->node = on_our_node ? cluster->node : NULL;
+	pod->address = at_main_address ? &claimed : NULL;
+	pod->held = 1;
+	conn_end = explain_conn_end(cluster,
+	    kind == END_ADDRESSES ? sample->addr : flow->last_addrs[side]);
+	conn_end.pod = kind != END_ADDRESSES ? pod : NULL;
+	/* An ipBlock with either address of a node admits the node's bridge. */
+	conn_end.bridge = stand_in->addr;
+	return conn_end;
 }
 
 /*
@@ -433,56 +507,33 @@ add_reasons(const struct connection *connection, json_t *reasons)
  */
 static enum sample_verdict
 evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
-    bool with_dry_run, json_t *reasons)
+    enum policy_version version, json_t *reasons)
 {
-	/* A placeholder: the verdict only asks whether a pod has an address. */
-	static struct address claimed;
 	const struct cluster *cluster = evaluator->flows->cluster;
 	const struct flow *flow = sample->flow;
 	struct connection connection = {
 	    .protocol = flow->is.protocol, .port = sample->port};
-	struct pod pods[DIRECTIONS];
+	struct pod client, server;
 	struct decider domain_rule = {0};
 	bool passes;
 
-	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		struct conn_end *conn_end =
-		    i == INGRESS ? &connection.server : &connection.client;
-		struct stand_in *stand_in = flow->ends[i]->scratch;
-		const enum end_kind kind = flow->ends[i]->kind;
-
-		pods[i] = *sample->pods[i];
-		pods[i].namespace = &stand_in->namespaces[with_dry_run ? 1 : 0];
-		pods[i].host_network = kind == END_NODE;
-		pods[i].node = kind == END_NODE || flow->is.own_node
-		    ? cluster->node
-		    : NULL;
-		pods[i].address = kind == END_WORKLOAD && !flow->is.further[i]
-		    ? &claimed
-		    : NULL;
-		pods[i].held = 1;
-		*conn_end = explain_conn_end(cluster,
-		    kind == END_ADDRESSES ? sample->addr : flow->last_addrs[i]);
-		conn_end->pod = kind != END_ADDRESSES ? &pods[i] : NULL;
-		/*
-		 * An ipBlock with either address of a node admits the node's
-		 * bridge.
-		 */
-		conn_end->bridge = stand_in->addr;
-	}
+	connection.server =
+	    sample_conn_end(cluster, sample, INGRESS, version, &server);
+	connection.client =
+	    sample_conn_end(cluster, sample, EGRESS, version, &client);
 	passes = verdict_passes(&connection);
 	if (!passes && flow->is.passed)
 		domain_rule = verdict_side(&connection, EGRESS).named;
 	if (domain_rule.rule != NULL) {
-		if (!with_dry_run && reasons != NULL)
+		if (version == CURRENT && reasons != NULL)
 			json_object_set_new(reasons, "Egress",
 			    json_sprintf(
 				"domainNames of ClusterNetworkPolicy %s",
 				domain_rule.policy->name));
 		return BY_NAME;
 	}
-	if (!with_dry_run && reasons != NULL)
-		add_deciders(&connection, passes, reasons);
+	if (version == CURRENT && reasons != NULL)
+		add_deciders(&connection, !passes, reasons);
 	else if (!passes && reasons != NULL)
 		add_reasons(&connection, reasons);
 	return passes ? PASSES : REFUSED;
@@ -493,14 +544,14 @@ try_sample(const struct evaluator *evaluator, const struct sample *sample,
     struct tally *tally)
 {
 	const enum sample_verdict before =
-	    evaluate_sample(evaluator, sample, false, NULL);
+	    evaluate_sample(evaluator, sample, CURRENT, NULL);
 	enum sample_verdict after;
 
 	tally->evaluated++;
 	if (before == REFUSED)
 		return;
 	tally->passing++;
-	after = evaluate_sample(evaluator, sample, true,
+	after = evaluate_sample(evaluator, sample, DRY_RUN,
 	    json_object_size(tally->reasons) == 0 ? tally->reasons : NULL);
 	if (after == REFUSED)
 		tally->broken++;
@@ -574,17 +625,17 @@ static bool
 observed_breaks(const struct evaluator *evaluator, struct sample sample)
 {
 	const struct flow *flow = sample.flow;
+	const bool both_are_ranges = flow->port != flow->end_port &&
+	    !ipaddr_equal(flow->addr_range.low, flow->addr_range.high);
 	struct tally tally = {0};
 
 	try_sample(evaluator, &sample, &tally);
-	if (flow->is.zone == ZONE_ANY ||
-	    (flow->port != flow->end_port &&
-		!ipaddr_equal(flow->addr_range.low, flow->addr_range.high)))
-		return tally.broken > 0;
-	for (int i = 0; i < 2; i++) {
-		sample.addr =
-		    i == 0 ? flow->addr_range.low : flow->addr_range.high;
-		sample.port = i == 0 ? flow->port : flow->end_port;
+	if (flow->is.zone != ZONE_ANY && !both_are_ranges) {
+		sample.addr = flow->addr_range.low;
+		sample.port = flow->port;
+		try_sample(evaluator, &sample, &tally);
+		sample.addr = flow->addr_range.high;
+		sample.port = flow->end_port;
 		try_sample(evaluator, &sample, &tally);
 	}
 	return tally.broken > 0;
@@ -660,7 +711,7 @@ evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
 	    i++) {
 		json_object_clear(deciders);
 		sample_verdict =
-		    evaluate_sample(evaluator, &sample, false, deciders);
+		    evaluate_sample(evaluator, &sample, CURRENT, deciders);
 	}
 	if (sample_verdict == REFUSED)
 		return OUTCOME_REFUSED_NOW;

@@ -70,6 +70,10 @@ static json_t *list_summary(const struct query *);
 static json_t *summary(struct query *);
 static void visit_flow(struct query *, const struct flow *);
 static void answer(struct flows *, struct dry_run *, int64_t, FILE *);
+static const char *protocol_name(unsigned);
+static void add_ended_workloads(const struct query *, struct selection *);
+static bool is_exhausted(const struct query *);
+static bool make_stand_ins(struct query *, const struct flow *);
 
 /* Prints the object as one line, and frees it. */
 static void
@@ -159,6 +163,14 @@ show_end(const struct query *query, const struct flow *flow, int side)
 	return json_incref(stand_in->shown);
 }
 
+static const char *
+protocol_name(unsigned protocol)
+{
+	if (protocol == IPPROTO_TCP)
+		return "tcp";
+	return protocol == IPPROTO_UDP ? "udp" : "sctp";
+}
+
 static json_t *
 show_flow(const struct query *query, const struct flow *flow, bool allowed)
 {
@@ -166,13 +178,9 @@ show_flow(const struct query *query, const struct flow *flow, bool allowed)
 	    "Client", show_end(query, flow, EGRESS), "Server",
 	    show_end(query, flow, INGRESS), "Port", flow->port, "EndPort",
 	    flow->end_port != flow->port ? json_integer(flow->end_port) : NULL,
-	    "Protocol",
-	    flow->is.protocol == IPPROTO_TCP       ? "tcp"
-		: flow->is.protocol == IPPROTO_UDP ? "udp"
-						   : "sctp",
-	    "IPv6", flow->is.ipv6, "FirstSecondsAgo",
-	    (json_int_t)MAX(query->now - flow->first, 0), "SecondsAgo",
-	    (json_int_t)MAX(query->now - flow->last, 0), "Passed",
+	    "Protocol", protocol_name(flow->is.protocol), "IPv6", flow->is.ipv6,
+	    "FirstSecondsAgo", (json_int_t)MAX(query->now - flow->first, 0),
+	    "SecondsAgo", (json_int_t)MAX(query->now - flow->last, 0), "Passed",
 	    flow->is.passed, "Allowed", allowed);
 }
 
@@ -296,6 +304,21 @@ has_running_pod(const struct stand_in *stand_in)
 	return stand_in->pods[0] != &stand_in->last;
 }
 
+/* Adds the selected workloads of the record that have no running pod. */
+static void
+add_ended_workloads(const struct query *query, struct selection *selection)
+{
+	for (const struct stand_in *stand_in = query->evaluator.stand_ins;
+	    stand_in != NULL; stand_in = stand_in->next)
+		if (!has_running_pod(stand_in) &&
+		    json_object_get(stand_in->shown, "Namespace") != NULL &&
+		    selects(selection, &stand_in->last))
+			json_object_set(selection->names,
+			    json_string_value(
+				json_object_get(stand_in->shown, "Name")),
+			    json_true());
+}
+
 /*
  * Names the running and the recorded workloads that a policy selects. "key" is
  * NAMESPACE/NAME for a NetworkPolicy, and only NAME for a cluster policy.
@@ -325,16 +348,7 @@ workloads_of_policy(struct query *query, const char *key, const json_t *object)
 				selection.policy = policy;
 		add_running_workloads(&selection, namespace);
 	}
-	/* Add the recorded workloads that have no running pod. */
-	for (const struct stand_in *stand_in = query->evaluator.stand_ins;
-	    stand_in != NULL; stand_in = stand_in->next)
-		if (!has_running_pod(stand_in) &&
-		    json_object_get(stand_in->shown, "Namespace") != NULL &&
-		    selects(&selection, &stand_in->last))
-			json_object_set(selection.names,
-			    json_string_value(
-				json_object_get(stand_in->shown, "Name")),
-			    json_true());
+	add_ended_workloads(query, &selection);
 	json_object_foreach(selection.names, name, value)
 		json_array_append_new(list, json_string(name));
 	json_decref(selection.names);
@@ -459,6 +473,25 @@ flow_query_fail(const char *error, FILE *out)
 	print_line(json_pack("{s:s}", "Error", error), out);
 }
 
+/* Returns true if the answer has used up its room or its time. */
+static bool
+is_exhausted(const struct query *query)
+{
+	return (size_t)ftell(query->out) + query->bytes >
+	    FLOW_QUERY_BYTES_MAX ||
+	    past_deadline(query);
+}
+
+/* Gives both ends of the flow a stand-in. Returns false if that fails. */
+static bool
+make_stand_ins(struct query *query, const struct flow *flow)
+{
+	struct evaluator *evaluator = &query->evaluator;
+
+	return evaluator_stand_in(evaluator, flow->ends[EGRESS]) != NULL &&
+	    evaluator_stand_in(evaluator, flow->ends[INGRESS]) != NULL;
+}
+
 /*
  * Lists or evaluates one flow. No policy can refuse a pod's own node, so flows
  * from that node are listed separately.
@@ -466,11 +499,7 @@ flow_query_fail(const char *error, FILE *out)
 static void
 visit_flow(struct query *query, const struct flow *flow)
 {
-	if ((size_t)ftell(query->out) + query->bytes > FLOW_QUERY_BYTES_MAX ||
-	    past_deadline(query) ||
-	    evaluator_stand_in(&query->evaluator, flow->ends[EGRESS]) == NULL ||
-	    evaluator_stand_in(&query->evaluator, flow->ends[INGRESS]) ==
-		NULL) {
+	if (is_exhausted(query) || !make_stand_ins(query, flow)) {
 		query->omitted++;
 	} else if (flow->is.own_node && flow->ends[EGRESS]->kind == END_NODE) {
 		if (query->dry_run != NULL || !flow->is.passed)

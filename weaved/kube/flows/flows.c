@@ -22,6 +22,7 @@
 #define ENDS_BYTES_MAX (8u << 20) /* total length of these texts, bytes */
 /* most pairs of namespaces whose losses are counted separately */
 #define LOSSES_MAX 1024
+#define PORT_DISTANCE_MAX 256 /* the most that ports add to distance() */
 
 static int end_compare(const struct end *, const struct end *);
 static int group_compare(const struct flow *, const struct flow *);
@@ -44,6 +45,12 @@ static struct flow *closest(struct flow *, size_t);
 static struct flow *fold_candidate(struct flows *, const struct flow *);
 static bool merge_opposite_verdict(struct flows *, struct flow *);
 static struct flow *find_covering(struct flows *, const struct flow *);
+static enum end_kind end_kind_of(const json_t *);
+static bool end_fits(const struct flows *, const struct end *);
+static void end_update(struct flows *, struct end *, const struct end *);
+static struct end *end_add(struct flows *, struct end *);
+static bool flow_add(struct flows *, const struct flow *);
+static void fold_group(struct flows *, const struct flow *);
 
 RB_GENERATE(end_tree, end, entry, end_compare)
 RB_GENERATE(flow_tree, flow, entry, flow_compare)
@@ -171,6 +178,56 @@ keep_shared_labels(struct end *end, json_t *shown, const struct end *known)
 	end->shown = dump_limited(shown);
 }
 
+static enum end_kind
+end_kind_of(const json_t *shown)
+{
+	if (json_is_string(json_object_get(shown, "Namespace")))
+		return END_WORKLOAD;
+	if (json_object_get(shown, "Node") != NULL)
+		return END_NODE;
+	return END_ADDRESSES;
+}
+
+/* Returns true if all texts of a new end exist, and the record has room. */
+static bool
+end_fits(const struct flows *flows, const struct end *fresh)
+{
+	return fresh->key != NULL && fresh->shown != NULL &&
+	    fresh->pod != NULL &&
+	    flows->bytes + end_size(fresh) <= ENDS_BYTES_MAX;
+}
+
+/* Gives a known end the texts of "fresh", and frees its old texts. */
+static void
+end_update(struct flows *flows, struct end *end, const struct end *fresh)
+{
+	if (strcmp(end->shown, fresh->shown) != 0) {
+		end->changed = true;
+		flows->changes++;
+	}
+	flows->bytes += end_size(fresh) - end_size(end);
+	end_clear(end);
+	end->key = fresh->key;
+	end->shown = fresh->shown;
+	end->pod = fresh->pod;
+}
+
+/* Stores "fresh" and takes over its texts. Returns NULL if memory runs out. */
+static struct end *
+end_add(struct flows *flows, struct end *fresh)
+{
+	struct end *end = malloc(sizeof(*end));
+
+	if (end == NULL) {
+		end_clear(fresh);
+		return NULL;
+	}
+	*end = *fresh;
+	flows->bytes += end_size(end);
+	RB_INSERT(end_tree, &flows->ends, end);
+	return end;
+}
+
 /*
  * A known end is updated: it gets the new pod, and keeps only the labels that
  * the old and the new description share. If the new texts exceed a limit, a
@@ -181,42 +238,26 @@ flows_ref_end(struct flows *flows, json_t *shown, json_t *pod)
 {
 	const char *namespace =
 	    json_string_value(json_object_get(shown, "Namespace"));
-	struct end new = {.kind = namespace != NULL      ? END_WORKLOAD
-		: json_object_get(shown, "Node") != NULL ? END_NODE
-							 : END_ADDRESSES,
+	struct end fresh = {.kind = end_kind_of(shown),
 	    .key = end_key(shown),
 	    .shown = dump_limited(shown),
 	    .pod = pod != NULL ? dump_limited(pod) : strdup("{}")};
-	struct end *end = NULL, to_free = {0};
+	struct end *end = NULL;
 
-	strlcpy(new.namespace, namespace != NULL ? namespace : "",
-	    sizeof(new.namespace));
-	if (new.key != NULL &&new.shown != NULL &&
-	    (end = RB_FIND(end_tree, &flows->ends, &new)) != NULL &&
-	    strcmp(end->shown, new.shown) != 0)
-		keep_shared_labels(&new, shown, end);
+	strlcpy(fresh.namespace, namespace != NULL ? namespace : "",
+	    sizeof(fresh.namespace));
+	if (fresh.key != NULL && fresh.shown != NULL)
+		end = RB_FIND(end_tree, &flows->ends, &fresh);
+	if (end != NULL && strcmp(end->shown, fresh.shown) != 0)
+		keep_shared_labels(&fresh, shown, end);
 	json_decref(shown);
 	json_decref(pod);
-	if (new.key == NULL || new.shown == NULL || new.pod == NULL ||
-	    flows->bytes + end_size(&new) > ENDS_BYTES_MAX) {
-		to_free = new;
-	} else if (end != NULL) {
-		if (strcmp(end->shown, new.shown) != 0) {
-			end->changed = true;
-			flows->changes++;
-		}
-		flows->bytes += end_size(&new) - end_size(end);
-		to_free = *end;
-		end->key = new.key;
-		end->shown = new.shown;
-		end->pod = new.pod;
-	} else if ((end = malloc(sizeof(*end))) != NULL) {
-		*end = new;
-		flows->bytes += end_size(end);
-		RB_INSERT(end_tree, &flows->ends, end);
-	} else
-		to_free = new;
-	end_clear(&to_free);
+	if (!end_fits(flows, &fresh))
+		end_clear(&fresh);
+	else if (end != NULL)
+		end_update(flows, end, &fresh);
+	else
+		end = end_add(flows, &fresh);
 	if (end != NULL)
 		end->refs++;
 	return end;
@@ -248,6 +289,8 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
     const char *server, const char *culprit, int64_t now)
 {
 	json_t *namespaces, *loss;
+	json_int_t last_at;
+	uint64_t total;
 	char key[2 * sizeof(((struct end *)0)->namespace)];
 
 	if (n == 0)
@@ -255,6 +298,7 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
 	snprintf(key, sizeof(key), "%s %s", client, server);
 	if (json_object_size(flows->losses) >= LOSSES_MAX &&
 	    json_object_get(flows->losses, key) == NULL) {
+		/* One entry without namespaces counts all further losses. */
 		client = server = "";
 		strlcpy(key, " ", sizeof(key));
 	}
@@ -266,14 +310,12 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
 		json_array_append_new(namespaces, json_string(client));
 	if (*server != '\0' && strcmp(client, server) != 0)
 		json_array_append_new(namespaces, json_string(server));
+	total = n + (uint64_t)json_integer_value(json_object_get(loss, "Lost"));
+	last_at = MAX(now, json_integer_value(json_object_get(loss, "At")));
 	json_object_set_new_nocheck(flows->losses, key,
 	    json_pack("{s:I, s:I, s:s, s:o}", "Lost",
-		(json_int_t)MIN(UINT32_MAX,
-		    n +
-			(uint64_t)json_integer_value(
-			    json_object_get(loss, "Lost"))),
-		"At", MAX(now, json_integer_value(json_object_get(loss, "At"))),
-		"By", culprit, "Namespaces", namespaces));
+		(json_int_t)MIN(UINT32_MAX, total), "At", last_at, "By",
+		culprit, "Namespaces", namespaces));
 	json_object_set_nocheck(
 	    flows->new_losses, key, json_object_get(flows->losses, key));
 }
@@ -314,16 +356,20 @@ charge_quota(
 static void
 lose_flow(struct flows *flows, const struct flow *flow)
 {
+	const bool record_full = flows->n >= FLOWS_MAX;
 	const struct end *busiest = NULL;
 	struct end *end;
 	json_t *shown;
 
-	RB_FOREACH(end, end_tree, &flows->ends)
-		if (end->kind == END_WORKLOAD &&
-		    (busiest == NULL || end->refs > busiest->refs) &&
-		    (flows->n >= FLOWS_MAX ||
-			strcmp(end->namespace, quota_namespace(flow)) == 0))
+	RB_FOREACH(end, end_tree, &flows->ends) {
+		if (end->kind != END_WORKLOAD)
+			continue;
+		if (!record_full &&
+		    strcmp(end->namespace, quota_namespace(flow)) != 0)
+			continue;
+		if (busiest == NULL || end->refs > busiest->refs)
 			busiest = end;
+	}
 	shown = busiest != NULL ? json_loads(busiest->shown, 0, NULL) : NULL;
 	flows_lose(flows, 1, flow->ends[EGRESS]->namespace,
 	    flow->ends[INGRESS]->namespace,
@@ -430,7 +476,8 @@ distance(const struct flow *a, const struct flow *b)
 
 	if (b->port <= a->end_port)
 		return bits;
-	return bits + 1 + 256 * (b->port - a->end_port - 1) / b->port;
+	return bits + 1 +
+	    PORT_DISTANCE_MAX * (b->port - a->end_port - 1) / b->port;
 }
 
 /* Of n consecutive flows, returns the one that is closest to its successor. */
@@ -515,6 +562,44 @@ find_covering(struct flows *flows, const struct flow *like)
 	return NULL;
 }
 
+/* Stores a copy of "like". Returns false if there is no room for it. */
+static bool
+flow_add(struct flows *flows, const struct flow *like)
+{
+	const int divisor = like->is.passed ? 1 : 2;
+	struct flow *flow;
+
+	if (flows->n >= (size_t)(FLOWS_MAX / divisor) ||
+	    (flow = malloc(sizeof(*flow))) == NULL)
+		return false;
+	if (!charge_quota(flows, like, 1, FLOWS_PER_NAMESPACE / divisor)) {
+		free(flow);
+		return false;
+	}
+	*flow = *like;
+	flow->delta = FLOW_CHANGED;
+	flow->ends[EGRESS]->refs++;
+	flow->ends[INGRESS]->refs++;
+	RB_INSERT(flow_tree, &flows->all, flow);
+	flows->n++;
+	flows->changes++;
+	return true;
+}
+
+/* Folds the group of "like" until it is within its limits. */
+static void
+fold_group(struct flows *flows, const struct flow *like)
+{
+	struct flow *flow, *next, gone;
+
+	while ((flow = fold_candidate(flows, like)) != NULL &&
+	    (next = GROUP_NEXT(flow)) != NULL) {
+		gone = *next;
+		flow_free(flows, next);
+		widen(flows, flow, &gone);
+	}
+}
+
 /*
  * The first rule that applies decides:
  *
@@ -531,38 +616,24 @@ find_covering(struct flows *flows, const struct flow *like)
 void
 flows_put(struct flows *flows, const struct flow *given, bool fold)
 {
-	const int divisor = given->is.passed ? 1 : 2;
-	struct flow like = *given, *flow, *next, gone;
+	struct flow like = *given, *flow;
 
 	if (merge_opposite_verdict(flows, &like))
 		return;
-	if ((flow = RB_FIND(flow_tree, &flows->all, &like)) == NULL && fold)
+	flow = RB_FIND(flow_tree, &flows->all, &like);
+	if (flow == NULL && fold)
 		flow = find_covering(flows, &like);
 	if (flow != NULL) {
 		widen(flows, flow, &like);
 		return;
 	}
-	if (flows->n >= (size_t)(FLOWS_MAX / divisor) ||
-	    (flow = malloc(sizeof(*flow))) == NULL ||
-	    !charge_quota(flows, &like, 1, FLOWS_PER_NAMESPACE / divisor)) {
-		free(flow);
+	if (!flow_add(flows, &like)) {
 		if (like.is.passed)
 			lose_flow(flows, &like);
 		return;
 	}
-	*flow = like;
-	flow->delta = FLOW_CHANGED;
-	flow->ends[EGRESS]->refs++;
-	flow->ends[INGRESS]->refs++;
-	RB_INSERT(flow_tree, &flows->all, flow);
-	flows->n++;
-	flows->changes++;
-	while (fold && (flow = fold_candidate(flows, &like)) != NULL &&
-	    (next = GROUP_NEXT(flow)) != NULL) {
-		gone = *next;
-		flow_free(flows, next);
-		widen(flows, flow, &gone);
-	}
+	if (fold)
+		fold_group(flows, &like);
 }
 
 void
@@ -578,7 +649,9 @@ flows_expire(struct flows *flows, int64_t now)
 		if (flow->last < oldest)
 			flow_free(flows, flow);
 	flows->since = MAX(flows->since, oldest);
-	json_object_foreach_safe(flows->losses, after, key,
-	    loss) if (json_integer_value(json_object_get(loss, "At")) < oldest)
-	    json_object_del(flows->losses, key);
+	json_object_foreach_safe(flows->losses, after, key, loss)
+	{
+		if (json_integer_value(json_object_get(loss, "At")) < oldest)
+			json_object_del(flows->losses, key);
+	}
 }

@@ -32,6 +32,10 @@
 
 #define ENDS_MAX (2 * FLOWS_MAX + FLOWS_ENDED_MAX)
 #define TIME_MAX ((json_int_t)1 << 40)
+#define CULPRIT_LEN_MAX 1024 /* longest "By" of a loss, bytes */
+#define NAMESPACE_LEN_MAX 63 /* longest name that Kubernetes allows, bytes */
+#define FLOW_FIELDS_V03 11 /* fields in a flow's line from weaved 0.3 */
+#define PIECE_FIELDS_V06 4 /* fields in a piece's line from weaved 0.6 */
 
 struct loaded_end {
 	struct end *end;
@@ -66,6 +70,7 @@ static bool load_flow(struct reader *, json_t *);
 static bool load_record(struct reader *);
 static bool load_records(struct reader *);
 static bool load(struct reader *);
+static size_t number_ends(struct flows *, enum flow_delta);
 
 static void
 save_flow(const struct flow *flow, FILE *file)
@@ -99,18 +104,14 @@ has_delta(const struct flow *flow, enum flow_delta least)
 }
 
 /*
- * Writes one record. Sets each end's "scratch" to its number in the record plus
- * 1, or to NULL if no written flow uses it.
+ * Numbers the ends of the flows that must be written, and returns their count.
+ * Sets each end's "scratch" to its number plus 1, or to NULL if it has none.
  */
-static void
-save_record(
-    struct flows *flows, enum flow_delta least, json_t *losses, FILE *file)
+static size_t
+number_ends(struct flows *flows, enum flow_delta least)
 {
-	json_int_t lost = 0, lost_at = 0;
 	struct flow *flow;
 	struct end *end;
-	const char *key;
-	json_t *loss;
 	uintptr_t n = 0;
 
 	RB_FOREACH(end, end_tree, &flows->ends)
@@ -122,6 +123,20 @@ save_record(
 	RB_FOREACH(end, end_tree, &flows->ends)
 		if (end->scratch != NULL)
 			end->scratch = (void *)++n;
+	return n;
+}
+
+static void
+save_record(
+    struct flows *flows, enum flow_delta least, json_t *losses, FILE *file)
+{
+	const size_t nends = number_ends(flows, least);
+	json_int_t lost = 0, lost_at = 0;
+	struct flow *flow;
+	struct end *end;
+	const char *key;
+	json_t *loss;
+
 	json_object_foreach(flows->losses, key, loss) {
 		lost += json_integer_value(json_object_get(loss, "Lost"));
 		lost_at = MAX(
@@ -129,7 +144,7 @@ save_record(
 	}
 	fprintf(file,
 	    "{\"Version\":1,\"Since\":%lld,\"Lost\":%lld,\"LostAt\":%lld,\"Ends\":%zu,\"Id\":%u,\"Losses\":",
-	    (long long)flows->since, MIN(lost, UINT32_MAX), lost_at, (size_t)n,
+	    (long long)flows->since, MIN(lost, UINT32_MAX), lost_at, nends,
 	    flows->id);
 	json_dumpf(losses, file, JSON_COMPACT);
 	fputs("}\n", file);
@@ -173,13 +188,13 @@ flows_read_piece(const char **text, size_t *len, struct flows_piece *piece)
 	json_t *line = next_line(&reader);
 	json_int_t id, last_rx, size, offset = 0;
 	const char *node;
-	const bool good =
-	    json_unpack(line, json_array_size(line) == 4 ? "[sIII]" : "[sIIII]",
-		&node, &id, &last_rx, &size, &offset) == 0 &&
-	    (node[0] == '\0' || node_name_valid(node)) && last_rx > 0 &&
-	    last_rx < TIME_MAX && offset >= 0 && size >= 0 &&
-	    (size_t)size <= reader.len;
+	const bool version_06 = json_array_size(line) == PIECE_FIELDS_V06;
+	bool good = json_unpack(line, version_06 ? "[sIII]" : "[sIIII]", &node,
+			&id, &last_rx, &size, &offset) == 0;
 
+	good = good && (node[0] == '\0' || node_name_valid(node));
+	good = good && last_rx > 0 && last_rx < TIME_MAX;
+	good = good && offset >= 0 && size >= 0 && (size_t)size <= reader.len;
 	if (good) {
 		*piece = (struct flows_piece){"", (uint32_t)id, last_rx,
 		    (size_t)offset, (size_t)size, reader.text};
@@ -236,12 +251,14 @@ load_losses(struct reader *reader, json_t *losses)
 		if (json_unpack(loss, "{s:I, s:I, s:s, s:o}", "Lost", &lost,
 			"At", &at, "By", &by, "Namespaces",
 			&namespaces) == -1 ||
-		    lost < 0 || !take_time(reader, &at) || strlen(by) > 1024)
+		    lost < 0 || !take_time(reader, &at) ||
+		    strlen(by) > CULPRIT_LEN_MAX)
 			return false;
 		for (size_t i = 0; i < 2; i++) {
 			texts[i] =
 			    json_string_value(json_array_get(namespaces, i));
-			if (texts[i] == NULL || strlen(texts[i]) > 63)
+			if (texts[i] == NULL ||
+			    strlen(texts[i]) > NAMESPACE_LEN_MAX)
 				texts[i] = "";
 		}
 		flows_lose(
@@ -259,20 +276,22 @@ load_header(struct reader *reader, json_t *line, json_int_t *nends)
 
 	if (json_unpack(line, "{s:I, s:I, s:I, s:I, s:I, s?I, s?o}", "Version",
 		&version, "Since", &since, "Lost", &lost, "LostAt", &lost_at,
-		"Ends", nends, "Id", &id, "Losses", &losses) == -1 ||
-	    version != 1 || !take_time(reader, &since) || lost < 0 ||
-	    (lost > 0 && !take_time(reader, &lost_at)) || *nends < 0 ||
-	    *nends > ENDS_MAX)
+		"Ends", nends, "Id", &id, "Losses", &losses) == -1)
 		return false;
-	/*
-	 * Expire the flows that the writer had expired, to make room for its
-	 * later ones.
-	 */
-	if (!is_adopting(reader) && reader->records > 0 && since > flows->since)
-		flows_expire(flows, since + FLOWS_KEEP_SECONDS);
-	flows->since = is_adopting(reader) ? MIN(flows->since, since) : since;
-	if (!is_adopting(reader))
+	if (version != 1 || lost < 0 || *nends < 0 || *nends > ENDS_MAX)
+		return false;
+	if (!take_time(reader, &since) ||
+	    (lost > 0 && !take_time(reader, &lost_at)))
+		return false;
+	if (is_adopting(reader)) {
+		flows->since = MIN(flows->since, since);
+	} else {
+		/* Expire what the writer had expired, to make room. */
+		if (reader->records > 0 && since > flows->since)
+			flows_expire(flows, since + FLOWS_KEEP_SECONDS);
+		flows->since = since;
 		flows->id = (uint32_t)id;
+	}
 	if (losses == NULL)
 		flows_lose(flows, (uint64_t)lost, "", "", "", lost_at);
 	else
@@ -342,7 +361,9 @@ load_flow(struct reader *reader, json_t *line)
 	    own_node;
 	int port, end_port, last_port;
 	const char *addrs[DIRECTIONS], *bounds[2] = {"", ""};
-	const bool version_03 = json_array_size(line) == 11;
+	const bool version_03 = json_array_size(line) == FLOW_FIELDS_V03;
+	/* The flows of our own first record are folded already. */
+	const bool fold = is_adopting(reader) || reader->records > 0;
 	json_int_t first, last;
 	struct flow flow = {0};
 	enum direction outside;
@@ -365,22 +386,25 @@ load_flow(struct reader *reader, json_t *line)
 	flow.is.protocol = (uint8_t)protocol;
 	flow.is.ipv6 = ipaddr_is_ipv6(flow.last_addrs[INGRESS]);
 	flow.is.passed = passed != 0;
-	flow.is.own_node = version_03
-	    ? reader->ends[end_index[INGRESS]].our_node
-	    : own_node != 0;
+	if (version_03) {
+		own_node = reader->ends[end_index[INGRESS]].our_node;
+		end_port = last_port = port;
+	}
+	flow.is.own_node = own_node != 0;
 	flow.port = (uint16_t)port;
-	flow.end_port = (uint16_t)(version_03 ? port : end_port);
-	flow.last_port = (uint16_t)(version_03 ? port : last_port);
+	flow.end_port = (uint16_t)end_port;
+	flow.last_port = (uint16_t)last_port;
 	flow.first = first;
 	flow.last = last;
-	if (flow.end_port < flow.port ||
-	    ((outside = flow_outside(&flow)) != DIRECTIONS &&
-		!load_addr_range(reader, &flow,
-		    reader->ends[end_index[outside]].single_address, bounds)))
+	if (flow.end_port < flow.port)
+		return false;
+	outside = flow_outside(&flow);
+	if (outside != DIRECTIONS &&
+	    !load_addr_range(reader, &flow,
+		reader->ends[end_index[outside]].single_address, bounds))
 		return false;
 	if (last >= reader->now - FLOWS_KEEP_SECONDS)
-		flows_put(reader->flows, &flow,
-		    is_adopting(reader) || reader->records > 0);
+		flows_put(reader->flows, &flow, fold);
 	return true;
 }
 

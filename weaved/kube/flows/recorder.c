@@ -15,12 +15,15 @@
 #include "weaved/kube/flows/recorder.h"
 
 #define READ_MS 10000 /* interval for reading the kernel's table */
+#define STARTUP_MS 200 /* replaces READ_MS until the pods are known */
 /*
  * Interval for saving the record. A restart of weaved loses nothing, because
  * the kernel remembers each connection for a minute.
  */
 #define SAVE_SECONDS 30
 #define QUERIES_MAX 4
+/* Backlog of the pipe to control above which we send no bulk data. */
+#define CONTROL_BUSY (IMSG_QUEUE_MAX / 4)
 
 /* A CTL_FLOWS request that waits for netcfg's latest connections. */
 struct query {
@@ -70,6 +73,10 @@ static void tick(evutil_socket_t, short, void *);
 static void answer(struct query *, const char *);
 static void answer_all(const char *);
 static const char *take_part(const struct ctl_flows *);
+static void take_log(const struct policy_flow_log *, int64_t);
+static void take_log_end(const struct policy_flow_log_end *, int64_t);
+static void answer_polled(void);
+static void send_text(struct pipe *, uint32_t, const char *, size_t);
 
 void
 recorder_init(struct pipe *const *control, void (*reconcile)(void))
@@ -158,7 +165,7 @@ send_copy(void *arg, const char *node, const uint8_t *data, size_t len)
 
 	strlcpy(message.node, node, sizeof(message.node));
 	memcpy(message.data, data, len);
-	if (control != NULL && pipe_pending(control) < IMSG_QUEUE_MAX / 4)
+	if (control != NULL && pipe_pending(control) < CONTROL_BUSY)
 		pipe_send(
 		    control, IMSG_FLOWS_COPY, 0, -1, &message, sizeof(message));
 }
@@ -266,7 +273,7 @@ tick(evutil_socket_t fd, short what, void *arg)
 	apply_setting();
 	/* Begin to record as soon as the pods are known. */
 	event_after(recorder.timer,
-	    recorder.flows == NULL || knows_pods() ? READ_MS : READ_MS / 50);
+	    recorder.flows == NULL || knows_pods() ? READ_MS : STARTUP_MS);
 	poll_netcfg();
 	/* Drop an upload that its client has abandoned. */
 	if (recorder.upload_idle) {
@@ -290,27 +297,25 @@ recorder_connected(bool connected)
 		answer_all("a part of weaved has restarted; try again");
 }
 
-void
-recorder_recv(uint32_t type, const void *data)
+/* Records a batch of connections that the kernel has logged. */
+static void
+take_log(const struct policy_flow_log *logged, int64_t now)
 {
-	const struct policy_flow_log_end *end = data;
-	const struct policy_flow_log *logged = data;
-	const int64_t now = time(NULL);
-	size_t n = 0;
-
-	if (type == POLICY_FLOW_LOG) {
-		for (size_t i = 0; recorder.flows != NULL && i < logged->n; i++)
-			if (logged->kind == POLICY_FLOW_LOG_LOST)
-				flows_count_lost(
-				    recorder.flows, &logged->list[i], now);
-			else
-				flows_resolve(recorder.flows, &logged->list[i],
-				    logged->kind == POLICY_FLOW_LOG_PASSED,
-				    now);
+	if (recorder.flows == NULL)
 		return;
-	}
+	for (size_t i = 0; i < logged->n; i++)
+		if (logged->kind == POLICY_FLOW_LOG_LOST)
+			flows_count_lost(recorder.flows, &logged->list[i], now);
+		else
+			flows_resolve(recorder.flows, &logged->list[i],
+			    logged->kind == POLICY_FLOW_LOG_PASSED, now);
+}
+
+/* Completes a poll, after netcfg has sent all connections. */
+static void
+take_log_end(const struct policy_flow_log_end *end, int64_t now)
+{
 	recorder.polling = false;
-	/* POLICY_FLOW_LOG_END: netcfg has sent all connections. */
 	if (recorder.flows == NULL || !end->recording) {
 		if (recorder.flows != NULL)
 			flows_lose(recorder.flows, 1, "", "", "", now);
@@ -321,13 +326,47 @@ recorder_recv(uint32_t type, const void *data)
 	flows_retry(recorder.flows, now);
 	replicas_adopt(recorder.replicas, now);
 	replicas_tick(recorder.replicas, now);
+	answer_polled();
+}
+
+void
+recorder_recv(uint32_t type, const void *data)
+{
+	if (type == POLICY_FLOW_LOG)
+		take_log(data, time(NULL));
+	else
+		take_log_end(data, time(NULL));
+}
+
+/* Answers the queries that the last poll covers, and polls for the others. */
+static void
+answer_polled(void)
+{
+	size_t n = 0;
+
 	for (size_t i = 0; i < recorder.nqueries; i++)
 		if (recorder.queries[i].polled)
 			answer(&recorder.queries[i], NULL);
 		else
 			recorder.queries[n++] = recorder.queries[i];
-	if ((recorder.nqueries = n) > 0)
+	recorder.nqueries = n;
+	if (recorder.nqueries > 0)
 		poll_netcfg();
+}
+
+/* Sends the text in rows, each of which ends with a NUL. */
+static void
+send_text(struct pipe *control, uint32_t id, const char *text, size_t len)
+{
+	const size_t row_len = sizeof(struct ctl_flows_text) - 1;
+
+	for (size_t at = 0; at < len; at += row_len) {
+		struct ctl_flows_text row = {""};
+
+		memcpy(
+		    row.text, text + at, MIN(len - at, sizeof(row.text) - 1));
+		pipe_row(control, id, CTL_FLOWS_TEXT, &row, sizeof(row));
+	}
 }
 
 /*
@@ -343,7 +382,7 @@ answer(struct query *query, const char *error)
 	FILE *out = open_memstream(&text, &len);
 	bool good = out != NULL;
 
-	if (control != NULL && pipe_pending(control) > IMSG_QUEUE_MAX / 4)
+	if (control != NULL && pipe_pending(control) > CONTROL_BUSY)
 		error = "weaved is busy with another request; try again";
 	if (good && error != NULL)
 		flow_query_fail(error, out);
@@ -351,14 +390,8 @@ answer(struct query *query, const char *error)
 		flow_query_run(
 		    recorder.flows, query->file, query->len, time(NULL), out);
 	good = good && fclose(out) == 0;
-	for (size_t at = 0; good && at < len;
-	    at += sizeof(struct ctl_flows_text) - 1) {
-		struct ctl_flows_text row = {""};
-
-		memcpy(
-		    row.text, text + at, MIN(len - at, sizeof(row.text) - 1));
-		pipe_row(control, query->id, CTL_FLOWS_TEXT, &row, sizeof(row));
-	}
+	if (good)
+		send_text(control, query->id, text, len);
 	if (control != NULL)
 		pipe_send(control, IMSG_END, query->id, -1,
 		    good ? REASON(NONE) : REASON(NO_MEMORY),

@@ -40,7 +40,13 @@
 /* a replica that its owner has not checked for this long may be evicted */
 #define STALE_SECONDS 3600
 /* A creation timestamp up to its hour. */
-#define HOUR_LEN sizeof("2026-12-23T19")
+#define HOUR_LEN (sizeof("2026-12-23T19") - 1)
+#define RECORD_END "\n{}\n" /* ends a snapshot or an increment */
+#define FNV_PRIME 16777619
+
+/* Ranks of the candidates for a replica node; the highest one is chosen. */
+#define RANK_LAST_RESORT 1 /* rank 0 means that there is no candidate */
+#define RANK_OLDER_BONUS (UINT64_C(1) << 33) /* outweighs any hash */
 
 enum kind {
 	/* Data from the record's owner: the text's bytes from "offset" on. */
@@ -136,13 +142,21 @@ static bool write_ours(struct replicas *, enum flow_delta);
 static void update_ours(struct replicas *, int64_t);
 static void save_text(const char *, int64_t, struct text *, FILE *);
 static bool load_piece(struct replicas *, const struct flows_piece *);
+static bool is_part_of(const struct text *, struct header);
+static bool transfer_begin(struct replicas *, struct copy *, struct header);
+static void transfer_finish(struct replicas *, struct copy *, int64_t);
+static void compact_ours(struct replicas *, int64_t);
+static void replica_node_tick(
+    struct replicas *, struct replica_node *, int64_t);
+static void take_ack(
+    struct replicas *, const char *, struct header, size_t, int64_t);
 
 /* Continues the FNV-1a hash "hash" with the data. */
 static uint32_t
 fnv1a(uint32_t hash, const void *data, size_t len)
 {
 	for (const uint8_t *byte = data; len > 0; len--)
-		hash = (hash ^ *byte++) * 16777619;
+		hash = (hash ^ *byte++) * FNV_PRIME;
 	return hash;
 }
 
@@ -150,9 +164,11 @@ fnv1a(uint32_t hash, const void *data, size_t len)
 static size_t
 snapshot_size(const char *text, size_t len)
 {
-	const char *end = len > 0 ? memmem(text, len, "\n{}\n", 4) : NULL;
+	const size_t end_len = strlen(RECORD_END);
+	const char *end =
+	    len > 0 ? memmem(text, len, RECORD_END, end_len) : NULL;
 
-	return end != NULL ? (size_t)(end + 4 - text) : len;
+	return end != NULL ? (size_t)(end + end_len - text) : len;
 }
 
 struct replicas *
@@ -280,16 +296,64 @@ adopt_copy(struct replicas *replicas, struct copy *copy, int64_t now)
 void
 replicas_adopt(struct replicas *replicas, int64_t now)
 {
-	for (size_t i = replicas->n;
-	    nodes_listed(replicas->nodes) && i-- > 0;) {
+	if (!nodes_listed(replicas->nodes))
+		return;
+	for (size_t i = replicas->n; i-- > 0;) {
 		struct copy *copy = &replicas->list[i];
 
-		if (!nodes_has(replicas->nodes, copy->node))
+		if (!nodes_has(replicas->nodes, copy->node)) {
 			adopt_copy(replicas, copy, now);
-		else if (now - copy->last_rx <= FLOWS_KEEP_SECONDS)
-			continue;
-		copy_forget(replicas, copy);
+			copy_forget(replicas, copy);
+		} else if (now - copy->last_rx > FLOWS_KEEP_SECONDS)
+			copy_forget(replicas, copy);
 	}
+}
+
+/* Returns true if the message belongs to the transfer of this text. */
+static bool
+is_part_of(const struct text *text, struct header header)
+{
+	return text->digest == header.digest && text->size == header.size;
+}
+
+/*
+ * Prepares "incoming" for a new transfer. If that only appends to the complete
+ * text, starts with a copy of this text. Returns false if memory runs out.
+ */
+static bool
+transfer_begin(
+    struct replicas *replicas, struct copy *copy, struct header header)
+{
+	struct text *text = &copy->incoming;
+
+	text_clear(replicas, text);
+	if ((text->bytes = malloc(header.size)) == NULL)
+		return false;
+	copy->extends = header.offset > 0 && copy->complete.bytes != NULL &&
+	    header.digest == copy->complete.digest &&
+	    header.size > copy->complete.size;
+	if (copy->extends) {
+		text->len = copy->complete.size;
+		memcpy(text->bytes, copy->complete.bytes, text->len);
+	}
+	text->id = header.id;
+	text->digest = header.digest;
+	text->size = header.size;
+	replicas->bytes += text->size;
+	return true;
+}
+
+/* Replaces "complete" by "incoming", whose last part has arrived. */
+static void
+transfer_finish(struct replicas *replicas, struct copy *copy, int64_t now)
+{
+	/* The node has begun a new record, so save its old flows. */
+	if (copy->incoming.id != copy->complete.id)
+		adopt_copy(replicas, copy, now);
+	copy->incoming.saved = copy->extends ? copy->complete.saved : 0;
+	text_clear(replicas, &copy->complete);
+	copy->complete = copy->incoming;
+	copy->incoming = (struct text){0};
 }
 
 /*
@@ -303,58 +367,35 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 	struct copy *copy;
 	struct text *text;
 
-	if (header.size == 0 || !nodes_has(replicas->nodes, node) ||
-	    !make_space(replicas, node, header.size, now) ||
+	if (header.size == 0 || !nodes_has(replicas->nodes, node))
+		return;
+	if (!make_space(replicas, node, header.size, now) ||
 	    (copy = copy_find_or_add(replicas, node)) == NULL)
 		return;
 	copy->last_rx = now;
 	/* A part of a text that we already have is only acknowledged. */
-	text = copy->complete.digest == header.digest &&
-		copy->complete.size == header.size
-	    ? &copy->complete
-	    : &copy->incoming;
-	/* A new transfer begins. If it only appends, keep what we have. */
-	if (text->digest != header.digest || text->size != header.size) {
-		text_clear(replicas, text);
-		if ((text->bytes = malloc(header.size)) == NULL)
-			return;
-		copy->extends = header.offset > 0 &&
-		    copy->complete.bytes != NULL &&
-		    header.digest == copy->complete.digest &&
-		    header.size > copy->complete.size;
-		if (copy->extends) {
-			text->len = copy->complete.size;
-			memcpy(text->bytes, copy->complete.bytes, text->len);
-		}
-		text->id = header.id;
-		text->digest = header.digest;
-		text->size = header.size;
-		replicas->bytes += text->size;
-	}
+	text = is_part_of(&copy->complete, header) ? &copy->complete
+						   : &copy->incoming;
+	if (!is_part_of(text, header) &&
+	    !transfer_begin(replicas, copy, header))
+		return;
 	if (header.offset == text->len && len <= text->size - text->len) {
 		memcpy(text->bytes + text->len, bytes, len);
 		text->len += len;
 	}
 	header.kind = KIND_HAVE;
 	header.offset = (uint32_t)text->len;
-	if (text == &copy->incoming && text->len == text->size) {
-		/* The node has begun a new record, so save its old flows. */
-		if (text->id != copy->complete.id)
-			adopt_copy(replicas, copy, now);
-		text->saved = copy->extends ? copy->complete.saved : 0;
-		text_clear(replicas, &copy->complete);
-		copy->complete = *text;
-		*text = (struct text){0};
-	}
+	if (text == &copy->incoming && text->len == text->size)
+		transfer_finish(replicas, copy, now);
 	/* The extra byte announces support for increments; see KIND_HAVE. */
 	send_message(replicas, node, header, "", 1);
 }
 
 /*
  * Ranks a node as a candidate for a replica, by a hash that changes with each
- * failure; rank 0 means no candidate. An autoscaler often deletes nodes
- * together that it created together, so the first replica prefers a node
- * created in an earlier hour. Every second attempt drops that preference.
+ * failure. An autoscaler often deletes nodes together that it created together,
+ * so the first replica prefers a node created in an earlier hour. Every second
+ * attempt drops that preference.
  */
 static void
 rank_candidate(const struct node_info *node, const char *detail, void *arg)
@@ -365,20 +406,23 @@ rank_candidate(const struct node_info *node, const char *detail, void *arg)
 	    choice->replicas->replica_nodes;
 	const bool is_first = replica_node == &replica_nodes[0];
 	const struct replica_node *other = &replica_nodes[is_first ? 1 : 0];
-	uint64_t rank =
-	    fnv1a(fnv1a(choice->replicas->flows->id, node->name,
-		      strlen(node->name)),
-		&replica_node->failures, sizeof(replica_node->failures)) +
-	    UINT64_C(1);
+	const bool prefers_older = is_first && replica_node->failures % 2 == 0;
+	uint32_t hash;
+	uint64_t rank;
 
 	if (node->foreign || strcmp(node->name, choice->own->name) == 0 ||
 	    strcmp(node->name, other->node) == 0)
 		return;
-	if (is_first && replica_node->failures % 2 == 0 &&
-	    strncmp(node->created, choice->own->created, HOUR_LEN - 1) < 0)
-		rank += UINT64_C(1) << 33;
+	hash =
+	    fnv1a(choice->replicas->flows->id, node->name, strlen(node->name));
+	hash = fnv1a(
+	    hash, &replica_node->failures, sizeof(replica_node->failures));
+	rank = RANK_LAST_RESORT + (uint64_t)hash;
+	if (prefers_older &&
+	    strncmp(node->created, choice->own->created, HOUR_LEN) < 0)
+		rank += RANK_OLDER_BONUS;
 	if (strcmp(node->name, replica_node->node) == 0)
-		rank = 1; /* the node being replaced is the last resort */
+		rank = RANK_LAST_RESORT; /* this node is being replaced */
 	if (rank > choice->best) {
 		choice->best = rank;
 		choice->node = node->name;
@@ -433,16 +477,18 @@ must_compact(const struct replicas *replicas, int64_t now)
 {
 	const int64_t age = llabs(now - replicas->compacted);
 	const size_t size = replicas->ours.size;
+	const bool has_doubled =
+	    size > 2 * replicas->snapshot_len + SLACK_BYTES;
+	const bool has_increments = size > replicas->snapshot_len;
 	bool is_v06 = false;
 
 	for (size_t i = 0; i < REPLICA_NODES; i++)
 		is_v06 |= replicas->replica_nodes[i].is_v06;
 	if (age < (int64_t)replicas->snapshot_len / BYTES_PER_SECOND)
 		return false;
-	return age >= COMPACT_SECONDS ||
-	    size > 2 * replicas->snapshot_len + SLACK_BYTES ||
-	    (size > replicas->snapshot_len &&
-		(is_v06 || size > REPLICAS_BYTES_MAX / 2));
+	if (age >= COMPACT_SECONDS || has_doubled)
+		return true;
+	return has_increments && (is_v06 || size > REPLICAS_BYTES_MAX / 2);
 }
 
 /*
@@ -485,10 +531,18 @@ update_ours(struct replicas *replicas, int64_t now)
 	if (ours->bytes != NULL &&
 	    (refresh || replicas->ours_changes != replicas->flows->changes))
 		write_ours(replicas, refresh ? FLOW_RENEWED : FLOW_CHANGED);
-	if ((ours->bytes != NULL && !must_compact(replicas, now)) ||
-	    !write_ours(replicas, FLOW_SAVED))
+	if (ours->bytes == NULL || must_compact(replicas, now))
+		compact_ours(replicas, now);
+}
+
+/* Replaces our text by a snapshot, so that saving and all transfers restart. */
+static void
+compact_ours(struct replicas *replicas, int64_t now)
+{
+	struct text *ours = &replicas->ours;
+
+	if (!write_ours(replicas, FLOW_SAVED))
 		return;
-	/* The text is a new snapshot, so saving and all transfers restart. */
 	ours->id = replicas->flows->id;
 	ours->digest = fnv1a(0, ours->bytes, ours->size);
 	ours->saved = 0;
@@ -502,30 +556,38 @@ update_ours(struct replicas *replicas, int64_t now)
 	}
 }
 
+/* Replaces the replica node if it is silent or gone, and sends what is due. */
+static void
+replica_node_tick(
+    struct replicas *replicas, struct replica_node *replica_node, int64_t now)
+{
+	const bool silent = replica_node->waiting_since != 0 &&
+	    llabs(now - replica_node->waiting_since) >= SILENCE_SECONDS;
+	int64_t interval = CHECK_SECONDS;
+
+	if (silent)
+		replica_node->failures++;
+	if (silent || !nodes_has(replicas->nodes, replica_node->node))
+		choose_replica_node(replicas, replica_node);
+	if (replica_node->node[0] == '\0')
+		return;
+	if (replica_node->waiting_since != 0)
+		interval = RETRY_SECONDS;
+	else if (replica_node->acked < replicas->ours.size &&
+	    !replica_node->is_v06)
+		interval = 0;
+	if (llabs(now - replica_node->last_tx) >= interval)
+		send_part(replicas, replica_node, now);
+}
+
 void
 replicas_tick(struct replicas *replicas, int64_t now)
 {
 	update_ours(replicas, now);
-	for (size_t i = 0; replicas->ours.bytes != NULL && i < REPLICA_NODES;
-	    i++) {
-		struct replica_node *replica_node = &replicas->replica_nodes[i];
-		const bool silent = replica_node->waiting_since != 0 &&
-		    llabs(now - replica_node->waiting_since) >= SILENCE_SECONDS;
-		int64_t interval = CHECK_SECONDS;
-
-		if (silent)
-			replica_node->failures++;
-		if (silent || !nodes_has(replicas->nodes, replica_node->node))
-			choose_replica_node(replicas, replica_node);
-		if (replica_node->waiting_since != 0)
-			interval = RETRY_SECONDS;
-		else if (replica_node->acked < replicas->ours.size &&
-		    !replica_node->is_v06)
-			interval = 0;
-		if (replica_node->node[0] != '\0' &&
-		    llabs(now - replica_node->last_tx) >= interval)
-			send_part(replicas, replica_node, now);
-	}
+	if (replicas->ours.bytes == NULL)
+		return;
+	for (size_t i = 0; i < REPLICA_NODES; i++)
+		replica_node_tick(replicas, &replicas->replica_nodes[i], now);
 }
 
 /*
@@ -545,6 +607,25 @@ is_awaited_ack(const struct replicas *replicas,
 	    header.offset <= replica_node->size && !duplicate;
 }
 
+/* Handles a KIND_HAVE, after whose header "extra_len" bytes follow. */
+static void
+take_ack(struct replicas *replicas, const char *node, struct header header,
+    size_t extra_len, int64_t now)
+{
+	for (size_t i = 0; i < REPLICA_NODES; i++) {
+		struct replica_node *replica_node = &replicas->replica_nodes[i];
+
+		if (strcmp(replica_node->node, node) != 0 ||
+		    !is_awaited_ack(replicas, replica_node, header))
+			continue;
+		replica_node->waiting_since = 0;
+		replica_node->is_v06 = extra_len == 0;
+		replica_node->acked = header.offset;
+		if (replica_node->acked < replica_node->size)
+			send_part(replicas, replica_node, now);
+	}
+}
+
 void
 replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
     size_t len, int64_t now)
@@ -560,17 +641,8 @@ replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
 	if (header.kind == KIND_PART)
 		take_part(replicas, node, header, data + sizeof(header),
 		    len - sizeof(header), now);
-	for (size_t i = 0; header.kind == KIND_HAVE && i < REPLICA_NODES; i++) {
-		struct replica_node *replica_node = &replicas->replica_nodes[i];
-
-		if (strcmp(replica_node->node, node) != 0 ||
-		    !is_awaited_ack(replicas, replica_node, header))
-			continue;
-		replica_node->waiting_since = 0;
-		replica_node->is_v06 = len == sizeof(header);
-		if ((replica_node->acked = header.offset) < replica_node->size)
-			send_part(replicas, replica_node, now);
-	}
+	else if (header.kind == KIND_HAVE)
+		take_ack(replicas, node, header, len - sizeof(header), now);
 }
 
 /* Writes the bytes of the text that our file does not have yet. */
@@ -673,7 +745,10 @@ replicas_load(struct replicas *replicas, const char *file, size_t len)
 		return;
 	file += snapshot_len;
 	len -= snapshot_len;
-	while (flows_read_piece(&file, &len, &piece) &&
-	    (piece.node[0] == '\0' || load_piece(replicas, &piece)))
-		continue;
+	while (flows_read_piece(&file, &len, &piece)) {
+		const bool is_ours = piece.node[0] == '\0';
+
+		if (!is_ours && !load_piece(replicas, &piece))
+			break;
+	}
 }

@@ -37,6 +37,11 @@ static const char *namespace_of(const struct holder *);
 static struct end *holder_end(
     struct flows *, const struct holder *, struct ipaddr, enum direction);
 static bool resolve(struct flows *, const struct waiting *, bool);
+static void note_unlisted(struct flows *, struct ipaddr);
+static void flow_set_end(
+    struct flows *, struct flow *, enum direction, const struct holder *);
+static bool is_vain_wait(
+    const struct flows *, const struct holder *, struct ipaddr);
 
 void
 flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now)
@@ -178,6 +183,37 @@ holder_end(struct flows *flows, const struct holder *holder, struct ipaddr addr,
 	    NULL);
 }
 
+/* Remembers an address of the pods' range that no listed pod has. */
+static void
+note_unlisted(struct flows *flows, struct ipaddr addr)
+{
+	char text[IPADDR_STRLEN];
+
+	if (json_object_size(flows->unlisted) == UNLISTED_MAX)
+		json_object_clear(flows->unlisted);
+	json_object_set(
+	    flows->unlisted, ipaddr_format(addr, text), json_true());
+}
+
+/* Fills in one side of the flow. Its end is NULL if a limit is reached. */
+static void
+flow_set_end(struct flows *flows, struct flow *flow, enum direction side,
+    const struct holder *holder)
+{
+	const struct ipaddr addr = flow->last_addrs[side];
+
+	flow->ends[side] = holder_end(flows, holder, addr, side);
+	flow->is.further[side] = holder->further;
+	if (holder->node != NULL && holder->node->node == flows->cluster->node)
+		flow->is.own_node = true;
+	if (flow->ends[side] == NULL || flow->ends[side]->kind != END_ADDRESSES)
+		return;
+	flow->addr_range = (struct addr_range){addr, addr};
+	flow->is.zone = zone_of(&flows->zones, addr);
+	if (flow->is.zone == ZONE_PODS)
+		note_unlisted(flows, addr);
+}
+
 /*
  * Records a connection. Returns false, and does nothing, if the connection must
  * wait for the API server to list a pod.
@@ -192,7 +228,6 @@ resolve(struct flows *flows, const struct waiting *logged, bool may_wait)
 	    .last_addrs = {
 		[EGRESS] = connection->client, [INGRESS] = connection->server}};
 	struct holder holders[DIRECTIONS];
-	char text[IPADDR_STRLEN];
 
 	flow.port = flow.end_port = flow.last_port = connection->port;
 	flow.first = flow.last = logged->at - connection->ago;
@@ -203,24 +238,8 @@ resolve(struct flows *flows, const struct waiting *logged, bool may_wait)
 	}
 	if (!holders[EGRESS].ours && !holders[INGRESS].ours)
 		return true;
-	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct ipaddr addr = flow.last_addrs[i];
-
-		flow.ends[i] = holder_end(flows, &holders[i], addr, i);
-		flow.is.further[i] = holders[i].further;
-		flow.is.own_node |= holders[i].node != NULL &&
-		    holders[i].node->node == flows->cluster->node;
-		if (flow.ends[i] == NULL || flow.ends[i]->kind != END_ADDRESSES)
-			continue;
-		flow.addr_range = (struct addr_range){addr, addr};
-		flow.is.zone = zone_of(&flows->zones, addr);
-		if (flow.is.zone != ZONE_PODS)
-			continue;
-		if (json_object_size(flows->unlisted) == UNLISTED_MAX)
-			json_object_clear(flows->unlisted);
-		json_object_set(
-		    flows->unlisted, ipaddr_format(addr, text), json_true());
-	}
+	for (enum direction i = 0; i < DIRECTIONS; i++)
+		flow_set_end(flows, &flow, i, &holders[i]);
 	if (flow.ends[EGRESS] != NULL && flow.ends[INGRESS] != NULL)
 		flows_put(flows, &flow, true);
 	else if (logged->passed)
@@ -238,8 +257,9 @@ flows_resolve(struct flows *flows, const struct policy_denied *connection,
 	const struct waiting logged = {*connection, passed, now};
 	struct waiting *waiting;
 
-	if (ipaddr_equal(connection->client, connection->server) ||
-	    resolve(flows, &logged, connection->ago < FLOWS_WAIT_SECONDS))
+	if (ipaddr_equal(connection->client, connection->server))
+		return;
+	if (resolve(flows, &logged, connection->ago < FLOWS_WAIT_SECONDS))
 		return;
 	/* Refused connections may fill only half of the queue. */
 	if ((waiting = ARRAY_APPEND(flows->waiting, flows->nwaiting,
@@ -282,37 +302,45 @@ flows_retry(struct flows *flows, int64_t now)
 		if (!resolve(flows, &flows->waiting[i],
 			llabs(now - flows->waiting[i].at) < FLOWS_WAIT_SECONDS))
 			flows->waiting[n++] = flows->waiting[i];
-	if ((flows->nwaiting = n) == 0) {
+	flows->nwaiting = n;
+	if (n == 0) {
 		free(flows->waiting);
 		flows->waiting = NULL;
 	}
 }
 
 /*
- * Returns NULL for a connection that waits for a pod that has just ended, or
- * for an address that has timed out before without becoming a pod's.
+ * Returns true if a connection waits for a pod that is unlikely to be listed:
+ * the address's pod has just ended, or an earlier wait for it has timed out.
  */
+static bool
+is_vain_wait(
+    const struct flows *flows, const struct holder *holder, struct ipaddr addr)
+{
+	char text[IPADDR_STRLEN];
+
+	if (!holder->may_be_listed)
+		return false;
+	return holder->ended != NULL ||
+	    json_object_get(flows->unlisted, ipaddr_format(addr, text)) != NULL;
+}
+
 const char *
 flows_waiting_namespace(
     const struct flows *flows, const struct waiting *waiting)
 {
 	const struct policy_denied *connection = &waiting->connection;
-	const char *namespace = NULL;
-	char text[IPADDR_STRLEN];
+	const int64_t at = waiting->at - connection->ago;
+	struct holder client, server;
 
-	for (int i = 0; waiting->passed && i < 2; i++) {
-		const struct ipaddr addr =
-		    i == 0 ? connection->client : connection->server;
-		const struct holder holder =
-		    find_holder(flows, addr, waiting->at - connection->ago);
-
-		if (holder.may_be_listed &&
-		    (holder.ended != NULL ||
-			json_object_get(flows->unlisted,
-			    ipaddr_format(addr, text)) != NULL))
-			return NULL;
-		if (holder.ours)
-		namespace = namespace_of(&holder);
-	}
-	return namespace;
+	if (!waiting->passed)
+		return NULL;
+	client = find_holder(flows, connection->client, at);
+	server = find_holder(flows, connection->server, at);
+	if (is_vain_wait(flows, &client, connection->client) ||
+	    is_vain_wait(flows, &server, connection->server))
+		return NULL;
+	if (server.ours)
+		return namespace_of(&server);
+	return client.ours ? namespace_of(&client) : NULL;
 }

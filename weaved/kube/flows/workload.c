@@ -21,9 +21,11 @@ static const char *const name_labels[] = {
     "app.kubernetes.io/name", "app", "k8s-app", "name", "run", NULL};
 
 static bool is_volatile(const char *);
-static const char *label_text(const struct pod *, uint32_t, int);
 static json_t *name_by_labels(const struct pod *, json_t *, const char *);
 static json_t *named_ports(const struct pod *);
+static const char *label_key(const struct pod *, uint32_t);
+static const char *label_value(const struct pod *, uint32_t);
+static bool has_owner(const struct pod *, const char *, const char *);
 
 static bool
 is_volatile(const char *key)
@@ -34,11 +36,17 @@ is_volatile(const char *key)
 	return false;
 }
 
-/* Returns the key (part 0) or the value (part 1) of a label. */
+/* Returns the key of the pod's label with this index. */
 static const char *
-label_text(const struct pod *pod, uint32_t label, int part)
+label_key(const struct pod *pod, uint32_t index)
 {
-	return intern_string(pod->labels->parts[label]->parts[part]);
+	return intern_string(pod->labels->parts[index]->parts[0]);
+}
+
+static const char *
+label_value(const struct pod *pod, uint32_t index)
+{
+	return intern_string(pod->labels->parts[index]->parts[1]);
 }
 
 /*
@@ -63,13 +71,13 @@ name_by_labels(const struct pod *pod, json_t *stable, const char *job)
 	json_object_foreach(stable, key, value)
 		if (first == NULL || strcmp(key, first) < 0)
 			first = key;
-	if (first == NULL && job != NULL)
+	if (first != NULL)
+		return json_sprintf("%s/%s=%s", namespace, first,
+		    json_string_value(json_object_get(stable, first)));
+	if (job != NULL)
 		return json_sprintf(
 		    "%s/%.*s", namespace, job_stem_len(job), job);
-	return first == NULL
-	    ? json_sprintf("%s/%s", namespace, pod->name)
-	    : json_sprintf("%s/%s=%s", namespace, first,
-		  json_string_value(json_object_get(stable, first)));
+	return json_sprintf("%s/%s", namespace, pod->name);
 }
 
 json_t *
@@ -80,19 +88,20 @@ workload_describe(const struct pod *pod)
 	json_t *stable = json_object();
 
 	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
-		const char *key = label_text(pod, i, 0);
+		const char *key = label_key(pod, i);
 
 		if (strcmp(key, "job-name") == 0)
-			job = label_text(pod, i, 1);
+			job = label_value(pod, i);
 		if (!is_volatile(key))
 			json_object_set_new(
-			    stable, key, json_string(label_text(pod, i, 1)));
+			    stable, key, json_string(label_value(pod, i)));
 	}
 	if (pod->owner == NULL)
 		return json_pack("{s:o, s:s, s:s, s:o}", "Name",
 		    name_by_labels(pod, stable, job), "Namespace", namespace,
 		    "Kind", job != NULL ? "Job" : "None", "Labels", stable);
-	slash = strchr(owner = intern_string(pod->owner), '/');
+	owner = intern_string(pod->owner); /* "KIND/NAME" */
+	slash = strchr(owner, '/');
 	return json_pack("{s:s+, s:s, s:s%, s:o}", "Name", namespace, slash,
 	    "Namespace", namespace, "Kind", owner, (size_t)(slash - owner),
 	    "Labels", stable);
@@ -125,8 +134,8 @@ workload_sample(const struct pod *pod)
 	    labels_unknown(pod->labels) ? json_false() : json_object();
 
 	for (uint32_t i = 0; i < pod->labels->nparts; i++)
-		json_object_set_new(labels, label_text(pod, i, 0),
-		    json_string(label_text(pod, i, 1)));
+		json_object_set_new(labels, label_key(pod, i),
+		    json_string(label_value(pod, i)));
 	return json_pack("{s:{s:o}, s:{s:[{s:o}]}}", "metadata", "labels",
 	    labels, "spec", "containers", "ports", named_ports(pod));
 }
@@ -142,6 +151,19 @@ workload_owner_kind(const json_t *workload)
 	    : kind;
 }
 
+/* Returns true if the pod's owner has this kind and name, which is "/NAME". */
+static bool
+has_owner(const struct pod *pod, const char *kind, const char *name)
+{
+	const size_t len = strlen(kind);
+	const char *owner;
+
+	if (pod->owner == NULL || name == NULL)
+		return false;
+	owner = intern_string(pod->owner);
+	return strncmp(owner, kind, len) == 0 && strcmp(owner + len, name) == 0;
+}
+
 bool
 workload_has(const json_t *workload, const struct pod *pod)
 {
@@ -152,22 +174,21 @@ workload_has(const json_t *workload, const struct pod *pod)
 	size_t n = 0;
 
 	if (kind != NULL)
-		return pod->owner != NULL && name != NULL &&
-		    strncmp(intern_string(pod->owner), kind, strlen(kind)) ==
-		    0 &&
-		    strcmp(intern_string(pod->owner) + strlen(kind), name) == 0;
+		return has_owner(pod, kind, name);
 	if (pod->owner != NULL && json_object_get(workload, "Kind") != NULL)
 		return false;
 	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
 		value = json_string_value(
-		    json_object_get(labels, label_text(pod, i, 0)));
-		if (value != NULL && strcmp(value, label_text(pod, i, 1)) == 0)
+		    json_object_get(labels, label_key(pod, i)));
+		if (value != NULL && strcmp(value, label_value(pod, i)) == 0)
 			n++;
-		else if (!is_volatile(label_text(pod, i, 0)))
+		else if (!is_volatile(label_key(pod, i)))
 			return false;
 	}
-	return n == json_object_size(labels) &&
-	    (n > 0 || (name != NULL && strcmp(name + 1, pod->name) == 0));
+	if (n != json_object_size(labels))
+		return false;
+	/* A workload without labels is a single pod, and has its name. */
+	return n > 0 || (name != NULL && strcmp(name + 1, pod->name) == 0);
 }
 
 void
@@ -178,7 +199,9 @@ workload_keep_shared(json_t *workload, const json_t *other)
 	const char *key;
 	void *next;
 
-	json_object_foreach_safe(labels, next, key,
-	    value) if (!json_equal(value, json_object_get(others, key)))
-	    json_object_del(labels, key);
+	json_object_foreach_safe(labels, next, key, value)
+	{
+		if (!json_equal(value, json_object_get(others, key)))
+			json_object_del(labels, key);
+	}
 }
