@@ -17,6 +17,10 @@ static void key_print(const struct conf_key *, const struct conf *, FILE *);
 static bool key_equal(
     const struct conf_key *, const struct conf *, const struct conf *);
 static char *key_format(const struct conf_key *, const struct conf *);
+static bool endpoints_collide(struct endpoint, struct endpoint);
+static int check_settings(const struct settings *, char[CONF_ERROR_MAX]);
+static int default_nickname(
+    struct conf *, const struct conf_source *, char[CONF_ERROR_MAX]);
 
 int
 conf_error(char error[CONF_ERROR_MAX], const char *fmt, ...)
@@ -104,55 +108,59 @@ conf_new(char error[CONF_ERROR_MAX])
 	return conf;
 }
 
+/* Returns true if both endpoints are set and would use the same socket. */
+static bool
+endpoints_collide(struct endpoint a, struct endpoint b)
+{
+	const bool wildcard = !ipaddr_is_set(a.addr) || !ipaddr_is_set(b.addr);
+
+	return a.port != 0 && a.port == b.port &&
+	    (wildcard || ipaddr_equal(a.addr, b.addr));
+}
+
+/* Checks the families of addresses, and settings that depend on others. */
+static int
+check_settings(const struct settings *set, char error[CONF_ERROR_MAX])
+{
+	if (set->dns.port != 0 &&
+	    (!ipaddr_is_ipv4(set->dns.addr) || ipaddr_ipv4(set->dns.addr) == 0))
+		return conf_error(error,
+		    "the setting dns needs one IPv4 address of this host "
+		    "(example: 172.17.0.1:53)");
+	if (set->health_target.port != 0 &&
+	    !ipaddr_is_ipv4(set->health_target.addr))
+		return conf_error(error,
+		    "the setting health-target needs an IPv4 address "
+		    "(example: 192.0.2.10:443)");
+	if (set->strict_keys && set->protocol != CONF_PROTOCOL_HARDENED)
+		return conf_error(error,
+		    "strict-keys needs protocol: hardened, "
+		    "because only that protocol proves the keys of hosts");
+	if (set->docker && (set->ipalloc_range.len == 0 || set->ip6map.only))
+		return conf_error(error,
+		    "docker: containers need addresses; set ipalloc-range to an "
+		    "IPv4 range, such as 10.32.0.0/12");
+	if (endpoints_collide(set->metrics, set->status))
+		return conf_error(error,
+		    "the settings metrics and status have the same address; "
+		    "status also serves the metrics, so remove metrics, or "
+		    "give it another port");
+	return 0;
+}
+
 /*
- * Checks the configuration after all sources have been read. If it has no
- * nickname, takes HOSTNAME or the name of the host. Unlike other environment
- * variables, HOSTNAME does not take precedence over the file, because many
- * shells export it.
+ * If there is no nickname, takes HOSTNAME or the name of the host. Unlike other
+ * environment variables, HOSTNAME does not take precedence over the file,
+ * because many shells export it.
  */
 static int
-conf_finish(struct conf *conf, const struct conf_source *source,
+default_nickname(struct conf *conf, const struct conf_source *source,
     char error[CONF_ERROR_MAX])
 {
 	const struct conf_key *nickname = conf_key_find("nickname");
 	const char *given = conf_environment_get(source, "HOSTNAME");
 	char cause[CONF_CAUSE_MAX], host[NICKNAME_MAX];
 
-	if (conf_ipalloc_check(conf, error) == -1 ||
-	    conf_ranges_apply(conf, error) == -1 ||
-	    conf_scope_check(conf, error) == -1 ||
-	    conf_kubernetes_default(conf, source, error) == -1)
-		return -1;
-	if (conf->set.dns.port != 0 &&
-	    (!ipaddr_is_ipv4(conf->set.dns.addr) ||
-		ipaddr_ipv4(conf->set.dns.addr) == 0))
-		return conf_error(error,
-		    "the setting dns needs one IPv4 address of this host "
-		    "(example: 172.17.0.1:53)");
-	if (conf->set.health_target.port != 0 &&
-	    !ipaddr_is_ipv4(conf->set.health_target.addr))
-		return conf_error(error,
-		    "the setting health-target needs an IPv4 address "
-		    "(example: 192.0.2.10:443)");
-	if (conf->set.strict_keys &&
-	    conf->set.protocol != CONF_PROTOCOL_HARDENED)
-		return conf_error(error,
-		    "strict-keys needs protocol: hardened, "
-		    "because only that protocol proves the keys of hosts");
-	if (conf->set.docker &&
-	    (conf->set.ipalloc_range.len == 0 || conf->set.ip6map.only))
-		return conf_error(error,
-		    "docker: containers need addresses; set ipalloc-range to an "
-		    "IPv4 range, such as 10.32.0.0/12");
-	if (conf->set.metrics.port != 0 &&
-	    conf->set.metrics.port == conf->set.status.port &&
-	    (ipaddr_equal(conf->set.metrics.addr, conf->set.status.addr) ||
-		!ipaddr_is_set(conf->set.metrics.addr) ||
-		!ipaddr_is_set(conf->set.status.addr)))
-		return conf_error(error,
-		    "the settings metrics and status have the same address; "
-		    "status also serves the metrics, so remove metrics, or "
-		    "give it another port");
 	if (conf->set.nickname[0] != '\0')
 		return 0;
 	if (given != NULL) {
@@ -169,6 +177,20 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 	return 0;
 }
 
+/* Checks and completes the configuration after all sources have been read. */
+static int
+conf_finish(struct conf *conf, const struct conf_source *source,
+    char error[CONF_ERROR_MAX])
+{
+	if (conf_ipalloc_check(conf, error) == -1 ||
+	    conf_ranges_apply(conf, error) == -1 ||
+	    conf_scope_check(conf, error) == -1 ||
+	    conf_kubernetes_default(conf, source, error) == -1 ||
+	    check_settings(&conf->set, error) == -1)
+		return -1;
+	return default_nickname(conf, source, error);
+}
+
 /* Reads the configuration file. Only the default file may be missing. */
 static int
 load_file(struct conf *conf, const char *file, char error[CONF_ERROR_MAX])
@@ -177,8 +199,9 @@ load_file(struct conf *conf, const char *file, char error[CONF_ERROR_MAX])
 	char *data;
 	size_t len;
 	int status = conf_file_read(path, CONF_FILE_MAX, &data, &len, error);
+	const bool missing = status == 1;
 
-	if (status == 1 && file == NULL)
+	if (missing && file == NULL)
 		return 0;
 	if (status != 0)
 		return -1;
@@ -262,8 +285,8 @@ conf_key_parse(const struct conf_key *key, struct conf *conf, const char *text,
 		return false;
 	}
 	/* Up to 0.5, guard-broadcasts was the budget for multicast, too. */
-	conf->guard_multicast_given |=
-	    strcmp(key->name, "guard-multicast") == 0;
+	if (strcmp(key->name, "guard-multicast") == 0)
+		conf->guard_multicast_given = true;
 	if (strcmp(key->name, "guard-broadcasts") == 0 &&
 	    !conf->guard_multicast_given)
 		conf->set.guard_multicast = CONF_BUDGET_SHARED;

@@ -8,6 +8,10 @@
  * A name that differs from a key by at most this many edits counts as misspelt.
  */
 #define DISTANCE_MAX 2
+#define PATH_LEN_MAX 1023 /* longest path in a setting, bytes */
+#define SOCKET_PATH_MAX 107 /* sun_path without its NUL */
+/* leaves room for "/docker/plugins/weavemesh.sock" in a socket's path */
+#define DOCKER_DIRECTORY_MAX (SOCKET_PATH_MAX - 30)
 
 static const char *related_key(const char *);
 
@@ -108,10 +112,10 @@ const struct conf_key conf_keys[] = {
 	.fallback = "22,2379,2380,6443,10250", .fixed = true},
     {"cipher", &conf_type_word, FIELD(set.cipher), .words = cipher_words,
 	.fallback = "auto", .fixed = true},
-    {"password-file", &conf_type_path, FIELD(password_file), .max = 1023,
-	.fallback = ""},
+    {"password-file", &conf_type_path, FIELD(password_file),
+	.max = PATH_LEN_MAX, .fallback = ""},
     {"password-hardened", &conf_type_path, FIELD(password_hardened),
-	.max = 1023, .fallback = "", .fixed = true},
+	.max = PATH_LEN_MAX, .fallback = "", .fixed = true},
     {"password-reload", &conf_type_word, FIELD(set.password_reload),
 	.words = password_reload_words, .fallback = "replace"},
     {"trusted-subnets", &conf_type_subnets, FIELD(set.trusted),
@@ -135,9 +139,9 @@ const struct conf_key conf_keys[] = {
     {"sandbox", &conf_type_word, FIELD(set.sandbox), .words = sandbox_words,
 	.fallback = "required", .fixed = true},
     {"control-socket", &conf_type_path, FIELD(control_socket), .min = 2,
-	.max = 107, .fallback = CTL_SOCKET_PATH, .fixed = true},
+	.max = SOCKET_PATH_MAX, .fallback = CTL_SOCKET_PATH, .fixed = true},
     {"state-directory", &conf_type_path, FIELD(state_directory), .min = 1,
-	.max = 1023, .fallback = "/var/lib/weaved", .fixed = true},
+	.max = PATH_LEN_MAX, .fallback = "/var/lib/weaved", .fixed = true},
     {"log", &conf_type_word, FIELD(set.log), .words = log_words,
 	.fallback = "info"},
     {"metrics", &conf_type_endpoint, FIELD(set.metrics), .port = 6782,
@@ -168,7 +172,7 @@ const struct conf_key conf_keys[] = {
 	.max = CTL_TEXT_MAX - 1, .check = conf_text_check_server,
 	.fallback = "", .fixed = true},
     {"kubernetes-account", &conf_type_path, FIELD(kubernetes_account), .min = 1,
-	.max = 1023,
+	.max = PATH_LEN_MAX,
 	.fallback = "/var/run/secrets/kubernetes.io/serviceaccount",
 	.fixed = true},
     {"expect-npc", &conf_type_yesno, FIELD(set.expect_npc), .fallback = "no"},
@@ -191,7 +195,7 @@ const struct conf_key conf_keys[] = {
     {"docker", &conf_type_yesno, FIELD(set.docker), .fallback = "no",
 	.fixed = true},
     {"docker-directory", &conf_type_path, FIELD(docker_directory), .min = 1,
-	.max = 77, .fallback = "/run", .fixed = true},
+	.max = DOCKER_DIRECTORY_MAX, .fallback = "/run", .fixed = true},
 };
 const size_t conf_nkeys = sizeof(conf_keys) / sizeof(conf_keys[0]);
 

@@ -19,7 +19,7 @@
  * In an IPv6-only network, IPAM internally allocates from this IPv4 range, or
  * from its first part.
  */
-#define INTERNAL_ADDR 0x0a200000
+#define INTERNAL_ADDR 0x0a200000 /* 10.32.0.0 */
 #define INTERNAL_LEN 12
 #define CONSENSUS_MAX 1024 /* largest N in "consensus=N" */
 
@@ -47,6 +47,8 @@ static bool count_read(
 static void init_print(
     const struct conf_key *, const struct conf *, size_t, FILE *);
 static bool server_check(const char *, char[CONF_CAUSE_MAX]);
+static bool is_reserved(uint32_t);
+static bool range_split(char *, const char **, const char **);
 
 const struct conf_type conf_type_expose = {
     .parse = expose_read, .print = expose_print};
@@ -97,25 +99,33 @@ expose_print(
 	fputs(expose.addr == 0 ? "\"\"" : ipnet_format(&net, text), out);
 }
 
+/* Returns true for 0.0.0.0/8, 127.0.0.0/8 and 224.0.0.0/3. */
+static bool
+is_reserved(uint32_t addr)
+{
+	const uint32_t first_byte = addr >> 24;
+
+	return first_byte == 0 || first_byte == 127 || first_byte >= 224;
+}
+
 static bool
 subnet_read(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
 	struct subnet subnet = {0};
 
-	if (text[0] != '\0' && !conf_subnet_parse(text, &subnet, cause))
-		return false;
-	if (text[0] != '\0' &&
-	    (subnet.len < RANGE_PREFIX_MIN || subnet.len > RANGE_PREFIX_MAX))
-		return conf_cause(cause,
-		    "%s: the prefix length must be from %d to %d", text,
-		    RANGE_PREFIX_MIN, RANGE_PREFIX_MAX);
-	/* Refuse 224.0.0.0/3, 0.0.0.0/8 and 127.0.0.0/8. */
-	if (subnet.addr >> 28 >= 14 ||
-	    (text[0] != '\0' &&
-		(subnet.addr >> 24 == 0 || subnet.addr >> 24 == 127)))
-		return conf_cause(
-		    cause, "%s is reserved; hosts cannot use it", text);
+	if (text[0] != '\0') {
+		if (!conf_subnet_parse(text, &subnet, cause))
+			return false;
+		if (subnet.len < RANGE_PREFIX_MIN ||
+		    subnet.len > RANGE_PREFIX_MAX)
+			return conf_cause(cause,
+			    "%s: the prefix length must be from %d to %d", text,
+			    RANGE_PREFIX_MIN, RANGE_PREFIX_MAX);
+		if (is_reserved(subnet.addr))
+			return conf_cause(
+			    cause, "%s is reserved; hosts cannot use it", text);
+	}
 	memcpy((char *)conf + key->offset, &subnet, sizeof(subnet));
 	return true;
 }
@@ -165,34 +175,49 @@ prefix_read(struct ip6map *ip6map, const char *text, char cause[CONF_CAUSE_MAX])
 	return true;
 }
 
+/*
+ * Splits a list in place into its IPv4 and its IPv6 item; a missing one is "".
+ * Returns false if an item is empty, or if two are of the same family.
+ */
+static bool
+range_split(char *list, const char **ipv4, const char **ipv6)
+{
+	const char *item;
+
+	*ipv4 = *ipv6 = "";
+	if (list[0] == '\0')
+		return true;
+	while ((item = conf_item_next(&list, ",")) != NULL) {
+		const char **part = strchr(item, ':') != NULL ? ipv6 : ipv4;
+
+		if (item[0] == '\0' || (*part)[0] != '\0')
+			return false;
+		*part = item;
+	}
+	return true;
+}
+
 /* Parses an IPv4 subnet, an IPv6 subnet, or both with a comma in any order. */
 static bool
 range_read(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	char copy[3 * IPNET_STRLEN], *rest = copy, *item;
-	const char *parts[2] = {"", ""}; /* IPv4, IPv6 */
+	char copy[3 * IPNET_STRLEN];
+	const char *ipv4, *ipv6;
 	struct ip6map ip6map = {0};
-	bool good = strlcpy(copy, text, sizeof(copy)) < sizeof(copy);
 
-	while (good && text[0] != '\0' &&
-	    (item = conf_item_next(&rest, ",")) != NULL) {
-		const char **part = &parts[strchr(item, ':') != NULL];
-
-		good = (*part)[0] == '\0' && item[0] != '\0';
-		*part = item;
-	}
-	if (!good)
+	if (strlcpy(copy, text, sizeof(copy)) >= sizeof(copy) ||
+	    !range_split(copy, &ipv4, &ipv6))
 		return conf_cause(cause,
 		    "\"%.64s\" must have at most one subnet of each family "
 		    "(example: 10.32.0.0/12,fd00:32::/64)",
 		    text);
-	if (!subnet_read(key, conf, parts[0], cause))
+	if (!subnet_read(key, conf, ipv4, cause))
 		return false;
-	if (parts[1][0] != '\0') {
+	if (ipv6[0] != '\0') {
 		ip6map.range_addr = conf->set.ipalloc_range.addr;
 		ip6map.range_len = conf->set.ipalloc_range.len;
-		if (!prefix_read(&ip6map, parts[1], cause))
+		if (!prefix_read(&ip6map, ipv6, cause))
 			return false;
 		conf->set.ipalloc_range =
 		    (struct subnet){ip6map.range_addr, ip6map.range_len};
@@ -261,13 +286,14 @@ static bool
 init_read(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
+	static const char seed[] = "seed=", consensus[] = "consensus=";
 	struct conf_ipalloc_init init = {.mode = CONF_INIT_CONSENSUS};
 	bool good = true;
 
-	if (strncasecmp(text, "seed=", 5) == 0)
-		good = seeds_read(&init, text + 5, cause);
-	else if (strncasecmp(text, "consensus=", 10) == 0)
-		good = count_read(&init, text + 10, cause);
+	if (strncasecmp(text, seed, strlen(seed)) == 0)
+		good = seeds_read(&init, text + strlen(seed), cause);
+	else if (strncasecmp(text, consensus, strlen(consensus)) == 0)
+		good = count_read(&init, text + strlen(consensus), cause);
 	else if (strcasecmp(text, "observer") == 0)
 		init.mode = CONF_INIT_OBSERVER;
 	else if (strcasecmp(text, "consensus") != 0 && text[0] != '\0')

@@ -14,6 +14,10 @@
 
 #define HOST_MAX 253 /* longest host name, without the last dot (RFC 1035) */
 #define LABEL_MAX 63
+#define UNICODE_MAX 0x10ffff
+/* the code points of UTF-16's surrogates, which UTF-8 must not encode */
+#define SURROGATE_FIRST 0xd800
+#define SURROGATE_LAST 0xdfff
 
 static void *field(const struct conf_key *, struct conf *);
 static const void *field_const(const struct conf_key *, const struct conf *);
@@ -27,10 +31,16 @@ static bool host_check(const char *, char[CONF_CAUSE_MAX]);
 static bool host_label_check(const char *, size_t);
 static bool is_bindable(struct ipaddr);
 static bool host_is_numeric(const char *);
+static bool is_meant_as_ipv6(const char *);
 static bool peer_check_ipv6(const char *, char[CONF_CAUSE_MAX]);
 static bool peer_check(const char *, char[CONF_CAUSE_MAX]);
 static bool text_is_plain(const char *);
 static void text_print(const char *, FILE *);
+static bool is_control(int);
+static struct endpoint endpoint_with_defaults(const char *, uint16_t);
+static bool endpoint_value_parse(
+    const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
+static bool is_label_character(unsigned char);
 
 bool
 conf_cause(char cause[CONF_CAUSE_MAX], const char *fmt, ...)
@@ -63,6 +73,7 @@ field_const(const struct conf_key *key, const struct conf *conf)
 static int
 utf8_next(const char **text)
 {
+	/* lowest code point that needs "more" continuation bytes */
 	static const int least[] = {0, 0x80, 0x800, 0x10000};
 	const unsigned char *s = (const unsigned char *)*text;
 	int more, point;
@@ -82,11 +93,18 @@ utf8_next(const char **text)
 			return -1;
 		point = point << 6 | (s[i] & 0x3f);
 	}
-	if (point < least[more] || point > 0x10ffff ||
-	    (point >= 0xd800 && point <= 0xdfff))
+	if (point < least[more] || point > UNICODE_MAX ||
+	    (point >= SURROGATE_FIRST && point <= SURROGATE_LAST))
 		return -1;
 	*text += more + 1;
 	return point;
+}
+
+/* Returns true for Unicode's control characters: C0, DEL and C1. */
+static bool
+is_control(int point)
+{
+	return point < 0x20 || (point >= 0x7f && point < 0xa0);
 }
 
 bool
@@ -97,7 +115,7 @@ conf_text_check(const char *text, char cause[CONF_CAUSE_MAX])
 
 		if (point == -1)
 			return conf_cause(cause, "not valid UTF-8");
-		if (point < 0x20 || (point >= 0x7f && point < 0xa0))
+		if (is_control(point))
 			return conf_cause(cause,
 			    "control character, such as a tab or a newline; "
 			    "remove it");
@@ -109,7 +127,7 @@ bool
 conf_text_check_mesh(const char *text, char cause[CONF_CAUSE_MAX])
 {
 	for (; *text != '\0'; text++)
-		if (*text < 0x20 || *text > 0x7e)
+		if (*text < ' ' || *text > '~')
 			return conf_cause(cause,
 			    "only printable ASCII characters are allowed");
 	return true;
@@ -350,14 +368,32 @@ const struct conf_type conf_type_listen = {
 
 /*
  * Parses an address and port. Without an address, as in Weave's ":6782", the
- * value means all IPv4 addresses. Without a port it means the key's usual one.
+ * text means all IPv4 addresses. Without a port it means "default_port". If the
+ * text is invalid, the result has port 0.
  */
+static struct endpoint
+endpoint_with_defaults(const char *text, uint16_t default_port)
+{
+	const bool lacks_address = text[0] == ':' && text[1] != ':';
+	const size_t len = strlen(text);
+	struct endpoint parsed = {0};
+	char full[ENDPOINT_STRLEN];
+
+	snprintf(
+	    full, sizeof(full), "%s%s", lacks_address ? "0.0.0.0" : "", text);
+	if (len >= sizeof(full) || !endpoint_parse(full, &parsed))
+		return parsed;
+	/* Both a bare address and "[IPV6]" lack a port. */
+	if (ipaddr_parse(text, &parsed.addr) || text[len - 1] == ']')
+		parsed.port = default_port;
+	return parsed;
+}
+
 static bool
 endpoint_value_parse(const struct conf_key *key, struct conf *conf,
     const char *text, char cause[CONF_CAUSE_MAX])
 {
 	struct endpoint *endpoint = field(key, conf), parsed = {0};
-	char full[ENDPOINT_STRLEN];
 
 	if (text[0] == '\0') {
 		*endpoint = parsed;
@@ -366,12 +402,7 @@ endpoint_value_parse(const struct conf_key *key, struct conf *conf,
 	if (text[0] == '/')
 		return conf_cause(
 		    cause, "UNIX sockets are not supported; use ADDRESS:PORT");
-	snprintf(full, sizeof(full), "%s%s",
-	    text[0] == ':' && text[1] != ':' ? "0.0.0.0" : "", text);
-	/* Use the key's port if the text is only an address. */
-	if (strlen(text) < sizeof(full) && endpoint_parse(full, &parsed) &&
-	    (ipaddr_parse(text, &parsed.addr) || text[strlen(text) - 1] == ']'))
-		parsed.port = key->port;
+	parsed = endpoint_with_defaults(text, key->port);
 	if (parsed.port == 0)
 		return conf_cause(cause,
 		    "\"%.64s\" is not an IP address and port (example: "
@@ -608,15 +639,19 @@ const struct conf_type conf_type_word = {
     .parse = word_parse, .print = word_print};
 
 static bool
+is_label_character(unsigned char c)
+{
+	return isascii(c) && (isalnum(c) || c == '-' || c == '_');
+}
+
+static bool
 host_label_check(const char *label, size_t len)
 {
 	if (len == 0 || len > LABEL_MAX || label[0] == '-' ||
 	    label[len - 1] == '-')
 		return false;
 	for (size_t i = 0; i < len; i++)
-		if (!isascii((unsigned char)label[i]) ||
-		    (!isalnum((unsigned char)label[i]) && label[i] != '-' &&
-			label[i] != '_'))
+		if (!is_label_character((unsigned char)label[i]))
 			return false;
 	return true;
 }
@@ -653,27 +688,38 @@ host_check(const char *host, char cause[CONF_CAUSE_MAX])
 			return conf_cause(
 			    cause, "\"%.64s\" is not a host name", host);
 		label += len;
-	} while (*label++ == '.' && *label != '\0');
+		if (*label == '.')
+			label++;
+	} while (*label != '\0');
 	return true;
 }
 
-/*
- * An address with a zone ("%") is not parsed. It leaves "at" zero, and so gets
- * the message about link-local addresses.
- */
+/* IPv6 has brackets, or several colons with only hex digits before them. */
+static bool
+is_meant_as_ipv6(const char *text)
+{
+	const bool several_colons = strchr(text, ':') != strrchr(text, ':');
+
+	return text[0] == '[' ||
+	    (several_colons &&
+		text[strspn(text, "0123456789abcdefABCDEF")] == ':');
+}
+
 static bool
 peer_check_ipv6(const char *text, char cause[CONF_CAUSE_MAX])
 {
+	const bool has_zone = strchr(text, '%') != NULL;
+	const bool has_port = strstr(text, "]:") != NULL;
 	struct endpoint at = {0};
 
-	if (strchr(text, '%') == NULL &&
-	    (!endpoint_parse(text, &at) ||
-		(at.port == 0 && strstr(text, "]:") != NULL)))
+	if (!has_zone &&
+	    (!endpoint_parse(text, &at) || (has_port && at.port == 0)))
 		return conf_cause(cause,
 		    "\"%.64s\" is not an IPv6 address, or one in brackets with a "
 		    "port (example: [2001:db8::1]:6783)",
 		    text);
-	if (!ipaddr_is_unicast(at.addr) || ipaddr_needs_zone(at.addr))
+	if (has_zone || !ipaddr_is_unicast(at.addr) ||
+	    ipaddr_needs_zone(at.addr))
 		return conf_cause(cause,
 		    "\"%.64s\": a peer needs a unicast address that is not "
 		    "link-local",
@@ -690,10 +736,7 @@ peer_check(const char *text, char cause[CONF_CAUSE_MAX])
 	size_t len = colon == NULL ? strlen(text) : (size_t)(colon - text);
 	uint32_t port;
 
-	/* IPv6 has brackets, or several colons with hex digits before them. */
-	if (text[0] == '[' ||
-	    (colon != strrchr(text, ':') &&
-		strspn(text, "0123456789abcdefABCDEF") == len))
+	if (is_meant_as_ipv6(text))
 		return peer_check_ipv6(text, cause);
 	if (len == 0)
 		return conf_cause(
@@ -819,7 +862,7 @@ static bool
 subnets_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	struct ipnet net, *list = (void *)((char *)conf + key->offset);
+	struct ipnet net, *list = field(key, conf);
 	size_t *n = (void *)((char *)conf + key->count);
 
 	if (!conf_net_parse(text, &net, cause))
@@ -849,8 +892,7 @@ static void
 subnets_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
-	const struct ipnet *list =
-	    (const void *)((const char *)conf + key->offset);
+	const struct ipnet *list = field_const(key, conf);
 	char buf[IPNET_STRLEN];
 
 	fprintf(out, list[item].family == AF_INET ? "%s" : "\"%s\"",

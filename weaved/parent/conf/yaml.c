@@ -11,6 +11,8 @@
 
 #include "weaved/parent/conf/key.h"
 
+#define UTF8_BOM "\xef\xbb\xbf" /* byte-order mark */
+
 /* buffer size for the items of a list, joined by commas, bytes */
 #define JOINED_MAX ((CONF_SEEDS_MAX + 1) * PEERNAME_STRLEN)
 
@@ -47,9 +49,10 @@ static const struct conf_key *key_read(struct reader *);
 static int value_read(struct reader *, const struct conf_key *, size_t);
 static int list_read(struct reader *, const struct conf_key *);
 static const char *scalar_text(struct reader *, const struct conf_key *);
-static int value_set(
-    struct reader *, const struct conf_key *, const char *, bool);
+static int value_set(struct reader *, const struct conf_key *, const char *);
 static bool scalar_is_null(const yaml_event_t *);
+static int item_next(struct reader *, const struct conf_key *, const char **);
+static int list_read_joined(struct reader *, const struct conf_key *);
 
 int
 conf_yaml_parse(struct conf *conf, const char *file, const char *data,
@@ -61,8 +64,7 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	    .len = len,
 	    .error = error};
 	const char *nul = len == 0 ? NULL : memchr(data, '\0', len);
-	size_t bom_len =
-	    len >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+	const size_t bom_len = strlen(UTF8_BOM);
 	int status;
 
 	if (is_utf16(data, len))
@@ -84,8 +86,10 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	 * Skip a byte-order mark, because libyaml counts it as indentation of
 	 * the first line.
 	 */
-	r.data += bom_len;
-	r.len -= bom_len;
+	if (len >= bom_len && memcmp(data, UTF8_BOM, bom_len) == 0) {
+		r.data += bom_len;
+		r.len -= bom_len;
+	}
 	yaml_parser_set_input_string(
 	    &r.parser, (const unsigned char *)r.data, r.len);
 	status = stream_read(&r);
@@ -146,6 +150,7 @@ is_control(const struct reader *r, size_t offset)
 
 	if (offset >= r->len || at[0] == '\t' || at[0] == '\n' || at[0] == '\r')
 		return false;
+	/* The controls U+0080 to U+009F are C2 80 to C2 9F in UTF-8. */
 	return at[0] < ' ' || at[0] == 0x7f ||
 	    (at[0] == 0xc2 && offset + 1 < r->len && at[1] < 0xa0);
 }
@@ -204,7 +209,8 @@ line_of_byte(const struct reader *r, size_t offset)
 	size_t line = 1;
 
 	for (size_t i = 0; i < offset && i < r->len; i++)
-		line += r->data[i] == '\n';
+		if (r->data[i] == '\n')
+			line++;
 	return line;
 }
 
@@ -358,19 +364,23 @@ key_read(struct reader *r)
 static int
 value_read(struct reader *r, const struct conf_key *key, size_t line)
 {
+	const char *text;
+
 	switch (r->event.type) {
 	case YAML_SCALAR_EVENT:
 		if (scalar_is_null(&r->event))
 			return reader_fail(r, line,
 			    "%s: no value; remove the line to use the default",
 			    key->name);
-		return value_set(r, key, scalar_text(r, key), false);
+		text = scalar_text(r, key);
+		return text == NULL ? -1 : value_set(r, key, text);
 	case YAML_SEQUENCE_START_EVENT:
 		if (!key->type->list && !key->type->commas)
 			return reader_fail(r, line,
 			    "%s: must be a single value, not a list",
 			    key->name);
-		return list_read(r, key);
+		return key->type->list ? list_read(r, key)
+				       : list_read_joined(r, key);
 	default:
 		return reader_fail(r, reader_line(r),
 		    "%s: must be a %s, not a mapping", key->name,
@@ -378,40 +388,64 @@ value_read(struct reader *r, const struct conf_key *key, size_t line)
 	}
 }
 
-/* Reads the items of a list, and joins them if the key wants commas. */
+/*
+ * Sets *item to the text of the list's next item, or to NULL at the list's end.
+ */
+static int
+item_next(struct reader *r, const struct conf_key *key, const char **item)
+{
+	*item = NULL;
+	if (reader_next(r) == -1)
+		return -1;
+	if (r->event.type == YAML_SEQUENCE_END_EVENT)
+		return 0;
+	if (r->event.type != YAML_SCALAR_EVENT)
+		return reader_fail(r, reader_line(r),
+		    "%s: an item must be a single value; write a "
+		    "port without a space, as in host:6783",
+		    key->name);
+	if (scalar_is_null(&r->event))
+		return reader_fail(
+		    r, reader_line(r), "%s: empty item; remove it", key->name);
+	*item = scalar_text(r, key);
+	return *item == NULL ? -1 : 0;
+}
+
+/* Reads a list for a key that parses one item at a time. */
 static int
 list_read(struct reader *r, const struct conf_key *key)
+{
+	char cause[CONF_CAUSE_MAX];
+	const char *item;
+
+	key->type->clear(key, r->conf);
+	while (item_next(r, key, &item) == 0) {
+		if (item == NULL)
+			return 0;
+		if (!conf_key_parse(key, r->conf, item, cause))
+			return reader_fail(
+			    r, reader_line(r), "%s: %s", key->name, cause);
+	}
+	return -1;
+}
+
+/* Reads a list for a key that parses all items at once, joined by commas. */
+static int
+list_read_joined(struct reader *r, const struct conf_key *key)
 {
 	char joined[JOINED_MAX] = "";
 	const char *item;
 
-	if (key->type->list)
-		key->type->clear(key, r->conf);
-	for (;;) {
-		if (reader_next(r) == -1)
-			return -1;
-		if (r->event.type == YAML_SEQUENCE_END_EVENT)
-			break;
-		if (r->event.type != YAML_SCALAR_EVENT)
-			return reader_fail(r, reader_line(r),
-			    "%s: an item must be a single value; write a "
-			    "port without a space, as in host:6783",
-			    key->name);
-		if (scalar_is_null(&r->event))
-			return reader_fail(r, reader_line(r),
-			    "%s: empty item; remove it", key->name);
-		if ((item = scalar_text(r, key)) == NULL ||
-		    (key->type->list && value_set(r, key, item, true) == -1))
-			return -1;
-		if (key->type->list)
-			continue;
+	while (item_next(r, key, &item) == 0) {
+		if (item == NULL)
+			return value_set(r, key, joined);
 		if (joined[0] != '\0')
 			strlcat(joined, ",", sizeof(joined));
 		if (strlcat(joined, item, sizeof(joined)) >= sizeof(joined))
 			return reader_fail(
 			    r, reader_line(r), "%s: too many items", key->name);
 	}
-	return key->type->list ? 0 : value_set(r, key, joined, false);
+	return -1;
 }
 
 /* Returns the text of the current scalar, or NULL after reporting an error. */
@@ -426,20 +460,13 @@ scalar_text(struct reader *r, const struct conf_key *key)
 	return NULL;
 }
 
-/*
- * Sets the key's whole value, or adds one item to its list. "text" is NULL if
- * scalar_text() has already reported an error.
- */
+/* Sets the key's whole value. */
 static int
-value_set(
-    struct reader *r, const struct conf_key *key, const char *text, bool item)
+value_set(struct reader *r, const struct conf_key *key, const char *text)
 {
 	char cause[CONF_CAUSE_MAX];
 
-	if (text == NULL)
-		return -1;
-	if (item ? conf_key_parse(key, r->conf, text, cause)
-		 : conf_key_set(key, r->conf, text, ",", cause))
+	if (conf_key_set(key, r->conf, text, ",", cause))
 		return 0;
 	return reader_fail(r, reader_line(r), "%s: %s", key->name, cause);
 }
