@@ -52,6 +52,7 @@ static void accept_theirs(struct esp_peers *, struct esp_peer *);
 static void begin_peer(struct esp_peers *, struct esp_peer *);
 static bool is_shared(const struct esp_peers *, const struct esp_peer *);
 static void end_peer(struct esp_peers *, struct esp_peer *);
+static bool matches_session(struct esp_peers *, const struct imsg_esp_start *);
 
 struct esp_peers *
 esp_peers_new(
@@ -130,19 +131,26 @@ make_offer(struct esp_peers *peers, struct esp_peer *peer)
 	peer->in[0] = peer->offer.spi;
 }
 
-bool
-esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
+/* Returns true unless the request names a session that is not this peer's. */
+static bool
+matches_session(struct esp_peers *peers, const struct imsg_esp_start *start)
 {
 	const struct session *session =
 	    sessions_find(peers->sessions, start->session);
+
+	if (start->trusted || start->session == 0)
+		return true;
+	return session != NULL && session->peer == start->peer &&
+	    ipaddr_equal(session->addr, ipaddr_from_ipv4(start->remote));
+}
+
+bool
+esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
+{
 	struct esp_peer *peer = NULL;
 
-	/* The connection must be new, and match the session that it names. */
 	if (find_peer(peers, start->conn) != NULL ||
-	    (!start->trusted && start->session != 0 &&
-		(session == NULL || session->peer != start->peer ||
-		    !ipaddr_equal(
-			session->addr, ipaddr_from_ipv4(start->remote)))))
+	    !matches_session(peers, start))
 		return false;
 	/*
 	 * Ignore a request to trust a peer outside trusted-subnets. The engine
@@ -212,11 +220,14 @@ accept_theirs(struct esp_peers *peers, struct esp_peer *peer)
 	struct session *session = sessions_find(peers->sessions, peer->session);
 
 	peer->theirs.spi = 0;
-	/* Version 2 has no session, and one key for the whole connection. */
-	if (session == NULL ? peer->out != 0 : session->keys.esp_used)
-		return;
-	if (session != NULL)
+	if (session != NULL) {
+		if (session->keys.esp_used)
+			return;
 		session->keys.esp_used = true;
+	} else if (peer->out != 0) {
+		/* Version 2 has no session, and one key for each connection. */
+		return;
+	}
 	install_key(peers, peer, false, &message);
 	peer->out = message.spi;
 }

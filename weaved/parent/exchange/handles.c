@@ -52,7 +52,8 @@ handles_used(const struct handles *handles)
 	size_t used = 0;
 
 	for (size_t i = 0; i < HANDLES_MAX; i++)
-		used += handle_at(handles, i)->id != 0;
+		if (handle_at(handles, i)->id != 0)
+			used++;
 	return used;
 }
 
@@ -78,8 +79,9 @@ handles_unfinished(const struct handles *handles, struct ipaddr addr)
 	size_t n = 0;
 
 	for (size_t i = 0; i < HANDLES_INBOUND_MAX; i++)
-		n += handle_at(handles, i)->id != 0 &&
-		    ipaddr_equal(handle_at(handles, i)->source, addr);
+		if (handle_at(handles, i)->id != 0 &&
+		    ipaddr_equal(handle_at(handles, i)->source, addr))
+			n++;
 	return n;
 }
 
@@ -132,10 +134,10 @@ handles_start(struct handles *handles, const struct kx_remote *remote,
 	    : wanted.addr;
 	handles_expire(handles, now);
 	*refused = PENALTY_ALL;
-	if (!penalty_may_start(&handles->penalty, wanted.unknown_src, now) ||
-	    (!wanted.outbound &&
-		handles_unfinished(handles, wanted.source) >=
-		    HANDLES_SOURCE_MAX))
+	if (!penalty_may_start(&handles->penalty, wanted.unknown_src, now))
+		return NULL;
+	if (!wanted.outbound &&
+	    handles_unfinished(handles, wanted.source) >= HANDLES_SOURCE_MAX)
 		return NULL;
 	if (charge)
 		verdict = handles_charge(handles, &wanted, now);

@@ -4,6 +4,10 @@
 #include "weaved/parent/exchange/kx2.h"
 #include "weaved/weaved.h"
 
+/* The first byte of the nonce of a peer's frame, which gives its direction. */
+#define NONCE_OUTBOUND 0x40 /* we have dialled the peer */
+#define NONCE_INBOUND 0xc0
+
 /* An unfinished key exchange. */
 struct exchange {
 	struct handle handle;
@@ -19,7 +23,11 @@ struct kx2 {
 
 static enum cause refusal_cause(enum penalty_verdict);
 static bool opens_frame(const struct kx2_peer *, const uint8_t *);
-static enum cause try_passwords(const struct kx2 *, const struct exchange *,
+static enum cause find_password(const struct kx2 *, const struct exchange *,
+    const struct kx2_peer *, uint8_t *, uint32_t *);
+static enum cause try_password(const struct exchange *, const struct kx2_peer *,
+    const struct password *, bool, uint8_t *);
+static enum cause authenticate(struct kx2 *, uint64_t, struct exchange *,
     const struct kx2_peer *, uint8_t *, uint32_t *);
 
 struct kx2 *
@@ -56,10 +64,11 @@ kx2_set_passwords(
 		password_free(keys->password[i]);
 		keys->password[i] = NULL;
 		keys->serial[i] = slots[i].serial;
-		if (slots[i].password != NULL)
-			done = (keys->password[i] = password_copy(
-				    slots[i].password)) != NULL &&
-			    done;
+		if (slots[i].password == NULL)
+			continue;
+		keys->password[i] = password_copy(slots[i].password);
+		if (keys->password[i] == NULL)
+			done = false;
 	}
 	penalty_reset(&keys->handles.penalty, slots[1].password != NULL);
 	return done;
@@ -161,11 +170,25 @@ opens_frame(const struct kx2_peer *peer, const uint8_t *session)
 	if (peer->frame_len < crypto_secretbox_MACBYTES ||
 	    peer->frame_len > KX2_FEATURES_MAX)
 		return false;
-	nonce[0] = peer->outbound ? 0x40 : 0xc0;
+	nonce[0] = peer->outbound ? NONCE_OUTBOUND : NONCE_INBOUND;
 	opened = crypto_secretbox_open_easy(
 		     plain, peer->frame, peer->frame_len, nonce, session) == 0;
 	sodium_memzero(plain, sizeof(plain));
 	return opened;
+}
+
+/* Derives the session key from one password, and tests it on the frame. */
+static enum cause
+try_password(const struct exchange *exchange, const struct kx2_peer *peer,
+    const struct password *password, bool newline, uint8_t *session)
+{
+	if (!kx2_derive_session(
+		exchange->secret, peer->key, password, newline, session))
+		return CAUSE_KEY;
+	if (peer->frame == NULL || opens_frame(peer, session))
+		return CAUSE_NONE;
+	sodium_memzero(session, KX2_LEN);
+	return CAUSE_PASSWORD;
 }
 
 /*
@@ -175,24 +198,45 @@ opens_frame(const struct kx2_peer *peer, const uint8_t *session)
  * with a newline, the router treats this newline as part of the password.
  */
 static enum cause
-try_passwords(const struct kx2 *keys, const struct exchange *exchange,
+find_password(const struct kx2 *keys, const struct exchange *exchange,
     const struct kx2_peer *peer, uint8_t *session, uint32_t *serial)
 {
-	/* Slot i / 2: first as the password was given, then the other way. */
-	for (size_t i = 0; i < 2 * PASSWORD_SLOTS; i++) {
-		const struct password *password = keys->password[i / 2];
+	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
+		const struct password *password = keys->password[i];
+		enum cause cause;
 
 		if (password == NULL)
 			continue;
-		*serial = keys->serial[i / 2];
-		if (!kx2_derive_session(exchange->secret, peer->key, password,
-			password->newline != (i % 2 == 1), session))
-			return CAUSE_KEY;
-		if (peer->frame == NULL || opens_frame(peer, session))
-			return CAUSE_NONE;
-		sodium_memzero(session, KX2_LEN);
+		*serial = keys->serial[i];
+		cause = try_password(
+		    exchange, peer, password, password->newline, session);
+		if (cause == CAUSE_PASSWORD)
+			cause = try_password(exchange, peer, password,
+			    !password->newline, session);
+		if (cause != CAUSE_PASSWORD)
+			return cause;
 	}
 	return CAUSE_PASSWORD;
+}
+
+/* Returns why the exchange fails, or CAUSE_NONE. */
+static enum cause
+authenticate(struct kx2 *keys, uint64_t now, struct exchange *exchange,
+    const struct kx2_peer *peer, uint8_t *session, uint32_t *serial)
+{
+	enum penalty_verdict verdict;
+
+	if (keys->password[0] == NULL)
+		return CAUSE_PASSWORD_NONE;
+	if (keys->frame_required && peer->frame == NULL)
+		return CAUSE_SPEAKS_FIRST;
+	if (exchange->handle.outbound && peer->frame != NULL) {
+		verdict =
+		    handles_charge(&keys->handles, &exchange->handle, now);
+		if (verdict != PENALTY_NONE)
+			return refusal_cause(verdict);
+	}
+	return find_password(keys, exchange, peer, session, serial);
 }
 
 enum cause
@@ -200,23 +244,13 @@ kx2_finish(struct kx2 *keys, uint64_t now, uint32_t id,
     const struct kx2_peer *peer, uint8_t session[KX2_LEN], uint32_t *serial)
 {
 	struct exchange *exchange = handles_find(&keys->handles, id, now);
-	enum penalty_verdict verdict = PENALTY_NONE;
 	enum cause refusal;
 
 	sodium_memzero(session, KX2_LEN);
 	*serial = 0;
 	if (exchange == NULL)
 		return CAUSE_HANDSHAKE_SLOW;
-	if (keys->password[0] == NULL)
-		refusal = CAUSE_PASSWORD_NONE;
-	else if (keys->frame_required && peer->frame == NULL)
-		refusal = CAUSE_SPEAKS_FIRST;
-	else if (exchange->handle.outbound && peer->frame != NULL &&
-	    (verdict = handles_charge(
-		 &keys->handles, &exchange->handle, now)) != PENALTY_NONE)
-		refusal = refusal_cause(verdict);
-	else
-		refusal = try_passwords(keys, exchange, peer, session, serial);
+	refusal = authenticate(keys, now, exchange, peer, session, serial);
 	handles_end(
 	    &keys->handles, &exchange->handle, refusal == CAUSE_NONE, now);
 	return refusal;

@@ -43,15 +43,27 @@ _Static_assert(CPACE_ISK_LEN == KX3_HASH_LEN, "hashes");
 _Static_assert(HKDF_KEY_LEN == KX3_KEY_LEN, "keys");
 _Static_assert(crypto_auth_hmacsha256_BYTES == KX3_TAG_LEN, "tags");
 
-/*
- * One slot of the responder's answer: the share and the tag for one of its
- * passwords. The pointers lead into the frame.
- */
-struct slot {
-	const uint8_t *share;
-	const uint8_t *tag;
-	/* associated data: number of slots, index of this slot */
-	uint8_t data[2];
+/* The responder's frame. Only the first "count" slots are sent. */
+struct answer {
+	uint8_t count;
+	struct slot {
+		uint8_t share[KX3_SHARE_LEN];
+		uint8_t tag[KX3_TAG_LEN];
+	} slots[KX3_SLOTS_MAX];
+};
+
+/* The initiator's second frame. */
+struct confirmation {
+	uint8_t slot; /* index of the answer's slot that has matched */
+	uint8_t tag[KX3_TAG_LEN];
+};
+
+_Static_assert(sizeof(struct answer) == KX3_ANSWER_MAX, "no padding");
+_Static_assert(sizeof(struct confirmation) == KX3_CONFIRM_LEN, "no padding");
+
+enum tag_sender {
+	FROM_INITIATOR,
+	FROM_RESPONDER
 };
 
 static enum kx3_result result_of(enum penalty_verdict);
@@ -61,7 +73,7 @@ static void make_sid(struct run *, const struct imsg_kx3_start *);
 static void hash_frames(
     crypto_hash_sha512_state *, const char *, const struct imsg_kx3_start *);
 static void transcript_end(
-    crypto_hash_sha512_state, const uint8_t *, size_t, uint8_t[KX3_HASH_LEN]);
+    crypto_hash_sha512_state, const struct answer *, uint8_t[KX3_HASH_LEN]);
 static void make_generator(
     const struct kx3 *, const struct run *, size_t, uint8_t[CPACE_LEN]);
 static enum kx3_result start_outbound(
@@ -69,18 +81,20 @@ static enum kx3_result start_outbound(
 static enum kx3_result start_inbound(
     struct kx3 *, const struct run *, struct exchange *, struct opening *);
 static size_t make_shares(const struct kx3 *, const struct run *,
-    struct exchange *, uint8_t[KX3_SLOTS_MAX][CPACE_LEN], uint8_t *);
+    struct exchange *, uint8_t[KX3_SLOTS_MAX][CPACE_LEN], struct answer *);
 static bool make_prk(const struct exchange *, const uint8_t *, const uint8_t *,
-    const struct slot *, uint8_t[HKDF_KEY_LEN]);
+    const struct answer *, uint8_t, uint8_t[HKDF_KEY_LEN]);
 static void make_tag(uint8_t[KX3_TAG_LEN], const uint8_t[HKDF_KEY_LEN],
-    const uint8_t[KX3_HASH_LEN], bool, uint8_t);
+    const uint8_t[KX3_HASH_LEN], enum tag_sender, uint8_t);
 static void make_keys(struct kx3_keys *, const struct outcome *);
-static struct slot slot_at(const uint8_t *, uint8_t);
+static uint32_t answer_len(const struct answer *);
 static enum kx3_result finish_outbound(struct exchange *,
     const struct imsg_kx3_finish *, struct outcome *, uint8_t[KX3_CONFIRM_LEN]);
 static enum kx3_result finish_inbound(
     struct exchange *, const struct imsg_kx3_finish *, struct outcome *);
 static uint32_t begin_session(struct kx3 *, const struct outcome *, uint64_t);
+static bool make_host_secret(const struct kx3 *, struct exchange *);
+static bool has_host_keys(const struct exchange *);
 
 struct kx3 *
 kx3_new(uint64_t name, const char *mesh)
@@ -212,18 +226,20 @@ struct exchange *
 kx3_find_exchange(struct kx3 *kx3, uint32_t id, bool session, uint64_t now)
 {
 	struct exchange *exchange = handles_find(&kx3->handles, id, now);
+	bool is_reauth;
 
-	return exchange != NULL && (exchange->session != 0) == session
-	    ? exchange
-	    : NULL;
+	if (exchange == NULL)
+		return NULL;
+	is_reauth = exchange->session != 0;
+	return is_reauth == session ? exchange : NULL;
 }
 
 static enum kx3_result
 result_of(enum penalty_verdict verdict)
 {
-	return verdict == PENALTY_NONE  ? KX3_DONE
-	    : verdict == PENALTY_SOURCE ? KX3_FAILURES
-					: KX3_BUSY;
+	if (verdict == PENALTY_NONE)
+		return KX3_DONE;
+	return verdict == PENALTY_SOURCE ? KX3_FAILURES : KX3_BUSY;
 }
 
 /*
@@ -237,6 +253,7 @@ run_from_message(
 	const uint8_t *ours, *theirs;
 	struct hello hello[2];
 	size_t own = start->outbound ? HELLO_INITIATOR : HELLO_RESPONDER;
+	size_t peer = start->outbound ? HELLO_RESPONDER : HELLO_INITIATOR;
 
 	memset(run, 0, sizeof(*run));
 	if (start->outbound > 1 || start->secondary > 1)
@@ -247,10 +264,10 @@ run_from_message(
 			start->hello[i], start->hello_len[i], &hello[i]) ||
 		    hello[i].role != i)
 			return KX3_MALFORMED;
-	if (hello[own].name != kx3->name || hello[!own].name == kx3->name)
+	if (hello[own].name != kx3->name || hello[peer].name == kx3->name)
 		return KX3_NAME;
 	ours = hello_key(start->hello[own], start->hello_len[own]);
-	theirs = hello_key(start->hello[!own], start->hello_len[!own]);
+	theirs = hello_key(start->hello[peer], start->hello_len[peer]);
 	if (ours != NULL && theirs != NULL) {
 		if (memcmp(ours, kx3->key, KX3_KEY_LEN) != 0 ||
 		    sodium_is_zero(ours, KX3_KEY_LEN) ||
@@ -260,7 +277,7 @@ run_from_message(
 	}
 	run->remote.addr = start->addr;
 	run->remote.outbound = start->outbound;
-	run->peer = hello[!own].name;
+	run->peer = hello[peer].name;
 	run->slot = start->secondary;
 	run->share = start->share;
 	run->aegis =
@@ -314,16 +331,19 @@ kx3_run_channel(const struct kx3 *kx3, struct run *run)
 
 /* Finishes the transcript hash with the shares of all slots in the answer. */
 static void
-transcript_end(crypto_hash_sha512_state state, const uint8_t *answer,
-    size_t slots, uint8_t th[KX3_HASH_LEN])
+transcript_end(crypto_hash_sha512_state state, const struct answer *answer,
+    uint8_t th[KX3_HASH_LEN])
 {
-	uint8_t shares[1 + KX3_SLOTS_MAX * CPACE_LEN];
+	struct {
+		uint8_t count;
+		uint8_t shares[KX3_SLOTS_MAX][CPACE_LEN];
+	} hashed;
 
-	shares[0] = answer[0];
-	for (size_t i = 0; i < slots; i++)
-		memcpy(shares + 1 + i * CPACE_LEN,
-		    slot_at(answer, (uint8_t)i).share, CPACE_LEN);
-	cpace_hash(&state, shares, 1 + slots * CPACE_LEN);
+	hashed.count = answer->count;
+	for (size_t i = 0; i < answer->count; i++)
+		memcpy(hashed.shares[i], answer->slots[i].share, CPACE_LEN);
+	cpace_hash(&state, (const uint8_t *)&hashed,
+	    sizeof(hashed.count) + hashed.count * sizeof(hashed.shares[0]));
 	crypto_hash_sha512_final(&state, th);
 }
 
@@ -338,14 +358,32 @@ make_generator(const struct kx3 *kx3, const struct run *run, size_t slot,
 	cpace_generator(generator, prs, channel, sid);
 }
 
-static struct slot
-slot_at(const uint8_t *answer, uint8_t index)
+static uint32_t
+answer_len(const struct answer *answer)
 {
-	const uint8_t *p =
-	    answer + 1 + (size_t)index * (KX3_SHARE_LEN + KX3_TAG_LEN);
-	struct slot slot = {p, p + KX3_SHARE_LEN, {answer[0], index}};
+	return (uint32_t)(offsetof(struct answer, slots) +
+	    answer->count * sizeof(struct slot));
+}
 
-	return slot;
+/*
+ * Sets exchange->ss to the X25519 secret of our host key and the peer's, for
+ * make_prk(). Returns false if the peer's key is invalid.
+ */
+static bool
+make_host_secret(const struct kx3 *kx3, struct exchange *exchange)
+{
+	uint8_t point[KX3_KEY_LEN];
+
+	if (crypto_sign_ed25519_pk_to_curve25519(point, exchange->key) != 0)
+		return false;
+	return crypto_scalarmult(exchange->ss, kx3->secrets->x25519, point) ==
+	    0;
+}
+
+static bool
+has_host_keys(const struct exchange *exchange)
+{
+	return !sodium_is_zero(exchange->key, KX3_KEY_LEN);
 }
 
 enum kx3_result
@@ -353,7 +391,6 @@ kx3_run_begin(struct kx3 *kx3, const struct run *run, uint64_t now,
     struct opening *opening)
 {
 	enum penalty_verdict refused;
-	uint8_t point[KX3_KEY_LEN];
 	struct exchange *exchange;
 	enum kx3_result result;
 
@@ -368,16 +405,12 @@ kx3_run_begin(struct kx3 *kx3, const struct run *run, uint64_t now,
 	exchange->aegis = run->aegis;
 	memcpy(exchange->sid, run->sid, sizeof(exchange->sid));
 	memcpy(exchange->key, run->key, sizeof(exchange->key));
-	/* With host keys, "ss" is their X25519 secret; see make_prk(). */
-	if (!sodium_is_zero(run->key, KX3_KEY_LEN) &&
-	    (crypto_sign_ed25519_pk_to_curve25519(point, run->key) != 0 ||
-		crypto_scalarmult(exchange->ss, kx3->secrets->x25519, point) !=
-		    0))
+	if (has_host_keys(exchange) && !make_host_secret(kx3, exchange))
 		result = KX3_SHARE;
+	else if (run->remote.outbound)
+		result = start_outbound(kx3, run, exchange, opening);
 	else
-		result = run->remote.outbound
-		    ? start_outbound(kx3, run, exchange, opening)
-		    : start_inbound(kx3, run, exchange, opening);
+		result = start_inbound(kx3, run, exchange, opening);
 	opening->handle = exchange->handle.id;
 	if (result != KX3_DONE) {
 		handles_cancel(&kx3->handles, exchange->handle.id);
@@ -438,7 +471,7 @@ start_outbound(struct kx3 *kx3, const struct run *run,
 static size_t
 make_shares(const struct kx3 *kx3, const struct run *run,
     struct exchange *exchange, uint8_t scalars[KX3_SLOTS_MAX][CPACE_LEN],
-    uint8_t *answer)
+    struct answer *answer)
 {
 	uint8_t generator[CPACE_LEN];
 	size_t n = 0;
@@ -448,13 +481,12 @@ make_shares(const struct kx3 *kx3, const struct run *run,
 			continue;
 		make_generator(kx3, run, i, generator);
 		crypto_core_ristretto255_scalar_random(scalars[n]);
-		if (!cpace_share(answer + 1 + n * (KX3_SHARE_LEN + KX3_TAG_LEN),
-			scalars[n], generator))
+		if (!cpace_share(answer->slots[n].share, scalars[n], generator))
 			break;
 		exchange->serial[n++] = kx3->serial[i];
 	}
 	sodium_memzero(generator, sizeof(generator));
-	answer[0] = (uint8_t)n;
+	answer->count = (uint8_t)n;
 	return n;
 }
 
@@ -466,7 +498,8 @@ static enum kx3_result
 start_inbound(struct kx3 *kx3, const struct run *run, struct exchange *exchange,
     struct opening *opening)
 {
-	uint8_t scalars[KX3_SLOTS_MAX][CPACE_LEN], *answer = opening->frame;
+	uint8_t scalars[KX3_SLOTS_MAX][CPACE_LEN];
+	struct answer *answer = (struct answer *)opening->frame;
 	crypto_hash_sha512_state state = run->transcript;
 	bool ok = true;
 
@@ -474,22 +507,18 @@ start_inbound(struct kx3 *kx3, const struct run *run, struct exchange *exchange,
 	exchange->slots =
 	    (uint8_t)make_shares(kx3, run, exchange, scalars, answer);
 	cpace_hash(&state, run->share, CPACE_LEN);
-	transcript_end(state, answer, exchange->slots, exchange->th);
+	transcript_end(state, answer, exchange->th);
 	for (uint8_t i = 0; i < exchange->slots; i++) {
-		struct slot slot = slot_at(answer, i);
-
-		ok = make_prk(exchange, scalars[i], run->share, &slot,
-			 exchange->prk[i]) &&
-		    ok;
-		/* This is slot.tag, without the const. */
-		make_tag(answer + (slot.tag - answer), exchange->prk[i],
-		    exchange->th, false, i);
+		if (!make_prk(exchange, scalars[i], run->share, answer, i,
+			exchange->prk[i]))
+			ok = false;
+		make_tag(answer->slots[i].tag, exchange->prk[i], exchange->th,
+		    FROM_RESPONDER, i);
 	}
 	sodium_memzero(scalars, sizeof(scalars));
 	if (exchange->slots == 0)
 		return KX3_PASSWORD;
-	opening->len =
-	    1 + exchange->slots * (uint32_t)(KX3_SHARE_LEN + KX3_TAG_LEN);
+	opening->len = answer_len(answer);
 	return ok ? KX3_DONE : KX3_SHARE;
 }
 
@@ -499,32 +528,30 @@ start_inbound(struct kx3 *kx3, const struct run *run, struct exchange *exchange,
  */
 static bool
 make_prk(const struct exchange *exchange, const uint8_t *scalar,
-    const uint8_t *peer_share, const struct slot *slot,
+    const uint8_t *peer_share, const struct answer *answer, uint8_t index,
     uint8_t prk[HKDF_KEY_LEN])
 {
+	const uint8_t associated[] = {answer->count, index};
 	const struct cpace_transcript transcript = {
 	    {exchange->sid, KX3_SID_LEN}, exchange->share, {NULL, 0},
-	    slot->share, {slot->data, sizeof(slot->data)}};
+	    answer->slots[index].share, {associated, sizeof(associated)}};
 	uint8_t isk[CPACE_ISK_LEN + KX3_KEY_LEN];
 	bool ok = cpace_session(isk, scalar, peer_share, &transcript);
 
 	memcpy(isk + CPACE_ISK_LEN, exchange->ss, KX3_KEY_LEN);
 	hkdf_extract(prk, isk,
-	    sodium_is_zero(exchange->key, KX3_KEY_LEN) ? CPACE_ISK_LEN
-						       : sizeof(isk),
+	    has_host_keys(exchange) ? sizeof(isk) : CPACE_ISK_LEN,
 	    exchange->sid, KX3_SID_LEN);
 	sodium_memzero(isk, sizeof(isk));
 	return ok;
 }
 
-/*
- * Makes the tag that the initiator, or else the responder, sends for the slot
- * "index" of the answer.
- */
+/* Makes the tag that one side sends for the slot "index" of the answer. */
 static void
 make_tag(uint8_t tag[KX3_TAG_LEN], const uint8_t prk[HKDF_KEY_LEN],
-    const uint8_t th[KX3_HASH_LEN], bool initiator, uint8_t index)
+    const uint8_t th[KX3_HASH_LEN], enum tag_sender sender, uint8_t index)
 {
+	const bool initiator = sender == FROM_INITIATOR;
 	const uint8_t end[2] = {initiator ? 'A' : 'B', index};
 	crypto_auth_hmacsha256_state state;
 	uint8_t key[KX3_KEY_LEN];
@@ -623,9 +650,11 @@ kx3_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish, uint64_t now,
 		return;
 	finished->result =
 	    kx3_run_end(kx3, exchange, finish, now, &outcome, finished->frame);
-	if (finished->result == KX3_DONE &&
-	    (finished->session = begin_session(kx3, &outcome, now)) == 0)
-		finished->result = KX3_BUSY;
+	if (finished->result == KX3_DONE) {
+		finished->session = begin_session(kx3, &outcome, now);
+		if (finished->session == 0)
+			finished->result = KX3_BUSY;
+	}
 	if (finished->result == KX3_DONE) {
 		finished->slot = outcome.slot;
 		finished->serial = outcome.serial;
@@ -648,38 +677,41 @@ finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
     struct outcome *outcome, uint8_t out[KX3_CONFIRM_LEN])
 {
 	uint8_t prk[HKDF_KEY_LEN], tag[KX3_TAG_LEN], *th = outcome->th;
-	const uint8_t *answer = finish->frame;
-	uint8_t slots = answer[0], match = KX3_SLOTS_MAX; /* none yet */
-	bool shares_valid = true;
+	const struct answer *answer = (const struct answer *)finish->frame;
+	struct confirmation *confirmation = (struct confirmation *)out;
+	bool shares_valid = true, matched = false;
+	uint8_t match = 0;
 
-	if (finish->len < 1 || slots < 1 || slots > KX3_SLOTS_MAX ||
-	    finish->len != 1u + slots * (KX3_SHARE_LEN + KX3_TAG_LEN))
+	if (answer->count < 1 || answer->count > KX3_SLOTS_MAX ||
+	    finish->len != answer_len(answer))
 		return KX3_MALFORMED;
-	transcript_end(exchange->transcript, answer, slots, th);
-	for (uint8_t i = 0; i < slots; i++) {
-		struct slot slot = slot_at(answer, i);
+	transcript_end(exchange->transcript, answer, th);
+	for (uint8_t i = 0; i < answer->count; i++) {
+		const struct slot *slot = &answer->slots[i];
 
-		shares_valid = make_prk(exchange, exchange->scalar, slot.share,
-				   &slot, prk) &&
-		    shares_valid;
-		make_tag(tag, prk, th, false, i);
-		if (sodium_memcmp(tag, slot.tag, sizeof(tag)) == 0 &&
-		    match == KX3_SLOTS_MAX) {
+		if (!make_prk(exchange, exchange->scalar, slot->share, answer,
+			i, prk))
+			shares_valid = false;
+		make_tag(tag, prk, th, FROM_RESPONDER, i);
+		if (sodium_memcmp(tag, slot->tag, sizeof(tag)) == 0 &&
+		    !matched) {
+			matched = true;
 			match = i;
 			memcpy(outcome->prk, prk, sizeof(prk));
 		}
 	}
-	if (shares_valid && match < slots) {
+	if (shares_valid && matched) {
 		outcome->slot = match;
 		outcome->serial = exchange->serial[0];
-		out[0] = match;
-		make_tag(out + 1, outcome->prk, th, true, match);
+		confirmation->slot = match;
+		make_tag(
+		    confirmation->tag, outcome->prk, th, FROM_INITIATOR, match);
 	}
 	sodium_memzero(prk, sizeof(prk));
 	sodium_memzero(tag, sizeof(tag));
 	if (!shares_valid)
 		return KX3_SHARE;
-	return match < slots ? KX3_DONE : KX3_PASSWORD;
+	return matched ? KX3_DONE : KX3_PASSWORD;
 }
 
 /* Checks the peer's confirmation and, if it is right, completes *outcome. */
@@ -687,13 +719,16 @@ static enum kx3_result
 finish_inbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
     struct outcome *outcome)
 {
-	uint8_t tag[KX3_TAG_LEN], index = finish->frame[0];
+	const struct confirmation *confirmation =
+	    (const struct confirmation *)finish->frame;
+	uint8_t tag[KX3_TAG_LEN], index = confirmation->slot;
 	bool matches;
 
 	if (finish->len != KX3_CONFIRM_LEN || index >= exchange->slots)
 		return KX3_MALFORMED;
-	make_tag(tag, exchange->prk[index], exchange->th, true, index);
-	matches = sodium_memcmp(tag, finish->frame + 1, sizeof(tag)) == 0;
+	make_tag(
+	    tag, exchange->prk[index], exchange->th, FROM_INITIATOR, index);
+	matches = sodium_memcmp(tag, confirmation->tag, sizeof(tag)) == 0;
 	sodium_memzero(tag, sizeof(tag));
 	if (!matches)
 		return KX3_PASSWORD;

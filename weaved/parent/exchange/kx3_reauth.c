@@ -89,7 +89,8 @@ kx3_reauth_start(struct kx3 *kx3, const struct imsg_reauth_start *start,
 	}
 	session->last_attempt = started->count = count;
 	reauth_fill_run(kx3, session, count, start->share, &run);
-	run.slot = start->secondary != 0 && kx3->secrets->has[1];
+	/* Use the secondary password only if we still have one. */
+	run.slot = start->secondary != 0 && kx3->secrets->has[1] ? 1 : 0;
 	started->result = kx3_run_begin(kx3, &run, now, &opening);
 	started->handle = opening.handle;
 	started->len = opening.len;

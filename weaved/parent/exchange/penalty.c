@@ -8,6 +8,12 @@
  * enough for PENALTY_RATE failures at once
  */
 #define BURST (PENALTY_RATE * INTERVAL)
+/*
+ * Unknown sources get only a part of BURST. Those that have failed before get
+ * even less, so that they leave some of it to new ones.
+ */
+#define BURST_UNKNOWN (BURST / 2)
+#define BURST_UNKNOWN_FAILING (BURST / 4)
 
 static struct penalty_source *source_bucket(
     struct penalty *, struct ipaddr, bool);
@@ -39,7 +45,7 @@ source_last_used(const struct penalty_source *source)
 static struct penalty_source *
 source_bucket(struct penalty *penalty, struct ipaddr addr, bool outbound)
 {
-	uint32_t hash = ipaddr_hash(addr, penalty->seed) + outbound;
+	uint32_t hash = ipaddr_hash(addr, penalty->seed) + (outbound ? 1 : 0);
 
 	return penalty->sources[hash % PENALTY_SETS];
 }
@@ -126,7 +132,8 @@ penalty_may_start(struct penalty *penalty, bool unknown_src, uint64_t now)
 		return false;
 	}
 	penalty->starts++;
-	penalty->unknown_src_starts += unknown_src;
+	if (unknown_src)
+		penalty->unknown_src_starts++;
 	return true;
 }
 
@@ -158,12 +165,9 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 
 	if (source->failures > 0 && now - source->failed_at > PENALTY_FORGET)
 		source->failures = 0;
-	/*
-	 * Unknown sources that keep failing must leave part of PENALTY_RATE to
-	 * new ones.
-	 */
 	if (unknown_src)
-		most = source->failures > 0 ? BURST / 4 : BURST / 2;
+		most = source->failures > 0 ? BURST_UNKNOWN_FAILING
+					    : BURST_UNKNOWN;
 	if (source->failures > 0 &&
 	    now - source->failed_at < source_wait(source, now))
 		return PENALTY_SOURCE;

@@ -13,7 +13,28 @@ _Static_assert((SESSIONS_MAX & INDEX_MASK) == 0, "a power of two");
 _Static_assert(SESSION_KEY_LEN == crypto_secretbox_KEYBYTES, "keys");
 _Static_assert(SESSION_MESSAGE_LEN ==
 	BOX_OFFSET + crypto_secretbox_MACBYTES + SESSION_BODY_LEN,
-    "the drawing");
+    "the drawing in session.h");
+
+/* The encrypted part of a message. Numbers are big-endian. */
+struct wire_body {
+	uint8_t kind;
+	uint8_t rotation[SESSION_ROTATION_LEN];
+	uint8_t generation[8];
+	uint8_t step;
+	uint8_t len[2];
+	uint8_t password[SESSION_PASSWORD_MAX];
+};
+
+struct nonce {
+	uint8_t mark; /* NONCE_MARK */
+	uint8_t direction; /* 0 if the sender has dialled, else 1 */
+	uint8_t count[COUNT_LEN]; /* as in the message */
+	uint8_t zeros[10];
+	uint8_t counter[COUNTER_LEN]; /* as in the message */
+};
+
+_Static_assert(sizeof(struct wire_body) == SESSION_BODY_LEN, "no padding");
+_Static_assert(sizeof(struct nonce) == crypto_secretbox_NONCEBYTES, "nonces");
 
 /* All sessions, in locked memory. */
 struct sessions {
@@ -26,8 +47,10 @@ static void make_nonce(
     uint8_t[crypto_secretbox_NONCEBYTES], bool, const uint8_t *);
 static void encode(const struct session_body *, uint8_t[SESSION_BODY_LEN]);
 static bool decode(const uint8_t[SESSION_BODY_LEN], struct session_body *);
-static void begin_second(struct session *, uint64_t);
+static void advance_rate_window(struct session *, uint64_t);
 static const uint8_t *key_for(struct session *, uint32_t, uint64_t **);
+static const uint8_t *send_key(const struct session *);
+static const uint8_t *receive_key(const struct session *);
 
 struct sessions *
 sessions_new(void)
@@ -107,6 +130,18 @@ session_end(struct session *session)
 	sodium_memzero(session, sizeof(*session));
 }
 
+static const uint8_t *
+send_key(const struct session *session)
+{
+	return session->keys.parent[session->outbound ? 0 : 1];
+}
+
+static const uint8_t *
+receive_key(const struct session *session)
+{
+	return session->keys.parent[session->outbound ? 1 : 0];
+}
+
 void
 session_renew(struct session *session, const struct session_keys *keys,
     uint32_t count, uint64_t now)
@@ -114,9 +149,7 @@ session_renew(struct session *session, const struct session_keys *keys,
 	session->has_previous = true;
 	session->previous_count = session->count;
 	session->previous_expected = session->expected;
-	/* The peer seals with parent[1] if we dialled, else with parent[0]. */
-	memcpy(session->previous, session->keys.parent[session->outbound],
-	    SESSION_KEY_LEN);
+	memcpy(session->previous, receive_key(session), SESSION_KEY_LEN);
 	session->keys = *keys;
 	session->count = count;
 	session->sent = session->expected = 0;
@@ -162,36 +195,32 @@ get_number(const uint8_t *in, size_t len)
 	return number;
 }
 
-/*
- * Makes the nonce: 0x50, the direction (1 byte), the number of the
- * re-authentication that made the keys (4 bytes), 10 zero bytes, the number of
- * the message (8 bytes). Both numbers are copied from the start of the message.
- */
+/* Makes the nonce from the two numbers at the start of the message. */
 static void
-make_nonce(uint8_t nonce[crypto_secretbox_NONCEBYTES], bool dialled,
+make_nonce(uint8_t out[crypto_secretbox_NONCEBYTES], bool sender_dialled,
     const uint8_t *message)
 {
-	memset(nonce, 0, crypto_secretbox_NONCEBYTES);
-	nonce[0] = NONCE_MARK;
-	nonce[1] = dialled ? 0 : 1;
-	memcpy(nonce + 2, message, COUNT_LEN);
-	memcpy(nonce + 16, message + COUNT_LEN, COUNTER_LEN);
+	struct nonce nonce = {
+	    .mark = NONCE_MARK, .direction = sender_dialled ? 0 : 1};
+
+	memcpy(nonce.count, message, COUNT_LEN);
+	memcpy(nonce.counter, message + COUNT_LEN, COUNTER_LEN);
+	memcpy(out, &nonce, sizeof(nonce));
 }
 
 static void
 encode(const struct session_body *body, uint8_t out[SESSION_BODY_LEN])
 {
-	uint8_t *p = out;
+	struct wire_body *wire = (struct wire_body *)out;
 
-	memset(out, 0, SESSION_BODY_LEN);
-	*p++ = body->kind;
-	memcpy(p, body->rotation, SESSION_ROTATION_LEN);
-	p += SESSION_ROTATION_LEN;
-	put_number(p, 8, body->generation);
-	p += 8;
-	*p++ = body->step;
-	put_number(p, 2, body->len);
-	memcpy(p + 2, body->password, body->len);
+	memset(wire, 0, sizeof(*wire));
+	wire->kind = body->kind;
+	memcpy(wire->rotation, body->rotation, sizeof(wire->rotation));
+	put_number(
+	    wire->generation, sizeof(wire->generation), body->generation);
+	wire->step = body->step;
+	put_number(wire->len, sizeof(wire->len), body->len);
+	memcpy(wire->password, body->password, body->len);
 }
 
 /*
@@ -201,20 +230,19 @@ encode(const struct session_body *body, uint8_t out[SESSION_BODY_LEN])
 static bool
 decode(const uint8_t in[SESSION_BODY_LEN], struct session_body *body)
 {
-	const uint8_t *p = in;
+	const struct wire_body *wire = (const struct wire_body *)in;
 
-	body->kind = *p++;
-	memcpy(body->rotation, p, SESSION_ROTATION_LEN);
-	p += SESSION_ROTATION_LEN;
-	body->generation = get_number(p, 8);
-	p += 8;
-	body->step = *p++;
-	body->len = (uint16_t)get_number(p, 2);
-	p += 2;
+	body->kind = wire->kind;
+	memcpy(body->rotation, wire->rotation, sizeof(wire->rotation));
+	body->generation =
+	    get_number(wire->generation, sizeof(wire->generation));
+	body->step = wire->step;
+	body->len = (uint16_t)get_number(wire->len, sizeof(wire->len));
 	if (body->len > SESSION_PASSWORD_MAX)
 		return false;
-	memcpy(body->password, p, SESSION_PASSWORD_MAX);
-	return sodium_is_zero(p + body->len, SESSION_PASSWORD_MAX - body->len);
+	memcpy(body->password, wire->password, SESSION_PASSWORD_MAX);
+	return sodium_is_zero(
+	    wire->password + body->len, SESSION_PASSWORD_MAX - body->len);
 }
 
 bool
@@ -229,14 +257,14 @@ session_seal(struct session *session, const struct session_body *body,
 	put_number(message + COUNT_LEN, COUNTER_LEN, session->sent++);
 	make_nonce(nonce, session->outbound, message);
 	encode(body, text);
-	crypto_secretbox_easy(message + BOX_OFFSET, text, sizeof(text), nonce,
-	    session->keys.parent[!session->outbound]);
+	crypto_secretbox_easy(
+	    message + BOX_OFFSET, text, sizeof(text), nonce, send_key(session));
 	sodium_memzero(text, sizeof(text));
 	return true;
 }
 
 static void
-begin_second(struct session *session, uint64_t now)
+advance_rate_window(struct session *session, uint64_t now)
 {
 	if (now - session->window < 1000)
 		return;
@@ -247,7 +275,7 @@ begin_second(struct session *session, uint64_t now)
 bool
 session_may_receive(struct session *session, uint64_t now)
 {
-	begin_second(session, now);
+	advance_rate_window(session, now);
 	if (session->rx_count == SESSION_RATE)
 		return false;
 	session->rx_count++;
@@ -257,7 +285,7 @@ session_may_receive(struct session *session, uint64_t now)
 bool
 session_may_reauth(struct session *session, uint64_t now)
 {
-	begin_second(session, now);
+	advance_rate_window(session, now);
 	if (session->reauths == SESSION_REAUTHS)
 		return false;
 	session->reauths++;
@@ -274,7 +302,7 @@ key_for(struct session *session, uint32_t count, uint64_t **expected)
 {
 	if (count == session->count) {
 		*expected = &session->expected;
-		return session->keys.parent[session->outbound];
+		return receive_key(session);
 	}
 	*expected = &session->previous_expected;
 	return session->has_previous && count == session->previous_count
