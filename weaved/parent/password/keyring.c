@@ -14,7 +14,7 @@ static uint32_t next_serial(void);
 static void make_mark(const struct password *, uint8_t[crypto_shorthash_BYTES]);
 static bool may_stage(
     const struct keyring *, const struct password *, bool, struct reason *);
-static bool with_files(const struct keyring *, files_step *,
+static bool change_files(const struct keyring *, files_step *,
     const struct password *, struct reason *);
 static files_step stage_files, commit_files, uncommit_files, unstage_files,
     finish_files;
@@ -105,9 +105,9 @@ keyring_new(const struct password_source *source, struct password *password)
 	if (keyring == NULL)
 		return NULL;
 	keyring->source = *source;
-	keyring->held = keyring_is_read_only(source);
-	keyring->password[0] = password;
-	keyring->serial[0] = next_serial();
+	keyring->in_memory = keyring_is_read_only(source);
+	keyring->password[PRIMARY] = password;
+	keyring->serial[PRIMARY] = next_serial();
 	if (source->origin == PASSWORD_FILE)
 		resume_rotation(keyring);
 	return keyring;
@@ -118,8 +118,8 @@ keyring_free(struct keyring *keyring)
 {
 	if (keyring == NULL)
 		return;
-	password_free(keyring->password[0]);
-	password_free(keyring->password[1]);
+	password_free(keyring->password[PRIMARY]);
+	password_free(keyring->password[SECONDARY]);
 	free(keyring);
 }
 
@@ -140,7 +140,7 @@ resume_rotation(struct keyring *keyring)
 		log_warn("password rotation: %s", reason_text(&why, text));
 		return;
 	}
-	if (!keyring->held && !password_files_clean(&files, &why))
+	if (!keyring->in_memory && !password_files_clean(&files, &why))
 		log_warn("password rotation: %s", reason_text(&why, text));
 	found = keyring_files_state(&files);
 	if (found.step == CTL_ROTATION_BEFORE &&
@@ -149,7 +149,7 @@ resume_rotation(struct keyring *keyring)
 		log_warn("password rotation: %s.next and %s.prev both exist, "
 			 "but no rotation needs them; remove both files",
 		    keyring->source.path, keyring->source.path);
-	if (!password_equal(found.first, keyring->password[0]))
+	if (!password_equal(found.first, keyring->password[PRIMARY]))
 		log_warn(
 		    "password rotation: %s changed while weaved started; run "
 		    "weavectl config reload",
@@ -163,7 +163,7 @@ resume_rotation(struct keyring *keyring)
 		 * no longer write to the files, the operator must make the
 		 * remaining changes.
 		 */
-		keyring->held = false;
+		keyring->in_memory = false;
 		log_info("password rotation continues: %s",
 		    keyring_step_text(found.step));
 	}
@@ -179,7 +179,7 @@ keyring_accept_old(struct keyring *keyring, const struct password *old)
 	    !keyring_set_second(keyring, old, &why))
 		return false;
 	keyring->step = CTL_ROTATION_COMMITTED;
-	keyring->held = keyring->from_start = true;
+	keyring->in_memory = keyring->from_start = true;
 	return true;
 }
 
@@ -192,8 +192,8 @@ keyring_accepts_inherited(const struct keyring *keyring)
 const struct password *
 keyring_old_held(const struct keyring *keyring)
 {
-	return keyring->held && keyring->step == CTL_ROTATION_COMMITTED
-	    ? keyring->password[1]
+	return keyring->in_memory && keyring->step == CTL_ROTATION_COMMITTED
+	    ? keyring->password[SECONDARY]
 	    : NULL;
 }
 
@@ -260,10 +260,10 @@ bool
 keyring_set_second(struct keyring *keyring, const struct password *password,
     struct reason *why)
 {
-	keyring->password[1] = password_copy(password);
-	if (keyring->password[1] == NULL)
+	keyring->password[SECONDARY] = password_copy(password);
+	if (keyring->password[SECONDARY] == NULL)
 		return fail(why, CAUSE_ROTATION_MEMORY, "");
-	keyring->serial[1] = keyring_assign_serial(keyring, password);
+	keyring->serial[SECONDARY] = keyring_assign_serial(keyring, password);
 	return true;
 }
 
@@ -287,9 +287,9 @@ may_stage(const struct keyring *keyring, const struct password *password,
 	if (keyring->step == CTL_ROTATION_COMMITTED)
 		return fail(why, CAUSE_ROTATION_UNFINISHED, "");
 	if (keyring->step == CTL_ROTATION_STAGED &&
-	    !password_equal(password, keyring->password[1]))
+	    !password_equal(password, keyring->password[SECONDARY]))
 		return fail(why, CAUSE_ROTATION_STAGED, "");
-	if (password_equal(password, keyring->password[0]))
+	if (password_equal(password, keyring->password[PRIMARY]))
 		return fail(why, CAUSE_PASSWORD_SAME, "");
 	return true;
 }
@@ -300,10 +300,10 @@ keyring_stage(struct keyring *keyring, const struct password *password,
 {
 	/* Check again whether we can write to the password's file. */
 	if (keyring->step == CTL_ROTATION_BEFORE)
-		keyring->held = keyring_is_read_only(&keyring->source);
+		keyring->in_memory = keyring_is_read_only(&keyring->source);
 	if (!may_stage(keyring, password, generated, why))
 		return false;
-	if (!keyring->held && !with_files(keyring, stage_files, password, why))
+	if (!change_files(keyring, stage_files, password, why))
 		return false;
 	if (keyring->step == CTL_ROTATION_STAGED)
 		return true;
@@ -316,14 +316,17 @@ keyring_stage(struct keyring *keyring, const struct password *password,
 /*
  * Opens the password files and calls "step", which changes them. Besides the
  * password in use, this step may need another one, which is given in "other".
+ * Does nothing if the rotation is held only in memory.
  */
 static bool
-with_files(const struct keyring *keyring, files_step *step,
+change_files(const struct keyring *keyring, files_step *step,
     const struct password *other, struct reason *why)
 {
 	struct password_files files;
 	bool done;
 
+	if (keyring->in_memory)
+		return true;
 	if (!password_files_open(&files, keyring->source.path, why))
 		return false;
 	done = step(keyring, &files, other, why);
@@ -337,7 +340,8 @@ stage_files(const struct keyring *keyring, struct password_files *files,
 {
 	const char *path = keyring->source.path;
 
-	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
+	if (!password_equal(
+		files->file[PASSWORD_NOW], keyring->password[PRIMARY]))
 		return fail(why, CAUSE_PASSWORD_NOT_USED, path);
 	if (!password_files_clean(files, why))
 		return false;
@@ -377,8 +381,8 @@ keyring_commit(struct keyring *keyring, struct reason *why)
 		return fail(why, CAUSE_ROTATION_NOT_STAGED, "");
 	if (keyring->step == CTL_ROTATION_COMMITTED)
 		return true;
-	if (!keyring->held &&
-	    !with_files(keyring, commit_files, keyring->password[1], why))
+	if (!change_files(
+		keyring, commit_files, keyring->password[SECONDARY], why))
 		return false;
 	swap(keyring);
 	keyring->step = CTL_ROTATION_COMMITTED;
@@ -399,7 +403,8 @@ commit_files(const struct keyring *keyring, struct password_files *files,
 
 	if (password_equal(files->file[PASSWORD_NOW], new))
 		return true;
-	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
+	if (!password_equal(
+		files->file[PASSWORD_NOW], keyring->password[PRIMARY]))
 		return fail(why, CAUSE_PASSWORD_NEITHER, path);
 	if (files->file[PASSWORD_NEXT] != NULL &&
 	    !password_equal(files->file[PASSWORD_NEXT], new))
@@ -412,11 +417,10 @@ keyring_abort(struct keyring *keyring, uint64_t now, struct reason *why)
 {
 	switch (keyring->step) {
 	case CTL_ROTATION_STAGED:
-		if (!keyring->held &&
-		    !with_files(
-			keyring, unstage_files, keyring->password[1], why))
+		if (!change_files(keyring, unstage_files,
+			keyring->password[SECONDARY], why))
 			return false;
-		keyring_revoke(keyring, 1, now);
+		keyring_revoke(keyring, SECONDARY, now);
 		keyring->step = CTL_ROTATION_BEFORE;
 		log_info("password rotation aborted: the new password is "
 			 "forgotten");
@@ -429,9 +433,8 @@ keyring_abort(struct keyring *keyring, uint64_t now, struct reason *why)
 		 */
 		if (keyring->from_start)
 			return fail(why, CAUSE_ROTATION_NO_ABORT, "");
-		if (!keyring->held &&
-		    !with_files(
-			keyring, uncommit_files, keyring->password[1], why))
+		if (!change_files(keyring, uncommit_files,
+			keyring->password[SECONDARY], why))
 			return false;
 		swap(keyring);
 		keyring->step = CTL_ROTATION_STAGED;
@@ -462,7 +465,8 @@ uncommit_files(const struct keyring *keyring, struct password_files *files,
 
 	if (password_equal(files->file[PASSWORD_NOW], old))
 		return true;
-	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
+	if (!password_equal(
+		files->file[PASSWORD_NOW], keyring->password[PRIMARY]))
 		return fail(why, CAUSE_PASSWORD_NEITHER, path);
 	if (files->file[PASSWORD_PREV] == NULL)
 		return fail(why, CAUSE_PREV_GONE, path);
@@ -474,7 +478,7 @@ uncommit_files(const struct keyring *keyring, struct password_files *files,
 void
 keyring_give_up_old(struct keyring *keyring, uint64_t now)
 {
-	keyring_revoke(keyring, 1, now);
+	keyring_revoke(keyring, SECONDARY, now);
 	keyring->step = CTL_ROTATION_BEFORE;
 	keyring->from_start = false;
 }
@@ -486,9 +490,10 @@ keyring_finish(struct keyring *keyring, uint64_t now, struct reason *why)
 		return fail(why, CAUSE_ROTATION_NOT_COMMITTED, "");
 	if (keyring->step == CTL_ROTATION_BEFORE)
 		return fail(why, CAUSE_ROTATION_NO_FINISH, "");
-	if (!(keyring->held ? source_holds_new(keyring, why)
-			    : with_files(keyring, finish_files,
-				  keyring->password[1], why)))
+	if (keyring->in_memory && !source_holds_new(keyring, why))
+		return false;
+	if (!change_files(
+		keyring, finish_files, keyring->password[SECONDARY], why))
 		return false;
 	keyring_give_up_old(keyring, now);
 	log_info("password changed: the old one is not accepted any more");
@@ -500,7 +505,7 @@ keyring_may_finish(const struct keyring *keyring)
 {
 	struct reason why;
 
-	return !keyring->held || source_holds_new(keyring, &why);
+	return !keyring->in_memory || source_holds_new(keyring, &why);
 }
 
 /*
@@ -523,7 +528,7 @@ source_holds_new(const struct keyring *keyring, struct reason *why)
 	source = password_read(keyring->source.path, why->detail);
 	if (source == NULL)
 		return false;
-	same = password_equal(source, keyring->password[0]);
+	same = password_equal(source, keyring->password[PRIMARY]);
 	password_free(source);
 	return same ||
 	    fail(why,
@@ -537,7 +542,8 @@ static bool
 finish_files(const struct keyring *keyring, struct password_files *files,
     const struct password *old, struct reason *why)
 {
-	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
+	if (!password_equal(
+		files->file[PASSWORD_NOW], keyring->password[PRIMARY]))
 		return fail(why, CAUSE_PASSWORD_NOT_NEW, keyring->source.path);
 	return !password_equal(files->file[PASSWORD_PREV], old) ||
 	    password_files_remove(files, PASSWORD_PREV, why);
@@ -578,11 +584,11 @@ keyring_describe(
 
 	memset(row, 0, sizeof(*row));
 	row->step = (uint32_t)keyring->step;
-	row->held = keyring->held;
+	row->held = keyring->in_memory;
 	if (next != KEYRING_NEVER && next > now)
 		row->expires = (uint32_t)((next - now + 999) / 1000);
 	strlcpy(row->source, keyring->source.path, sizeof(row->source));
-	if (keyring->held || keyring->step == CTL_ROTATION_BEFORE)
+	if (keyring->in_memory || keyring->step == CTL_ROTATION_BEFORE)
 		return;
 	password_files_path(keyring->source.path,
 	    keyring->step == CTL_ROTATION_STAGED ? PASSWORD_NEXT

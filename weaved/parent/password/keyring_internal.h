@@ -28,10 +28,16 @@ struct drop {
 	uint8_t mark[crypto_shorthash_BYTES]; /* hash of the password */
 };
 
+/* Indexes of the arrays "password" and "serial". */
+enum {
+	PRIMARY,
+	SECONDARY
+};
+
 struct keyring {
 	struct password_source source;
 	/* the password's source is read-only, so rotate only in memory */
-	bool held;
+	bool in_memory;
 	/* the rotation began when the daemon started with a new password */
 	bool from_start;
 	enum ctl_rotation_step step;
@@ -70,13 +76,13 @@ fail(struct reason *why, enum cause cause, const char *path)
 static inline void
 swap(struct keyring *keyring)
 {
-	struct password *password = keyring->password[0];
-	uint32_t serial = keyring->serial[0];
+	struct password *password = keyring->password[PRIMARY];
+	uint32_t serial = keyring->serial[PRIMARY];
 
-	keyring->password[0] = keyring->password[1];
-	keyring->serial[0] = keyring->serial[1];
-	keyring->password[1] = password;
-	keyring->serial[1] = serial;
+	keyring->password[PRIMARY] = keyring->password[SECONDARY];
+	keyring->serial[PRIMARY] = keyring->serial[SECONDARY];
+	keyring->password[SECONDARY] = password;
+	keyring->serial[SECONDARY] = serial;
 }
 
 #endif

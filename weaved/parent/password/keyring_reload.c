@@ -13,7 +13,7 @@ static bool was_installed(
     const struct keyring *, const struct password_files *);
 static bool commit_installed(
     struct keyring *, struct password_files *, struct reason *);
-static bool reload_held(
+static bool reload_read_only(
     struct keyring *, const struct password *, bool, uint64_t, struct reason *);
 static bool may_replace(const struct keyring *, bool, struct reason *);
 static bool replace_at_once(
@@ -22,6 +22,8 @@ static bool replace_gracefully(
     struct keyring *, const struct password *, uint64_t, struct reason *);
 static bool adopt_files(
     struct keyring *, const struct found *, uint64_t, struct reason *);
+static bool may_adopt(const struct keyring *, const struct found *);
+static uint32_t claim_serial(struct keyring *, const struct password *);
 
 /*
  * The daemon was started with a new password, B, and still accepts the old one,
@@ -36,7 +38,7 @@ static void
 end_start_rotation(struct keyring *keyring, const struct password *password,
     bool automatic, uint64_t now)
 {
-	bool back = password_equal(password, keyring->password[1]);
+	bool back = password_equal(password, keyring->password[SECONDARY]);
 
 	if (back)
 		swap(keyring);
@@ -54,27 +56,26 @@ keyring_reload(struct keyring *keyring, const struct password_source *source,
 	bool moved = source->origin != keyring->source.origin ||
 	    strcmp(source->path, keyring->source.path) != 0;
 	struct password_source before = keyring->source;
-	bool held = keyring->held, done;
+	bool was_in_memory = keyring->in_memory, done;
 
 	if (keyring->from_start &&
-	    !password_equal(password, keyring->password[0]))
+	    !password_equal(password, keyring->password[PRIMARY]))
 		end_start_rotation(keyring, password, automatic, now);
 	if (moved && keyring->step != CTL_ROTATION_BEFORE)
 		return fail(why, CAUSE_PASSWORD_MOVED, source->path);
 	keyring->source = *source;
 	/*
-	 * keyring->held says that passwords are rotated only in memory. Do not
-	 * change it during a rotation, because a rotation that began in memory
-	 * cannot be continued from the files.
+	 * Keep "in_memory" during a rotation, because a rotation that began in
+	 * memory cannot be continued from the files.
 	 */
 	if (keyring->step == CTL_ROTATION_BEFORE)
-		keyring->held = keyring_is_read_only(source);
-	done = keyring->held
-	    ? reload_held(keyring, password, automatic, now, why)
+		keyring->in_memory = keyring_is_read_only(source);
+	done = keyring->in_memory
+	    ? reload_read_only(keyring, password, automatic, now, why)
 	    : reload_files(keyring, automatic, now, why);
 	if (!done) {
 		keyring->source = before;
-		keyring->held = held;
+		keyring->in_memory = was_in_memory;
 	}
 	return done;
 }
@@ -82,8 +83,20 @@ keyring_reload(struct keyring *keyring, const struct password_source *source,
 static bool
 is_ours(const struct keyring *keyring, const struct password *password)
 {
-	return password_equal(password, keyring->password[0]) ||
-	    password_equal(password, keyring->password[1]);
+	return password_equal(password, keyring->password[PRIMARY]) ||
+	    password_equal(password, keyring->password[SECONDARY]);
+}
+
+/*
+ * Returns true if we can adopt the files as they are: FILE has one of our
+ * passwords, or the files show a rotation while we are in none.
+ */
+static bool
+may_adopt(const struct keyring *keyring, const struct found *found)
+{
+	return is_ours(keyring, found->first) ||
+	    (found->step != CTL_ROTATION_BEFORE &&
+		keyring->step == CTL_ROTATION_BEFORE);
 }
 
 /*
@@ -104,17 +117,15 @@ reload_files(
 	if (keyring->step == CTL_ROTATION_STAGED &&
 	    was_installed(keyring, &files))
 		done = commit_installed(keyring, &files, why);
-	else if (is_ours(keyring, found.first) ||
-	    (found.step != CTL_ROTATION_BEFORE &&
-		keyring->step == CTL_ROTATION_BEFORE))
+	else if (may_adopt(keyring, &found))
 		done = adopt_files(keyring, &found, now, why);
 	else if (!may_replace(keyring, automatic, why))
 		done = false;
 	else if (!automatic)
 		done = replace_at_once(keyring, found.first, now, why);
 	else
-		done = password_files_write(
-			   &files, PASSWORD_PREV, keyring->password[0], why) &&
+		done = password_files_write(&files, PASSWORD_PREV,
+			   keyring->password[PRIMARY], why) &&
 		    replace_gracefully(keyring, found.first, now, why);
 	password_files_close(&files);
 	return done;
@@ -129,8 +140,10 @@ static bool
 was_installed(const struct keyring *keyring, const struct password_files *files)
 {
 	return files->file[PASSWORD_PREV] == NULL &&
-	    password_equal(files->file[PASSWORD_NOW], keyring->password[1]) &&
-	    password_equal(files->file[PASSWORD_NEXT], keyring->password[1]);
+	    password_equal(
+		files->file[PASSWORD_NOW], keyring->password[SECONDARY]) &&
+	    password_equal(
+		files->file[PASSWORD_NEXT], keyring->password[SECONDARY]);
 }
 
 /* Completes the operator's commit: makes FILE.prev and removes FILE.next. */
@@ -139,7 +152,7 @@ commit_installed(
     struct keyring *keyring, struct password_files *files, struct reason *why)
 {
 	if (!password_files_write(
-		files, PASSWORD_PREV, keyring->password[0], why) ||
+		files, PASSWORD_PREV, keyring->password[PRIMARY], why) ||
 	    !password_files_remove(files, PASSWORD_NEXT, why))
 		return false;
 	swap(keyring);
@@ -153,11 +166,11 @@ commit_installed(
  * rotation, because the operator may update the source later.
  */
 static bool
-reload_held(struct keyring *keyring, const struct password *password,
+reload_read_only(struct keyring *keyring, const struct password *password,
     bool automatic, uint64_t now, struct reason *why)
 {
 	if (keyring->step == CTL_ROTATION_STAGED &&
-	    password_equal(password, keyring->password[1])) {
+	    password_equal(password, keyring->password[SECONDARY])) {
 		swap(keyring);
 		keyring->step = CTL_ROTATION_COMMITTED;
 		return true;
@@ -182,13 +195,13 @@ may_replace(const struct keyring *keyring, bool automatic, struct reason *why)
 	 * the rotation fail, even "abort".
 	 */
 	return fail(why,
-	    keyring->step == CTL_ROTATION_COMMITTED && !keyring->held
+	    keyring->step == CTL_ROTATION_COMMITTED && !keyring->in_memory
 		? CAUSE_PASSWORD_THIRD_PREV
 		: CAUSE_PASSWORD_THIRD,
 	    keyring->source.path);
 }
 
-/* Makes the password primary, and revokes the one that was. */
+/* Makes the password primary, and revokes the previous primary one. */
 static bool
 replace_at_once(struct keyring *keyring, const struct password *password,
     uint64_t now, struct reason *why)
@@ -196,7 +209,7 @@ replace_at_once(struct keyring *keyring, const struct password *password,
 	if (!keyring_set_second(keyring, password, why))
 		return false;
 	swap(keyring);
-	keyring_revoke(keyring, 1, now);
+	keyring_revoke(keyring, SECONDARY, now);
 	return true;
 }
 
@@ -214,12 +227,24 @@ replace_gracefully(struct keyring *keyring, const struct password *password,
 	if (copy == NULL)
 		return fail(why, CAUSE_ROTATION_MEMORY, "");
 	if (keyring->step == CTL_ROTATION_COMMITTED)
-		keyring_revoke(keyring, 1, now);
-	keyring->password[1] = copy;
-	keyring->serial[1] = keyring_assign_serial(keyring, copy);
+		keyring_revoke(keyring, SECONDARY, now);
+	keyring->password[SECONDARY] = copy;
+	keyring->serial[SECONDARY] = keyring_assign_serial(keyring, copy);
 	swap(keyring);
 	keyring->step = CTL_ROTATION_COMMITTED;
 	return true;
+}
+
+/* Returns the serial under which we use this password, or assigns one. */
+static uint32_t
+claim_serial(struct keyring *keyring, const struct password *password)
+{
+	uint32_t serial = 0;
+
+	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
+		if (password_equal(password, keyring->password[i]))
+			serial = keyring->serial[i];
+	return serial != 0 ? serial : keyring_assign_serial(keyring, password);
 }
 
 /*
@@ -234,24 +259,21 @@ adopt_files(struct keyring *keyring, const struct found *found, uint64_t now,
 	    found->second == NULL ? NULL : password_copy(found->second)};
 	uint32_t serial[2] = {0, 0};
 
-	if (copy[0] == NULL || (found->second != NULL && copy[1] == NULL)) {
-		password_free(copy[0]);
-		password_free(copy[1]);
+	if (copy[PRIMARY] == NULL ||
+	    (found->second != NULL && copy[SECONDARY] == NULL)) {
+		password_free(copy[PRIMARY]);
+		password_free(copy[SECONDARY]);
 		return fail(why, CAUSE_ROTATION_MEMORY, "");
 	}
-	for (size_t i = 0; i < 2; i++) {
-		if (copy[i] == NULL)
-			continue;
-		for (size_t j = 0; j < 2; j++)
-			if (password_equal(copy[i], keyring->password[j]))
-				serial[i] = keyring->serial[j];
-		if (serial[i] == 0)
-			serial[i] = keyring_assign_serial(keyring, copy[i]);
-	}
-	for (size_t j = 0; j < 2; j++) {
+	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
+		if (copy[i] != NULL)
+			serial[i] = claim_serial(keyring, copy[i]);
+	/* Revoke the passwords that the files no longer have. */
+	for (size_t j = 0; j < PASSWORD_SLOTS; j++) {
 		uint32_t old = keyring->serial[j];
 
-		if (old != 0 && old != serial[0] && old != serial[1])
+		if (old != 0 && old != serial[PRIMARY] &&
+		    old != serial[SECONDARY])
 			keyring_revoke(keyring, j, now);
 		password_free(keyring->password[j]);
 	}
@@ -268,11 +290,14 @@ keyring_copy(const struct keyring *keyring, struct reason *why)
 
 	if (copy != NULL) {
 		*copy = *keyring;
-		copy->password[0] = password_copy(keyring->password[0]);
-		if (keyring->password[1] != NULL)
-			copy->password[1] = password_copy(keyring->password[1]);
-		if (copy->password[0] != NULL &&
-		    (copy->password[1] != NULL || keyring->password[1] == NULL))
+		copy->password[PRIMARY] =
+		    password_copy(keyring->password[PRIMARY]);
+		if (keyring->password[SECONDARY] != NULL)
+			copy->password[SECONDARY] =
+			    password_copy(keyring->password[SECONDARY]);
+		if (copy->password[PRIMARY] != NULL &&
+		    (copy->password[SECONDARY] != NULL ||
+			keyring->password[SECONDARY] == NULL))
 			return copy;
 	}
 	keyring_free(copy);
@@ -290,7 +315,7 @@ keyring_take_over(struct keyring **keyring, struct keyring *next)
 	if (next->step != before->step)
 		log_info("password changed; state of the rotation: %s",
 		    keyring_step_text(next->step));
-	else if (next->serial[0] != before->serial[0])
+	else if (next->serial[PRIMARY] != before->serial[PRIMARY])
 		log_info("password changed: new connections use the new one");
 	*keyring = next;
 	keyring_free(before);
@@ -301,9 +326,10 @@ bool
 keyring_found_finished(
     const struct keyring *keyring, const struct keyring *next)
 {
-	size_t new_slot = keyring->step == CTL_ROTATION_STAGED ? 1 : 0;
+	size_t new_slot =
+	    keyring->step == CTL_ROTATION_STAGED ? SECONDARY : PRIMARY;
 
 	return keyring->step != CTL_ROTATION_BEFORE &&
 	    next->step == CTL_ROTATION_BEFORE &&
-	    next->serial[0] == keyring->serial[new_slot];
+	    next->serial[PRIMARY] == keyring->serial[new_slot];
 }

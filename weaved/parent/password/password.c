@@ -11,17 +11,37 @@
 
 #include "weaved/parent/password/password.h"
 
+/* The possible password files, in the order of their precedence. */
+enum rank {
+	RANK_OPTION, /* the option -o password-file */
+	RANK_CREDENTIAL, /* systemd's credential */
+	RANK_CONF, /* the setting password-file */
+	RANK_DEFAULT, /* PASSWORD_PATH */
+	RANKS
+};
+
+/* Classes of characters, as bits of a set. */
+enum {
+	CLASS_DIGIT = 1,
+	CLASS_LOWER = 2,
+	CLASS_UPPER = 4,
+	CLASS_OTHER = 8
+};
+
 static struct password *password_read_fd(int, const char *, char *);
 static bool password_candidate(
-    const struct conf *, size_t, struct password_source *, bool *);
+    const struct conf *, enum rank, struct password_source *, bool *);
 static struct password *password_take_environment(
     struct password_source *, char *);
 static void password_error(char *, const char *, const char *);
 static const char *whitespace_first(const struct password *);
 static const char *whitespace_byte(char);
 static const char *stray_text(const struct password *);
+static unsigned int class_of(unsigned char);
+static unsigned int bits_per_character(unsigned int);
 
-#define GENERATED_LEN 32
+#define GENERATED_LEN 32 /* random bytes in a generated password */
+#define DISTINCT_MIN 5 /* see password_bits() */
 #define WHITESPACE_REMOVE                                               \
 	"sed -i 's/^\\xef\\xbb\\xbf//; s/^[ \\t]*//; s/[ \\t\\r]*$//; " \
 	"/^$/d' "
@@ -98,7 +118,7 @@ password_init(void)
 		 * If the password is too long, keep its length for the error
 		 * message.
 		 */
-		from_environment->len = len - newline;
+		from_environment->len = newline ? len - 1 : len;
 		from_environment->newline = newline;
 		strlcpy(from_environment->bytes, value,
 		    sizeof(from_environment->bytes));
@@ -124,7 +144,7 @@ password_read_fd(int fd, const char *path, char *error)
 		password_error(error, path, "not a regular file");
 		return NULL;
 	}
-	if (st.st_mode & 077) {
+	if (st.st_mode & (S_IRWXG | S_IRWXO)) {
 		password_error(
 		    error, path, "open to other users; run chmod 600 on it");
 		return NULL;
@@ -176,13 +196,12 @@ password_read(const char *path, char error[CONF_ERROR_MAX])
 }
 
 /*
- * Sets *source to the password file of this rank: 0 is that of option -o, 1
- * systemd's credential, 2 that of the configuration, 3 the default. Returns
- * false if there is no path for this rank. *required is set if the operator
- * named the file, so that it has to exist.
+ * Sets *source to the password file of this rank. Returns false if there is no
+ * path for this rank. *required is set if the operator named the file, so that
+ * it has to exist.
  */
 static bool
-password_candidate(const struct conf *conf, size_t rank,
+password_candidate(const struct conf *conf, enum rank rank,
     struct password_source *source, bool *required)
 {
 	const char *directory = getenv("CREDENTIALS_DIRECTORY");
@@ -191,16 +210,17 @@ password_candidate(const struct conf *conf, size_t rank,
 	*required = true;
 	path[0] = '\0';
 	source->origin = PASSWORD_FILE;
-	if (rank == 0 && conf->password_file_option)
+	if (rank == RANK_OPTION && conf->password_file_option)
 		strlcpy(path, conf->password_file, sizeof(source->path));
-	else if (rank == 1 && directory != NULL && directory[0] != '\0') {
+	else if (rank == RANK_CREDENTIAL && directory != NULL &&
+	    directory[0] != '\0') {
 		*required = false;
 		source->origin = PASSWORD_CREDENTIAL;
 		snprintf(path, sizeof(source->path), "%s/password", directory);
-	} else if (rank == 2 && conf->password_file != NULL &&
+	} else if (rank == RANK_CONF && conf->password_file != NULL &&
 	    !conf->password_file_option)
 		strlcpy(path, conf->password_file, sizeof(source->path));
-	else if (rank == 3) {
+	else if (rank == RANK_DEFAULT) {
 		*required = false;
 		strlcpy(path, PASSWORD_PATH, sizeof(source->path));
 	}
@@ -229,9 +249,9 @@ password_load(const struct conf *conf, struct password_source *source,
 	bool required;
 
 	error[0] = '\0';
-	for (size_t rank = 0; rank <= 3; rank++) {
+	for (enum rank rank = 0; rank < RANKS; rank++) {
 		/* WEAVE_PASSWORD comes between option -o and the credential. */
-		if (rank == 1 && from_environment != NULL)
+		if (rank == RANK_CREDENTIAL && from_environment != NULL)
 			return password_take_environment(source, error);
 		if (!password_candidate(conf, rank, source, &required))
 			continue;
@@ -252,7 +272,7 @@ password_exists(const struct conf *conf)
 
 	if (from_environment != NULL)
 		return true;
-	for (size_t rank = 0; rank <= 3; rank++)
+	for (enum rank rank = 0; rank < RANKS; rank++)
 		if (password_candidate(conf, rank, &source, &required) &&
 		    access(source.path, F_OK) == 0)
 			return true;
@@ -316,6 +336,7 @@ password_has_stray_text(const struct password *password,
 	const char *first = whitespace_first(password);
 	const char *last = whitespace_byte(password->bytes[password->len - 1]);
 	const char *stray = stray_text(password);
+	char where[80];
 
 	if (first == NULL && last == NULL) {
 		if (stray != NULL)
@@ -325,13 +346,17 @@ password_has_stray_text(const struct password *password,
 			    source->path, stray);
 		return stray != NULL;
 	}
+	if (last == NULL)
+		snprintf(where, sizeof(where), "begins with %s", first);
+	else if (first == NULL)
+		snprintf(where, sizeof(where), "ends with %s", last);
+	else
+		snprintf(where, sizeof(where),
+		    "begins with %s and ends with %s", first, last);
 	snprintf(warning, PASSWORD_WARNING_MAX,
-	    "%s: the password %s%s%s%s%s, which counts as part of the "
+	    "%s: the password %s, which counts as part of the "
 	    "password; to correct this on every host: ",
-	    source->path, first == NULL ? "" : "begins with ",
-	    first == NULL ? "" : first,
-	    first == NULL || last == NULL ? "" : " and ",
-	    last == NULL ? "" : "ends with ", last == NULL ? "" : last);
+	    source->path, where);
 	if (source->origin == PASSWORD_FILE) {
 		strlcat(warning, WHITESPACE_REMOVE, PASSWORD_WARNING_MAX);
 		strlcat(warning, source->path, PASSWORD_WARNING_MAX);
@@ -341,10 +366,31 @@ password_has_stray_text(const struct password *password,
 	return true;
 }
 
+static unsigned int
+class_of(unsigned char c)
+{
+	if (isdigit(c))
+		return CLASS_DIGIT;
+	if (islower(c))
+		return CLASS_LOWER;
+	return isupper(c) ? CLASS_UPPER : CLASS_OTHER;
+}
+
+/* Estimates the entropy of a character from this set of classes. */
+static unsigned int
+bits_per_character(unsigned int classes)
+{
+	if (classes == CLASS_DIGIT)
+		return 3;
+	if (classes == CLASS_LOWER)
+		return 4;
+	return (classes & CLASS_OTHER) == 0 ? 5 : 6;
+}
+
 /*
  * Multiplies the number of characters by the bits per character, which depend
- * on the classes of characters that occur. If the password has fewer than five
- * different characters, each of them counts only once.
+ * on the classes of characters that occur. If the password has fewer than
+ * DISTINCT_MIN different characters, each of them counts only once.
  */
 unsigned int
 password_bits(const struct password *password)
@@ -355,20 +401,14 @@ password_bits(const struct password *password)
 	for (size_t i = 0; i < password->len; i++) {
 		unsigned char c = (unsigned char)password->bytes[i];
 
-		/*
-		 * One bit each for digits, lower case, upper case and others.
-		 */
-		classes |= isdigit(c) ? 1 : islower(c) ? 2 : isupper(c) ? 4 : 8;
-		distinct += !seen[c];
+		classes |= class_of(c);
+		if (!seen[c])
+			distinct++;
 		seen[c] = true;
 	}
-	/*
-	 * Only digits: 3 bits; only lower case: 4; other letters and digits: 5;
-	 * else 6.
-	 */
-	per_char = classes <= 1 ? 3 : classes <= 2 ? 4 : classes <= 7 ? 5 : 6;
+	per_char = bits_per_character(classes);
 	explicit_bzero(seen, sizeof(seen));
-	if (distinct < 5)
+	if (distinct < DISTINCT_MIN)
 		return distinct * per_char;
 	return (unsigned int)password->len * per_char;
 }

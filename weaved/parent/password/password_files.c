@@ -202,12 +202,14 @@ const struct password *
 password_files_second(
     const struct password_files *files, enum password_file which)
 {
-	if (files->file[which] == NULL ||
-	    password_equal(files->file[which], files->file[PASSWORD_NOW]) ||
-	    (is_in_pair_file(files, which) &&
-		!is_in_pair_file(files, PASSWORD_NOW)))
+	const struct password *second = files->file[which];
+	bool obsolete;
+
+	if (second == NULL || password_equal(second, files->file[PASSWORD_NOW]))
 		return NULL;
-	return files->file[which];
+	obsolete = is_in_pair_file(files, which) &&
+	    !is_in_pair_file(files, PASSWORD_NOW);
+	return obsolete ? NULL : second;
 }
 
 static bool
@@ -221,8 +223,8 @@ write_pair(struct password_files *files, const struct password *second,
 	digest(files->file[PASSWORD_NOW], text);
 	digest(second, text + DIGEST_LEN);
 	reason_set(why, CAUSE_ROTATION_MEMORY);
-	done =
-	    (pair = password_of((uint8_t *)text, sizeof(text) - 1)) != NULL &&
+	pair = password_of((uint8_t *)text, sizeof(text) - 1);
+	done = pair != NULL &&
 	    password_files_write(files, PASSWORD_PAIR, pair, why);
 	password_free(pair);
 	return done;
@@ -284,12 +286,18 @@ password_files_writable(const char *path)
 	struct password_files files;
 	struct statx st;
 
-	return files_split(&files, path) &&
-	    statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) == 0 &&
-	    !S_ISLNK(st.stx_mode) &&
+	if (!files_split(&files, path) ||
+	    statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) != 0)
+		return false;
+	/*
+	 * A rename would destroy a symbolic link, and cannot replace a mount
+	 * point or an immutable file.
+	 */
+	if (S_ISLNK(st.stx_mode) ||
 	    (st.stx_attributes &
-		(STATX_ATTR_MOUNT_ROOT | STATX_ATTR_IMMUTABLE)) == 0 &&
-	    access(files.directory, W_OK) == 0 &&
+		(STATX_ATTR_MOUNT_ROOT | STATX_ATTR_IMMUTABLE)) != 0)
+		return false;
+	return access(files.directory, W_OK) == 0 &&
 	    !is_forbidden(files.directory);
 }
 
