@@ -22,6 +22,8 @@
  *    STATE                   the nonce, then perhaps the flag "cannot finish"
  *    REFUSE                  the nonce, then perhaps the peer ID of a leader
  */
+#include <sys/param.h>
+
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,9 +44,6 @@
  * none for later rotations.
  */
 #define GENERATION_JUMP (UINT64_C(1) << 20)
-/* The slots of ops->password(). */
-#define SLOT_DIALLING 0
-#define SLOT_SECOND 1
 
 static const uint8_t *nonce_of(const struct session_body *);
 static void put_nonce(struct session_body *, const uint8_t *);
@@ -61,7 +60,7 @@ static bool keeps_lead(const struct rotation *, uint64_t);
 static void name_leader(const struct rotation *, uint64_t,
     const struct session_body *, struct session_body *);
 static bool began_by_hand(const struct rotation *);
-static bool may_join(struct rotation *, const struct session_body *);
+static bool try_join(struct rotation *, const struct session_body *);
 static uint8_t obey(struct rotation *, const struct session_body *);
 static uint8_t obey_stage(struct rotation *, const struct session_body *);
 static uint8_t obey_finish(struct rotation *);
@@ -71,6 +70,8 @@ static uint8_t serve_ask(
     struct rotation *, uint64_t, bool, const struct session_body *, uint64_t);
 static uint8_t serve_command(
     struct rotation *, uint64_t, bool, const struct session_body *, uint64_t);
+static uint8_t begin_rotation(struct rotation *, const struct session_body *);
+static bool undoes(enum rotation_kind, enum ctl_rotation_step);
 
 static const uint8_t *
 nonce_of(const struct session_body *body)
@@ -204,27 +205,22 @@ raise_finished_generation(struct rotation_saved *record)
 
 	if (record->generation > last)
 		record->finished_generation +=
-		    record->generation - last < GENERATION_JUMP
-		    ? record->generation - last
-		    : GENERATION_JUMP;
+		    MIN(record->generation - last, GENERATION_JUMP);
 }
 
 void
 rotation_reconcile(struct rotation *rotation)
 {
 	struct rotation_saved *record = &rotation->record;
-
 	enum ctl_rotation_step step = step_of(rotation);
 
 	if (step == CTL_ROTATION_BEFORE)
 		rotation->guesses = 0;
-	if (same(record->id, none) || step == ROTATION_CHANGING ||
-	    (step != CTL_ROTATION_BEFORE && !record->finishing))
+	if (same(record->id, none) || step == ROTATION_CHANGING)
 		return;
-	/* We meant to finish, but the rotation is still on. */
 	if (step != CTL_ROTATION_BEFORE) {
-		record->finishing = false;
-		save_record(rotation);
+		/* The rotation is still on, so any attempt to finish failed. */
+		rotation_set_finishing(rotation, false);
 		return;
 	}
 	/* The rotation is over: it was finished, or else aborted. */
@@ -308,11 +304,9 @@ began_by_hand(const struct rotation *rotation)
  * they cannot guess our new password.
  */
 static bool
-may_join(struct rotation *rotation, const struct session_body *body)
+try_join(struct rotation *rotation, const struct session_body *body)
 {
-	/* The new password is the second one until we commit to it. */
-	size_t slot = step_of(rotation) == CTL_ROTATION_STAGED ? SLOT_SECOND
-							       : SLOT_DIALLING;
+	size_t slot = slot_of_new_password(step_of(rotation));
 
 	if (began_by_hand(rotation) && rotation->guesses == GUESSES_MAX)
 		return false;
@@ -321,6 +315,28 @@ may_join(struct rotation *rotation, const struct session_body *body)
 	if (began_by_hand(rotation))
 		rotation->guesses++;
 	return false;
+}
+
+/* Enters the leader's rotation from "before". Returns a refusal or 0. */
+static uint8_t
+begin_rotation(struct rotation *rotation, const struct session_body *body)
+{
+	struct rotation_saved *record = &rotation->record;
+	bool done = true;
+
+	if (body->generation <= record->finished_generation)
+		return ROTATE_MESH_OLD;
+	memcpy(record->id, body->rotation, sizeof(record->id));
+	record->generation = body->generation;
+	/* If we use that password already, we have finished. */
+	record->finishing = rotation_has_password(
+	    rotation, SLOT_DIALLING, body->password, body->len);
+	save_record(rotation);
+	if (!record->finishing)
+		done = rotation->ops->change(
+		    rotation->arg, CTL_ROTATE_STAGE, body->password, body->len);
+	rotation_reconcile(rotation);
+	return done ? 0 : ROTATE_MESH_FAILED;
 }
 
 /*
@@ -332,29 +348,15 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 {
 	struct rotation_saved *record = &rotation->record;
 	enum ctl_rotation_step step = step_of(rotation);
-	bool done;
 
 	if (step == CTL_ROTATION_BEFORE &&
-	    !same(body->rotation, record->finished)) {
-		if (body->generation <= record->finished_generation)
-			return ROTATE_MESH_OLD;
-		memcpy(record->id, body->rotation, sizeof(record->id));
-		record->generation = body->generation;
-		/* If we use that password already, we have finished. */
-		record->finishing = rotation_has_password(
-		    rotation, SLOT_DIALLING, body->password, body->len);
-		save_record(rotation);
-		done = record->finishing ||
-		    rotation->ops->change(rotation->arg, CTL_ROTATE_STAGE,
-			body->password, body->len);
-		rotation_reconcile(rotation);
-		return done ? 0 : ROTATE_MESH_FAILED;
-	}
+	    !same(body->rotation, record->finished))
+		return begin_rotation(rotation, body);
 	/* A repeated command: we have finished this rotation, or are in it. */
 	if (step == CTL_ROTATION_BEFORE || same(body->rotation, record->id))
 		return 0;
 	/* Only a rotation that has no id yet can join the leader's. */
-	if (!same(record->id, none) || !may_join(rotation, body))
+	if (!same(record->id, none) || !try_join(rotation, body))
 		return ROTATE_MESH_OTHER;
 	memcpy(record->id, body->rotation, sizeof(record->id));
 	record->generation = body->generation;
@@ -380,6 +382,15 @@ obey_finish(struct rotation *rotation)
 	return ROTATE_MESH_FAILED;
 }
 
+/* Returns true if the command undoes exactly the step that we have reached. */
+static bool
+undoes(enum rotation_kind command, enum ctl_rotation_step step)
+{
+	return (command == ROTATE_MESH_UNCOMMIT &&
+		   step == CTL_ROTATION_COMMITTED) ||
+	    (command == ROTATE_MESH_UNSTAGE && step == CTL_ROTATION_STAGED);
+}
+
 /*
  * Obeys a command, and returns 0 or an enum rotation_refusal. A command that
  * does not fit our current step changes nothing, and our answer then reports
@@ -398,14 +409,11 @@ obey(struct rotation *rotation, const struct session_body *body)
 	if (!same(body->rotation, rotation->record.id) ||
 	    began_by_hand(rotation))
 		return ROTATE_MESH_OTHER;
+	if (body->kind == ROTATE_MESH_FINISH && step == CTL_ROTATION_COMMITTED)
+		return obey_finish(rotation);
 	if (body->kind == ROTATE_MESH_COMMIT && step == CTL_ROTATION_STAGED)
 		done = change(rotation, CTL_ROTATE_COMMIT);
-	else if (body->kind == ROTATE_MESH_FINISH &&
-	    step == CTL_ROTATION_COMMITTED)
-		return obey_finish(rotation);
-	else if ((body->kind == ROTATE_MESH_UNCOMMIT &&
-		     step == CTL_ROTATION_COMMITTED) ||
-	    (body->kind == ROTATE_MESH_UNSTAGE && step == CTL_ROTATION_STAGED))
+	else if (undoes(body->kind, step))
 		done = change(rotation, CTL_ROTATE_ABORT);
 	rotation_reconcile(rotation);
 	return done ? 0 : ROTATE_MESH_FAILED;
@@ -423,13 +431,15 @@ make_answer(struct rotation *rotation, const struct session_body *body,
 	const struct rotation_saved *record = &rotation->record;
 
 	memset(out, 0, sizeof(*out));
-	out->kind = refusal != 0 ? ROTATE_MESH_REFUSE : ROTATE_MESH_STATE;
-	out->step = refusal;
 	put_nonce(out, rotation->leader_nonce);
 	memcpy(out->rotation, record->id, sizeof(out->rotation));
 	out->generation = record->generation;
-	if (refusal != 0)
+	if (refusal != 0) {
+		out->kind = ROTATE_MESH_REFUSE;
+		out->step = refusal; /* a REFUSE has its reason here */
 		return;
+	}
+	out->kind = ROTATE_MESH_STATE;
 	out->step = (uint8_t)step_of(rotation);
 	if (out->step == CTL_ROTATION_COMMITTED && accepts_flag(body) &&
 	    !rotation->ops->may_finish(rotation->arg))

@@ -17,6 +17,9 @@
  * the host follows instead
  */
 #define REFUSAL_LEN (NONCE_LEN + PEERNAME_LEN)
+/* The slots of ops->password(). */
+#define SLOT_DIALLING 0
+#define SLOT_SECOND 1
 
 enum phase {
 	PHASE_NONE,
@@ -46,7 +49,7 @@ struct member {
 	 */
 	uint64_t leader;
 	enum ctl_rotation_step step;
-	bool waits; /* the host has committed and cannot finish yet */
+	bool cannot_finish; /* the host has committed, but cannot finish yet */
 	uint8_t id[SESSION_ROTATION_LEN];
 	uint64_t generation;
 };
@@ -98,6 +101,13 @@ static inline enum ctl_rotation_step
 step_of(const struct rotation *rotation)
 {
 	return rotation->ops->step(rotation->arg);
+}
+
+/* The new password is the second one until this host commits to it. */
+static inline size_t
+slot_of_new_password(enum ctl_rotation_step step)
+{
+	return step == CTL_ROTATION_STAGED ? SLOT_SECOND : SLOT_DIALLING;
 }
 
 /* Returns true if this is the password in the slot (see ops->password). */

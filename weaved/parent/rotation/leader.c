@@ -27,7 +27,7 @@
  *  2. Commands are idempotent: in any other step they change nothing.
  *  3. Of two new leaders, the lower peer ID wins, unless all hosts have
  *     already accepted the other one.
- *  4. The leader stops at the first fatal answer (fault()), or when a phase
+ *  4. The leader stops at the first fatal answer (fault_of()), or when a phase
  *     times out. --force instead skips hosts that are down, silent, failing,
  *     flapping or unable to finish, but never the leader's own host.
  *
@@ -58,6 +58,8 @@
 #define CHANGES_MAX 16
 /* maximum length of the text that names missing hosts, bytes */
 #define MISSING_MAX 471
+/* room that this text must have left for one more host, bytes */
+#define MISSING_HOST_MAX 96
 
 static bool goes_forward(enum ctl_rotate_action);
 static struct member *member_find(struct rotation *, uint64_t);
@@ -68,7 +70,7 @@ static bool is_fresh(const struct member *, uint64_t);
 static enum ctl_rotation_step target_step(enum rotation_kind);
 static bool must_obey(const struct rotation *, const struct member *);
 static void begin_asking(struct rotation *, uint64_t);
-static enum cause fault(const struct rotation *, const struct member *);
+static enum cause fault_of(const struct rotation *, const struct member *);
 static void drive_asking(struct rotation *, uint64_t);
 static void drive_acting(struct rotation *, uint64_t);
 static void decide(struct rotation *, uint64_t);
@@ -86,11 +88,86 @@ static void stop_for(struct rotation *, const struct member *, enum cause);
 static size_t put_name(char *, size_t, uint64_t, size_t);
 static size_t put_leader(
     const struct rotation *, const struct member *, char *, size_t);
+static bool includes_commit(enum ctl_rotate_action);
+static bool includes_finish(enum ctl_rotate_action);
+static bool is_earlier(enum ctl_rotation_step, enum ctl_rotation_step);
+static bool is_self(const struct rotation *, const struct member *);
+static bool is_mid_rotation(const struct member *);
+static bool has_other_id(const struct rotation *, const struct member *);
+static bool is_flapping(const struct member *);
+static bool may_resend(const struct member *, uint64_t);
+static bool has_our_nonce(const struct rotation *, const struct session_body *);
+static void take_refusal(
+    struct rotation *, struct member *, const struct session_body *);
+static void take_state(
+    struct rotation *, struct member *, const struct session_body *, uint64_t);
+static enum cause check_new_password(
+    const struct rotation *, enum ctl_rotation_step, const uint8_t *, size_t);
+static bool lacks_rotation(
+    const struct rotation *, enum ctl_rotation_step, enum ctl_rotate_action);
+static void load_rotation_id(struct rotation *);
+static bool may_skip_faulty(const struct rotation *, const struct member *);
+static bool is_late(const struct rotation *, const struct member *, uint64_t);
+static size_t put_refusal(
+    const struct rotation *, const struct member *, char *, size_t);
 
 static bool
 goes_forward(enum ctl_rotate_action goal)
 {
 	return goal != CTL_ROTATE_STATUS && goal != CTL_ROTATE_ABORT;
+}
+
+static bool
+includes_commit(enum ctl_rotate_action goal)
+{
+	return goal == CTL_ROTATE_COMMIT || includes_finish(goal);
+}
+
+static bool
+includes_finish(enum ctl_rotate_action goal)
+{
+	return goal == CTL_ROTATE_FINISH || goal == CTL_ROTATE_RUN;
+}
+
+/* The order of the steps is: before, staged, committed, finished. */
+static bool
+is_earlier(enum ctl_rotation_step a, enum ctl_rotation_step b)
+{
+	return a < b;
+}
+
+static bool
+is_self(const struct rotation *rotation, const struct member *member)
+{
+	return member == &rotation->members[0];
+}
+
+static bool
+is_mid_rotation(const struct member *member)
+{
+	return member->step == CTL_ROTATION_STAGED ||
+	    member->step == CTL_ROTATION_COMMITTED;
+}
+
+/* Returns true if the host has reported a step under an id other than ours. */
+static bool
+has_other_id(const struct rotation *rotation, const struct member *member)
+{
+	return member->answered && member->step != CTL_ROTATION_BEFORE &&
+	    !same(member->id, rotation->id);
+}
+
+static bool
+is_flapping(const struct member *member)
+{
+	return member->changes > CHANGES_MAX;
+}
+
+/* Returns true if the host is reachable and may get another message now. */
+static bool
+may_resend(const struct member *member, uint64_t now)
+{
+	return member->up && now >= member->sent_at + ROTATION_RESEND;
 }
 
 static struct member *
@@ -102,6 +179,60 @@ member_find(struct rotation *rotation, uint64_t name)
 	return NULL;
 }
 
+/* An answer's field "password" begins with the nonce of its request. */
+static bool
+has_our_nonce(const struct rotation *rotation, const struct session_body *body)
+{
+	return memcmp(body->password, rotation->nonce, NONCE_LEN) == 0;
+}
+
+/* Records a REFUSE, whose field "step" holds an enum rotation_refusal. */
+static void
+take_refusal(struct rotation *rotation, struct member *member,
+    const struct session_body *body)
+{
+	const bool reason_is_known =
+	    body->step > 0 && body->step < ROTATE_MESH_REFUSAL_MAX;
+
+	/* Refusing a command counts as a changed answer. */
+	if (rotation->phase == PHASE_ACTING)
+		member->changes++;
+	member->answered = false;
+	member->refused = reason_is_known ? body->step : ROTATE_MESH_FAILED;
+	member->leader = 0;
+	if (body->len == REFUSAL_LEN && has_our_nonce(rotation, body))
+		member->leader = peername_get(body->password + NONCE_LEN);
+}
+
+/* Records a STATE, unless it is malformed or answers an earlier request. */
+static void
+take_state(struct rotation *rotation, struct member *member,
+    const struct session_body *body, uint64_t now)
+{
+	const bool cannot_finish = body->len == NONCE_LEN + 1;
+	const bool answers_stage = rotation->phase == PHASE_ACTING &&
+	    rotation->command == ROTATE_MESH_STAGE;
+
+	if (body->step >= CTL_ROTATION_STEP_MAX ||
+	    (body->len != NONCE_LEN && !cannot_finish) ||
+	    !has_our_nonce(rotation, body))
+		return;
+	if (!member->answered || member->step != body->step)
+		rotation->ops->progress(&(struct ctl_rotation_node){
+		    member->name, body->step, .progress = 1});
+	if (member->step != body->step || !same(member->id, body->rotation))
+		member->changes++;
+	member->answered = true;
+	member->answered_at = now;
+	member->refused = 0;
+	member->step = (enum ctl_rotation_step)body->step;
+	/* An answer to STAGE does not say whether the host can finish. */
+	if (!answers_stage)
+		member->cannot_finish = cannot_finish;
+	memcpy(member->id, body->rotation, sizeof(member->id));
+	member->generation = body->generation;
+}
+
 void
 rotation_take_answer(struct rotation *rotation, uint64_t peer,
     const struct session_body *body, uint64_t now)
@@ -110,44 +241,10 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 
 	if (rotation->phase == PHASE_NONE || member == NULL)
 		return;
-	if (body->kind == ROTATE_MESH_REFUSE) {
-		/* Refusing a command counts as a changed answer. */
-		if (rotation->phase == PHASE_ACTING)
-			member->changes++;
-		member->answered = false;
-		member->refused =
-		    body->step > 0 && body->step < ROTATE_MESH_REFUSAL_MAX
-		    ? body->step
-		    : ROTATE_MESH_FAILED;
-		member->leader = body->len == REFUSAL_LEN &&
-			memcmp(body->password, rotation->nonce, NONCE_LEN) == 0
-		    ? peername_get(body->password + NONCE_LEN)
-		    : 0;
-		return;
-	}
-	if (body->step > CTL_ROTATION_FINISHED || body->len < NONCE_LEN ||
-	    body->len > NONCE_LEN + 1 ||
-	    memcmp(body->password, rotation->nonce, NONCE_LEN) != 0)
-		return;
-	/* The message is a valid STATE for our nonce. */
-	if (!member->answered || member->step != body->step)
-		rotation->ops->progress(
-		    &(struct ctl_rotation_node){peer, body->step, 1});
-	if (member->step != body->step || !same(member->id, body->rotation))
-		member->changes++;
-	member->answered = true;
-	member->answered_at = now;
-	member->refused = 0;
-	member->step = (enum ctl_rotation_step)body->step;
-	/*
-	 * An answer to ROTATE_MESH_STAGE does not say whether the host can
-	 * finish the rotation, so "waits" keeps its value.
-	 */
-	if (rotation->phase != PHASE_ACTING ||
-	    rotation->command != ROTATE_MESH_STAGE)
-		member->waits = body->len > NONCE_LEN;
-	memcpy(member->id, body->rotation, sizeof(member->id));
-	member->generation = body->generation;
+	if (body->kind == ROTATE_MESH_REFUSE)
+		take_refusal(rotation, member, body);
+	else
+		take_state(rotation, member, body, now);
 }
 
 /*
@@ -167,6 +264,7 @@ send_to(struct rotation *rotation, struct member *member,
 		body.len = (uint16_t)rotation->len;
 		memcpy(body.password, rotation->password, rotation->len);
 	} else {
+		/* The extra byte lets the answer say "cannot finish". */
 		body.len = NONCE_LEN + 1;
 		memcpy(body.password, rotation->nonce, NONCE_LEN);
 	}
@@ -186,10 +284,10 @@ send_to(struct rotation *rotation, struct member *member,
 static bool
 takes_part(const struct rotation *rotation, const struct member *member)
 {
-	return !member->skipped &&
-	    !(rotation->goal == CTL_ROTATE_ABORT && member->answered &&
-		member->step != CTL_ROTATION_BEFORE &&
-		!same(member->id, rotation->id));
+	if (member->skipped)
+		return false;
+	return rotation->goal != CTL_ROTATE_ABORT ||
+	    !has_other_id(rotation, member);
 }
 
 static bool
@@ -226,9 +324,9 @@ must_obey(const struct rotation *rotation, const struct member *member)
 	if (!takes_part(rotation, member) || !member->answered)
 		return false;
 	if (rotation->goal == CTL_ROTATE_ABORT)
-		return step > to && step != CTL_ROTATION_FINISHED;
-	/* STAGE also gives our id to a host that is there already. */
-	return step < to ||
+		return is_earlier(to, step) && step != CTL_ROTATION_FINISHED;
+	/* STAGE also gives our id to a host that has staged already. */
+	return is_earlier(step, to) ||
 	    (rotation->command == ROTATE_MESH_STAGE &&
 		!same(member->id, rotation->id));
 }
@@ -237,6 +335,47 @@ bool
 rotation_leading(const struct rotation *rotation)
 {
 	return rotation->phase != PHASE_NONE;
+}
+
+/* Returns why no rotation to this new password can begin, or CAUSE_NONE. */
+static enum cause
+check_new_password(const struct rotation *rotation, enum ctl_rotation_step step,
+    const uint8_t *password, size_t len)
+{
+	if (step != CTL_ROTATION_BEFORE)
+		return CAUSE_MESH_UNDER_WAY;
+	if (len == 0 || len > SESSION_PASSWORD_MAX)
+		return CAUSE_MESH_LENGTH;
+	if (rotation_has_password(rotation, SLOT_DIALLING, password, len))
+		return CAUSE_MESH_SAME;
+	return CAUSE_NONE;
+}
+
+/* Returns true if the goal needs a rotation to continue, and there is none. */
+static bool
+lacks_rotation(const struct rotation *rotation, enum ctl_rotation_step step,
+    enum ctl_rotate_action goal)
+{
+	if (step != CTL_ROTATION_BEFORE || !goes_forward(goal))
+		return false;
+	/* Other hosts may still have to finish our last rotation. */
+	return goal != CTL_ROTATE_FINISH ||
+	    same(rotation->record.finished, none);
+}
+
+/* Takes the id and generation of the rotation to lead from our record. */
+static void
+load_rotation_id(struct rotation *rotation)
+{
+	const struct rotation_saved *record = &rotation->record;
+
+	if (rotation->finished) {
+		memcpy(rotation->id, record->finished, sizeof(rotation->id));
+		rotation->generation = record->finished_generation;
+	} else {
+		memcpy(rotation->id, record->id, sizeof(rotation->id));
+		rotation->generation = record->generation;
+	}
 }
 
 bool
@@ -251,17 +390,9 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 		cause = CAUSE_MESH_LEADING;
 	else if (step == ROTATION_CHANGING)
 		cause = CAUSE_PASSWORD_CHANGING;
-	else if (password != NULL && step != CTL_ROTATION_BEFORE)
-		cause = CAUSE_MESH_UNDER_WAY;
-	else if (password != NULL && (len == 0 || len > SESSION_PASSWORD_MAX))
-		cause = CAUSE_MESH_LENGTH;
-	else if (password != NULL &&
-	    rotation_has_password(rotation, 0, password, len))
-		cause = CAUSE_MESH_SAME;
-	else if (password == NULL && step == CTL_ROTATION_BEFORE &&
-	    goes_forward(goal) &&
-	    (goal != CTL_ROTATE_FINISH ||
-		same(rotation->record.finished, none)))
+	else if (password != NULL)
+		cause = check_new_password(rotation, step, password, len);
+	else if (lacks_rotation(rotation, step, goal))
 		cause = CAUSE_MESH_NOTHING;
 	reason_set(why, cause);
 	if (cause != CAUSE_NONE)
@@ -270,8 +401,6 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 	rotation->goal = goal;
 	rotation->force = force;
 	rotation->awaits_view = rotation->granted = rotation->acted = false;
-	memcpy(rotation->id, rotation->record.id, sizeof(rotation->id));
-	rotation->generation = rotation->record.generation;
 	/*
 	 * If we have already finished the last rotation, some other hosts may
 	 * still be in it. Lead that rotation, so that they finish it,
@@ -279,14 +408,10 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 	 */
 	rotation->finished = password == NULL && step == CTL_ROTATION_BEFORE &&
 	    goal == CTL_ROTATE_FINISH;
-	if (rotation->finished) {
-		memcpy(rotation->id, rotation->record.finished,
-		    sizeof(rotation->id));
-		rotation->generation = rotation->record.finished_generation;
-	}
+	load_rotation_id(rotation);
 	if (password == NULL)
 		password = rotation->ops->password(
-		    rotation->arg, step == CTL_ROTATION_STAGED, &len);
+		    rotation->arg, slot_of_new_password(step), &len);
 	rotation->len = len <= SESSION_PASSWORD_MAX ? len : 0;
 	memcpy(rotation->password, password, rotation->len);
 	randombytes_buf(rotation->nonce, sizeof(rotation->nonce));
@@ -374,13 +499,13 @@ rotation_tick(struct rotation *rotation, uint64_t now)
  * Otherwise returns CAUSE_NONE.
  */
 static enum cause
-fault(const struct rotation *rotation, const struct member *member)
+fault_of(const struct rotation *rotation, const struct member *member)
 {
 	/*
 	 * Do not wait for a host that keeps changing its answer, because it
 	 * could delay the rotation for ever.
 	 */
-	if (member->changes > CHANGES_MAX)
+	if (is_flapping(member))
 		return CAUSE_MESH_TURNS;
 	if (!takes_part(rotation, member))
 		return CAUSE_NONE;
@@ -399,6 +524,18 @@ fault(const struct rotation *rotation, const struct member *member)
 	return CAUSE_NONE;
 }
 
+/*
+ * With --force, the rotation continues without a host that failed or keeps
+ * changing its answers. If the rotation stopped instead, such a host could
+ * prevent its own exclusion.
+ */
+static bool
+may_skip_faulty(const struct rotation *rotation, const struct member *member)
+{
+	return rotation->force && !is_self(rotation, member) &&
+	    (member->refused == ROTATE_MESH_FAILED || is_flapping(member));
+}
+
 void
 rotation_drive(struct rotation *rotation, uint64_t now)
 {
@@ -407,17 +544,12 @@ rotation_drive(struct rotation *rotation, uint64_t now)
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		struct member *member = &rotation->members[i];
 
-		if (member->skipped ||
-		    (why = fault(rotation, member)) == CAUSE_NONE)
+		if (member->skipped)
 			continue;
-		/*
-		 * With --force, the rotation continues without a host that
-		 * failed or keeps changing its answers. If the rotation stopped
-		 * instead, such a host could prevent its own exclusion.
-		 */
-		if (!rotation->force || i == 0 ||
-		    (member->refused != ROTATE_MESH_FAILED &&
-			member->changes <= CHANGES_MAX)) {
+		why = fault_of(rotation, member);
+		if (why == CAUSE_NONE)
+			continue;
+		if (!may_skip_faulty(rotation, member)) {
 			stop_for(rotation, member, why);
 			return;
 		}
@@ -440,7 +572,7 @@ drive_asking(struct rotation *rotation, uint64_t now)
 
 		if (!takes_part(rotation, member))
 			continue;
-		if (member->up && now >= member->sent_at + ROTATION_RESEND &&
+		if (may_resend(member, now) &&
 		    (!member->answered || now - member->answered_at >= REASK))
 			send_to(rotation, member, ROTATE_MESH_ASK, now);
 		if (rotation->force && !member->up)
@@ -475,13 +607,13 @@ drive_acting(struct rotation *rotation, uint64_t now)
 		if (!must_obey(rotation, member))
 			continue;
 		complete = false;
-		if (member->up && now >= member->sent_at + ROTATION_RESEND)
+		if (may_resend(member, now))
 			send_to(rotation, member, rotation->command, now);
 		/*
 		 * Do not command others to do what this host itself has not
 		 * done.
 		 */
-		if (i == 0 &&
+		if (is_self(rotation, member) &&
 		    (must_obey(rotation, member) || member->refused != 0))
 			break;
 	}
@@ -501,26 +633,29 @@ decide(struct rotation *rotation, uint64_t now)
 {
 	enum ctl_rotation_step low = CTL_ROTATION_FINISHED;
 	enum ctl_rotation_step high = CTL_ROTATION_BEFORE;
+	const bool aborts = rotation->goal == CTL_ROTATE_ABORT;
+	bool chosen;
 
 	if (rotation->goal == CTL_ROTATE_STATUS) {
 		stop_leading(rotation, REASON(NONE), "all nodes have answered");
 		return;
 	}
 	rotation->granted = true;
-	if (rotation->goal == CTL_ROTATE_ABORT ? !choose_abort_target(rotation)
-					       : !choose_rotation(rotation))
+	chosen =
+	    aborts ? choose_abort_target(rotation) : choose_rotation(rotation);
+	if (!chosen)
 		return;
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		const struct member *member = &rotation->members[i];
 
 		if (!takes_part(rotation, member) || !member->answered)
 			continue;
-		if (member->step < low)
+		if (is_earlier(member->step, low))
 			low = member->step;
-		if (member->step > high)
+		if (is_earlier(high, member->step))
 			high = member->step;
 	}
-	if (rotation->goal == CTL_ROTATE_ABORT)
+	if (aborts)
 		decide_abort(rotation, high, now);
 	else
 		decide_forward(rotation, low, now);
@@ -542,8 +677,7 @@ choose_abort_target(struct rotation *rotation)
 		const struct member *member = &rotation->members[i];
 
 		if (member->answered && !member->skipped &&
-		    (member->step == CTL_ROTATION_STAGED ||
-			member->step == CTL_ROTATION_COMMITTED) &&
+		    is_mid_rotation(member) &&
 		    (same(rotation->id, none) ||
 			member->generation > rotation->generation)) {
 			memcpy(rotation->id, member->id, sizeof(rotation->id));
@@ -575,9 +709,7 @@ choose_rotation(struct rotation *rotation)
 
 		if (!takes_part(rotation, member) || !member->answered)
 			continue;
-		if ((member->step == CTL_ROTATION_STAGED ||
-			member->step == CTL_ROTATION_COMMITTED) &&
-		    !same(member->id, none) &&
+		if (is_mid_rotation(member) && !same(member->id, none) &&
 		    !same(member->id, rotation->id)) {
 			stop_for(rotation, member, CAUSE_MESH_OTHER);
 			return false;
@@ -609,18 +741,16 @@ decide_forward(
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		const struct member *member = &rotation->members[i];
 
-		if (takes_part(rotation, member) && member->answered &&
-		    member->step != CTL_ROTATION_BEFORE &&
-		    !same(member->id, rotation->id))
+		if (takes_part(rotation, member) &&
+		    has_other_id(rotation, member))
 			all_have_our_id = false;
 	}
 	if (low == CTL_ROTATION_BEFORE || !all_have_our_id)
 		begin_acting(rotation, ROTATE_MESH_STAGE, now);
-	else if (low == CTL_ROTATION_STAGED &&
-	    rotation->goal > CTL_ROTATE_STAGE)
+	else if (low == CTL_ROTATION_STAGED && includes_commit(rotation->goal))
 		begin_acting(rotation, ROTATE_MESH_COMMIT, now);
 	else if (low == CTL_ROTATION_COMMITTED &&
-	    rotation->goal > CTL_ROTATE_COMMIT) {
+	    includes_finish(rotation->goal)) {
 		if (prepare_finish(rotation))
 			begin_acting(rotation, ROTATE_MESH_FINISH, now);
 	} else if (rotation->finished && !rotation->acted)
@@ -641,9 +771,9 @@ prepare_finish(struct rotation *rotation)
 		struct member *member = &rotation->members[i];
 
 		if (!takes_part(rotation, member) || !member->answered ||
-		    !member->waits)
+		    !member->cannot_finish)
 			continue;
-		if (!rotation->force || i == 0) {
+		if (!rotation->force || is_self(rotation, member)) {
 			stop_for(rotation, member, CAUSE_MESH_SOURCE);
 			return false;
 		}
@@ -694,6 +824,16 @@ begin_acting(
 	drive_acting(rotation, now);
 }
 
+/* Returns true if the current phase still waits for this host. */
+static bool
+is_late(
+    const struct rotation *rotation, const struct member *member, uint64_t now)
+{
+	if (rotation->phase == PHASE_ACTING)
+		return must_obey(rotation, member);
+	return takes_part(rotation, member) && !is_fresh(member, now);
+}
+
 /*
  * Called when hosts have not answered in time. Stops with an error that names
  * them, or continues without them if --force was given.
@@ -701,41 +841,36 @@ begin_acting(
 static void
 on_deadline(struct rotation *rotation, uint64_t now)
 {
-	bool acting = rotation->phase == PHASE_ACTING,
-	     force_helps = !rotation->force;
+	bool force_helps = !rotation->force;
 	char text[MISSING_MAX] = "";
 	size_t count = 0, len = 0;
 	struct reason why;
 
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		struct member *member = &rotation->members[i];
-		const bool is_late = acting ? must_obey(rotation, member)
-					    : !is_fresh(member, now);
+		const bool skippable =
+		    !is_self(rotation, member) && member->refused == 0;
 
-		if (!takes_part(rotation, member) || !is_late)
+		if (!is_late(rotation, member, now))
 			continue;
-		if (rotation->force && i > 0 && member->refused == 0) {
+		if (rotation->force && skippable) {
 			member->skipped = true;
 			continue;
 		}
-		force_helps = force_helps && i > 0 && member->refused == 0;
+		if (!skippable)
+			force_helps = false;
 		len += put_name(
 		    text + len, sizeof(text) - len, member->name, count++);
-		if (member->refused == ROTATE_MESH_DISABLED)
-			len += strlcpy(text + len,
-			    " (mesh-rotation no, or rotation-leaders)",
-			    sizeof(text) - len);
-		else if (member->refused == ROTATE_MESH_LED)
-			len += put_leader(
-			    rotation, member, text + len, sizeof(text) - len);
-		if (len > sizeof(text) - 96)
+		len += put_refusal(
+		    rotation, member, text + len, sizeof(text) - len);
+		if (len > sizeof(text) - MISSING_HOST_MAX)
 			break;
 	}
 	reason_set_detail(&why,
 	    force_helps ? CAUSE_MESH_FORCE : CAUSE_MESH_MISSING, "%s", text);
 	if (count > 0)
 		stop_leading(rotation, &why, "");
-	else if (!acting && rotation->awaits_view)
+	else if (rotation->phase != PHASE_ACTING && rotation->awaits_view)
 		stop_leading(rotation, REASON(MESH_BLIND), "");
 	else
 		begin_asking(rotation, now);
@@ -750,6 +885,19 @@ put_name(char *out, size_t size, uint64_t name, size_t before)
 	    peername_format(name, text));
 
 	return len < 0 ? 0 : (size_t)len;
+}
+
+/* Appends why the host has refused, if the operator can act on that reason. */
+static size_t
+put_refusal(const struct rotation *rotation, const struct member *member,
+    char *out, size_t size)
+{
+	if (member->refused == ROTATE_MESH_DISABLED)
+		return strlcpy(
+		    out, " (mesh-rotation no, or rotation-leaders)", size);
+	if (member->refused == ROTATE_MESH_LED)
+		return put_leader(rotation, member, out, size);
+	return 0;
 }
 
 /* Appends the name of the leader that the host follows instead of us. */
@@ -793,7 +941,7 @@ stop_leading(
 			send_to(rotation, member, ROTATE_MESH_RELEASE, 0);
 		if (member->answered_at != 0)
 			rotation->ops->progress(&(struct ctl_rotation_node){
-			    member->name, member->step, 0});
+			    member->name, member->step, .progress = 0});
 	}
 	rotation->phase = PHASE_NONE;
 	rotation->nmembers = 0;
