@@ -89,6 +89,9 @@ static void save_ranges(struct file *);
 static void begin_saving(enum state_file);
 static void start_saves(evutil_socket_t, short, void *);
 static void reap_writes(evutil_socket_t, short, void *);
+static struct file *file_of_message(const struct spawn *, const struct imsg *);
+static void add_part(struct file *, const struct imsg *);
+static void schedule_save(struct file *);
 
 static void
 send_parts(
@@ -186,10 +189,11 @@ files_prepare_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 
 	if (files_check_ranges(conf, error))
 		return true;
-	reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
-	    ranges.malformed, conf->set.host_ranges);
-	if (ranges.malformed != 0)
+	if (ranges.malformed != 0) {
+		reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
+		    ranges.malformed, conf->set.host_ranges);
 		finding_add(&ranges.unusable, &why);
+	}
 	reason_set_detail(&why, CAUSE_RANGES_UNREAD, "%s", error);
 	finding_set(&ranges.unusable, &why);
 	return false;
@@ -304,6 +308,43 @@ files_discard(enum state_file which)
 	files[which].discard = true;
 }
 
+/* Returns the file of this message, or NULL if the child may not send it. */
+static struct file *
+file_of_message(const struct spawn *child, const struct imsg *imsg)
+{
+	const uint32_t which = imsg->hdr.id;
+
+	if (which >= STATE_FILES || files[which].owner != child ||
+	    files[which].complete)
+		return NULL;
+	if (imsg->hdr.type == IMSG_FILE_APPEND && which != STATE_FILE_FLOWS)
+		return NULL;
+	return &files[which];
+}
+
+static void
+add_part(struct file *file, const struct imsg *imsg)
+{
+	if (!ARRAY_RESERVE(file->data, file->capacity, file->len + imsg->len,
+		STATE_FILE_MAX)) {
+		log_error("the state is too large to be saved");
+		spawn_protocol_error(file->owner);
+		return;
+	}
+	memcpy(file->data + file->len, imsg->data, imsg->len);
+	file->len += imsg->len;
+}
+
+static void
+schedule_save(struct file *file)
+{
+	file->complete = true;
+	if (save_limit.timer == NULL)
+		save_limit.timer = timer_new(parent.base, start_saves, NULL);
+	event_after(save_limit.timer,
+	    ratelimit_wait(save_limit.ratelimit, SAVE_BURST_MS, proc_now()));
+}
+
 /*
  * Collects a file: IMSG_FILE_PART adds data, IMSG_FILE_APPEND selects
  * appending, and IMSG_FILE_END schedules the save.
@@ -311,31 +352,16 @@ files_discard(enum state_file which)
 void
 files_handle(void *child, struct imsg *imsg)
 {
-	struct file *file =
-	    imsg->hdr.id < STATE_FILES ? &files[imsg->hdr.id] : NULL;
+	struct file *file = file_of_message(child, imsg);
 
-	if (file == NULL || file->owner != child || file->complete ||
-	    (imsg->hdr.type == IMSG_FILE_APPEND &&
-		imsg->hdr.id != STATE_FILE_FLOWS))
+	if (file == NULL)
 		spawn_protocol_error(child);
 	else if (imsg->hdr.type == IMSG_FILE_APPEND)
 		file->append = true;
-	else if (imsg->hdr.type != IMSG_FILE_PART) {
-		file->complete = true;
-		if (save_limit.timer == NULL)
-			save_limit.timer =
-			    timer_new(parent.base, start_saves, NULL);
-		event_after(save_limit.timer,
-		    ratelimit_wait(
-			save_limit.ratelimit, SAVE_BURST_MS, proc_now()));
-	} else if (ARRAY_RESERVE(file->data, file->capacity,
-		       file->len + imsg->len, STATE_FILE_MAX)) {
-		memcpy(file->data + file->len, imsg->data, imsg->len);
-		file->len += imsg->len;
-	} else {
-		log_error("the state is too large to be saved");
-		spawn_protocol_error(child);
-	}
+	else if (imsg->hdr.type == IMSG_FILE_PART)
+		add_part(file, imsg);
+	else
+		schedule_save(file);
 }
 
 /* Tells the owner the result, and resets the file for its next save. */

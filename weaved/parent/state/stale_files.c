@@ -27,12 +27,19 @@ struct identity {
 	uint8_t hash[crypto_generichash_BYTES]; /* zeros until it was read */
 };
 
+static bool poll_change(struct watched *, const char *, bool);
+static void check_conf(bool);
+static void check_ranges(bool);
+static void check_password(enum password_kind, bool);
+static void check_identity(struct identity *);
+
 /*
- * Returns true if the file must be read again. Any client can cause a check, so
- * a file is read only after a reload, or if stat(2) shows a change.
+ * Records what stat(2) shows, and returns true if the file must be read again.
+ * Any client can cause a check, so a file is read only if it has changed or if
+ * "force" is true.
  */
 static bool
-has_changed(struct watched *watched, const char *path, bool reloaded)
+poll_change(struct watched *watched, const char *path, bool force)
 {
 	const struct stat seen = watched->seen;
 	struct stat file = {0};
@@ -40,7 +47,7 @@ has_changed(struct watched *watched, const char *path, bool reloaded)
 	if (stat(path, &file) == 0 && !S_ISREG(file.st_mode))
 		return false;
 	watched->seen = file;
-	return reloaded || file.st_ino != seen.st_ino ||
+	return force || file.st_ino != seen.st_ino ||
 	    file.st_size != seen.st_size ||
 	    timespeccmp(&file.st_ctim, &seen.st_ctim, !=);
 }
@@ -56,7 +63,7 @@ check_conf(bool reloaded)
 	struct reason why = {0};
 	struct conf *conf;
 
-	if (!has_changed(&file, path, reloaded))
+	if (!poll_change(&file, path, reloaded))
 		return;
 	if ((conf = conf_load(source, error)) == NULL)
 		reason_set_detail(&why, CAUSE_CONF_BROKEN, "%s", path);
@@ -75,7 +82,7 @@ check_ranges(bool reloaded)
 	const char *path = parent.conf->set.host_ranges;
 	struct reason why = {0};
 
-	if (path[0] != '/' || !has_changed(&file, path, reloaded))
+	if (path[0] != '/' || !poll_change(&file, path, reloaded))
 		return;
 	if (files_ranges_differ())
 		reason_set_detail(
@@ -88,23 +95,27 @@ static void
 check_password(enum password_kind kind, bool reloaded)
 {
 	static struct watched files[PASSWORD_KINDS];
-	static uint64_t compared[PASSWORD_KINDS];
+	/* serials of the passwords with which the file was last compared */
+	static uint32_t compared[PASSWORD_KINDS][PASSWORD_SLOTS];
 	const struct keyring *keyring = passwords_keyring(kind);
 	char error[CONF_ERROR_MAX];
 	struct password *password;
 	struct reason why = {0};
 	const char *path;
-	uint64_t serials;
+	bool force = reloaded;
 
 	if (keyring == NULL)
 		return;
-	serials = (uint64_t)keyring_slot(keyring, 0).serial << 32 |
-	    keyring_slot(keyring, 1).serial;
-	reloaded |= serials != compared[kind];
-	compared[kind] = serials;
+	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
+		const uint32_t serial = keyring_slot(keyring, i).serial;
+
+		if (serial != compared[kind][i])
+			force = true;
+		compared[kind][i] = serial;
+	}
 	path = keyring_source(keyring)->path;
 	if (keyring_source(keyring)->origin == PASSWORD_ENVIRONMENT ||
-	    !has_changed(&files[kind], path, reloaded))
+	    !poll_change(&files[kind], path, force))
 		return;
 	if ((password = password_read(path, error)) == NULL)
 		reason_set_detail(&why, CAUSE_CONF_BROKEN, "%.300s", path);
@@ -125,7 +136,7 @@ check_identity(struct identity *identity)
 
 	snprintf(path, sizeof(path), "%s/%s", parent.conf->state_directory,
 	    identity->name);
-	if (!has_changed(&identity->file, path, false))
+	if (!poll_change(&identity->file, path, false))
 		return;
 	if (conf_file_read(path, IDENTITY_MAX, &data, &len, error) == 0) {
 		crypto_generichash(

@@ -45,11 +45,22 @@
 #define WORD_NO_MASQUERADE "no-masquerade"
 #define WORD_FROM_IPAM "ipam"
 
+/* a line of STATE_MEMBERS: peer ID, blank, 64-bit time and newline, bytes */
+#define MEMBER_LINE_MAX 40
+
 struct state {
 	int dir; /* descriptor of the directory, or -1 after state_erase() */
 	int lock; /* lock file, which stays locked while the process lives */
 	struct writer *writer; /* NULL until state_start() */
 };
+
+/* The file STATE_HOST_KEY. Version 0.3.0 neither writes nor reads "check". */
+struct host_key_file {
+	uint8_t name[PEERNAME_LEN];
+	uint8_t seed[KX3_KEY_LEN];
+	uint8_t check[crypto_generichash_BYTES_MIN]; /* hash of the above */
+};
+#define HOST_KEY_CHECKED_LEN offsetof(struct host_key_file, check)
 
 static const char *const child_files[STATE_FILES] = {
     STATE_IPAM, STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK};
@@ -65,6 +76,15 @@ static FILE *state_fopen(const struct state *, const char *);
 static bool state_has(const struct state *, const char *);
 static const char *state_rotation_file(bool);
 static bool state_parse_exposed(char *, struct ctl_expose *);
+static bool host_key_is_intact(const struct host_key_file *, ssize_t);
+static int host_key_create(
+    const struct state *, uint64_t, struct host_key_file *);
+static bool host_key_is_expected(const struct state *);
+static bool neighbours_are_recent(FILE *);
+static size_t neighbours_read(FILE *, const char *, struct endpoint *, size_t);
+static bool rotation_id_parse(const char *, uint8_t[SESSION_ROTATION_LEN]);
+static bool file_is_copy(const struct statx *);
+static bool file_predates_boot(const struct statx *);
 
 /*
  * Makes the directory and, like mkdir -p, all missing ones above it. Of the new
@@ -103,7 +123,7 @@ state_is_private(int dir)
 
 	return fstat(dir, &st) == 0 &&
 	    (st.st_uid == 0 || st.st_uid == geteuid()) &&
-	    (st.st_mode & 022) == 0;
+	    (st.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
 /*
@@ -299,9 +319,10 @@ state_quarantine(const struct state *state)
 	snprintf(path, sizeof(path), STATE_ORIGINAL ".%012llx",
 	    (unsigned long long)state_load_name(state));
 	/* Move an earlier quarantine out of the way first. */
-	if ((state_has_quarantine(state) &&
-		renameat(dir, STATE_ORIGINAL, dir, path) == -1) ||
-	    (mkdirat(dir, STATE_ORIGINAL, 0700) == -1 && errno != EEXIST))
+	if (state_has_quarantine(state) &&
+	    renameat(dir, STATE_ORIGINAL, dir, path) == -1)
+		return -1;
+	if (mkdirat(dir, STATE_ORIGINAL, 0700) == -1 && errno != EEXIST)
 		return -1;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		snprintf(path, sizeof(path), STATE_ORIGINAL "/%s", names[i]);
@@ -327,50 +348,65 @@ state_secret(const struct state *state, uint8_t *secret, size_t size)
 	return state_replace(state, STATE_SECRET, secret, size);
 }
 
+/* Returns true if "file", of which "len" bytes were read, is undamaged. */
+static bool
+host_key_is_intact(const struct host_key_file *file, ssize_t len)
+{
+	uint8_t check[sizeof(file->check)];
+
+	/* A file of version 0.3.0 ends before the checksum. */
+	if (len == (ssize_t)HOST_KEY_CHECKED_LEN)
+		return peername_get(file->name) != 0;
+	crypto_generichash(check, sizeof(check), (const uint8_t *)file,
+	    HOST_KEY_CHECKED_LEN, NULL, 0);
+	return memcmp(check, file->check, sizeof(check)) == 0;
+}
+
+/* Fills in *file with a random seed, and saves it. */
+static int
+host_key_create(
+    const struct state *state, uint64_t name, struct host_key_file *file)
+{
+	randombytes_buf(file, HOST_KEY_CHECKED_LEN);
+	peername_put(name, file->name);
+	crypto_generichash(file->check, sizeof(file->check),
+	    (const uint8_t *)file, HOST_KEY_CHECKED_LEN, NULL, 0);
+	return state_replace(state, STATE_HOST_KEY, file, sizeof(*file));
+}
+
 /*
- * The file has the peer ID (6 bytes), the seed, and a checksum. Version 0.3.0
- * neither writes nor reads the checksum.
+ * A host that has saved its peers' keys has had a key of its own. That key must
+ * still exist, unless state_quarantine() has moved it.
  */
+static bool
+host_key_is_expected(const struct state *state)
+{
+	return state_has(state, STATE_HOSTS) && !state_has_quarantine(state);
+}
+
 int
 state_host_seed(const struct state *state, uint64_t name,
     uint8_t seed[KX3_KEY_LEN], bool *lost)
 {
-	struct {
-		uint8_t bytes[PEERNAME_LEN + KX3_KEY_LEN];
-		uint8_t check[crypto_generichash_BYTES_MIN];
-	} file = {0};
-	uint8_t check[sizeof(file.check)];
-	int fd = openat(
+	struct host_key_file file = {0};
+	const int fd = openat(
 	    state->dir, STATE_HOST_KEY, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	ssize_t len = fd == -1 ? -1 : read(fd, &file, sizeof(file));
-	int result = len == -1 && errno != ENOENT ? -1 : 0;
-	bool intact;
+	const bool exists = fd != -1;
+	const ssize_t len = exists ? read(fd, &file, sizeof(file)) : -1;
+	const bool unreadable = len == -1 && errno != ENOENT;
+	int result = 0;
 
-	if (fd != -1)
+	if (exists)
 		close(fd);
-	crypto_generichash(
-	    check, sizeof(check), file.bytes, sizeof(file.bytes), NULL, 0);
-	/* A file of version 0.3.0 is shorter, as it has no checksum. */
-	intact = len == sizeof(file.bytes)
-	    ? peername_get(file.bytes) != 0
-	    : memcmp(check, file.check, sizeof(check)) == 0;
-	/*
-	 * A missing seed counts as lost if peers' keys were saved, unless
-	 * state_quarantine() has moved it.
-	 */
-	*lost = result == 0 && !intact &&
-	    (fd != -1 ||
-		(state_has(state, STATE_HOSTS) &&
-		    !state_has_quarantine(state)));
-	if (result == 0 && (!intact || peername_get(file.bytes) != name)) {
-		randombytes_buf(file.bytes, sizeof(file.bytes));
-		peername_put(name, file.bytes);
-		crypto_generichash(file.check, sizeof(file.check), file.bytes,
-		    sizeof(file.bytes), NULL, 0);
-		result =
-		    state_replace(state, STATE_HOST_KEY, &file, sizeof(file));
-	}
-	memcpy(seed, file.bytes + PEERNAME_LEN, KX3_KEY_LEN);
+	*lost = false;
+	if (unreadable)
+		result = -1;
+	else if (!host_key_is_intact(&file, len)) {
+		*lost = exists || host_key_is_expected(state);
+		result = host_key_create(state, name, &file);
+	} else if (peername_get(file.name) != name)
+		result = host_key_create(state, name, &file);
+	memcpy(seed, file.seed, KX3_KEY_LEN);
 	sodium_memzero(&file, sizeof(file));
 	return result;
 }
@@ -455,29 +491,45 @@ state_save_targets(
 	return result;
 }
 
-size_t
-state_take_neighbours(const struct state *state, const char *key,
-    struct endpoint *list, size_t max)
+static bool
+neighbours_are_recent(FILE *file)
 {
-	FILE *file = state_fopen(state, STATE_NEIGHBOURS);
-	time_t now = time(NULL);
-	char line[64] = "";
+	const time_t now = time(NULL);
 	struct stat st;
+
+	return fstat(fileno(file), &st) == 0 && st.st_mtime <= now &&
+	    now - st.st_mtime <= STATE_NEIGHBOURS_S;
+}
+
+/* Reads one endpoint from each line, if the first line begins with "key". */
+static size_t
+neighbours_read(FILE *file, const char *key, struct endpoint *list, size_t max)
+{
+	char line[64] = "";
 	size_t n = 0;
 
-	if (file == NULL)
-		return 0;
-	/* Take nothing from a file that is too old or has another key. */
-	if (fstat(fileno(file), &st) == -1 || st.st_mtime > now ||
-	    now - st.st_mtime > STATE_NEIGHBOURS_S ||
-	    fgets(line, sizeof(line), file) == NULL ||
+	if (fgets(line, sizeof(line), file) == NULL ||
 	    strncmp(line, key, strlen(key)) != 0)
-		max = 0;
+		return 0;
 	while (n < max && fgets(line, sizeof(line), file) != NULL) {
 		line[strcspn(line, "\n")] = '\0';
 		if (endpoint_parse(line, &list[n]) && list[n].port != 0)
 			n++;
 	}
+	return n;
+}
+
+size_t
+state_take_neighbours(const struct state *state, const char *key,
+    struct endpoint *list, size_t max)
+{
+	FILE *file = state_fopen(state, STATE_NEIGHBOURS);
+	size_t n = 0;
+
+	if (file == NULL)
+		return 0;
+	if (neighbours_are_recent(file))
+		n = neighbours_read(file, key, list, max);
 	fclose(file);
 	state_write(state->writer,
 	    &(struct state_write){STATE_REMOVE, state->dir, STATE_NEIGHBOURS});
@@ -573,6 +625,13 @@ state_rotation_file(bool hardened)
 	return hardened ? STATE_ROTATION_HARDENED : STATE_ROTATION;
 }
 
+static bool
+rotation_id_parse(const char *hex, uint8_t id[SESSION_ROTATION_LEN])
+{
+	return sodium_hex2bin(id, SESSION_ROTATION_LEN, hex, strlen(hex), NULL,
+		   NULL, NULL) == 0;
+}
+
 /*
  * The file has one line: all fields of struct rotation_saved in their
  * order, the ids in hexadecimal.
@@ -592,10 +651,8 @@ state_load_rotation(
 		return;
 	if (fscanf(file, "%32[0-9a-f] %llu %32[0-9a-f] %llu %u", id,
 		&generation, finished, &last, &finishing) == 5 &&
-	    sodium_hex2bin(record->id, sizeof(record->id), id, strlen(id), NULL,
-		NULL, NULL) == 0 &&
-	    sodium_hex2bin(record->finished, sizeof(record->finished), finished,
-		strlen(finished), NULL, NULL, NULL) == 0) {
+	    rotation_id_parse(id, record->id) &&
+	    rotation_id_parse(finished, record->finished)) {
 		record->generation = generation;
 		record->finished_generation = last;
 		record->finishing = finishing != 0;
@@ -643,7 +700,7 @@ int
 state_save_members(
     const struct state *state, const struct state_member *members, size_t n)
 {
-	char text[ROTATION_PEERS_MAX * 40], name[PEERNAME_STRLEN];
+	char text[ROTATION_PEERS_MAX * MEMBER_LINE_MAX], name[PEERNAME_STRLEN];
 	size_t len = 0;
 
 	for (size_t i = 0; i < n; i++)
@@ -711,29 +768,44 @@ state_has_ipam(const struct state *state)
 }
 
 /*
- * IPAM's file counts as copied if it was created later than it was last
- * modified, or if it is missing although this host has had peers. Programs that
- * restore a backup set the file's mtime, but neither its birth time nor its
- * ctime. The ctime is the second choice, because chmod(1) and a rename after a
- * slow fsync(2) advance it, too.
+ * Returns true if the file was created more than a second after it was last
+ * modified. Programs that restore a backup set the file's mtime, but neither
+ * its birth time nor its ctime. The ctime is the second choice, because
+ * chmod(1) and a rename after a slow fsync(2) advance it, too.
  */
+static bool
+file_is_copy(const struct statx *st)
+{
+	const int64_t created = st->stx_mask & STATX_BTIME
+	    ? st->stx_btime.tv_sec
+	    : st->stx_ctime.tv_sec;
+
+	return created > st->stx_mtime.tv_sec + 1;
+}
+
+static bool
+file_predates_boot(const struct statx *st)
+{
+	struct timespec now, uptime;
+
+	return clock_gettime(CLOCK_REALTIME, &now) == 0 &&
+	    clock_gettime(CLOCK_BOOTTIME, &uptime) == 0 &&
+	    st->stx_mtime.tv_sec < now.tv_sec - uptime.tv_sec;
+}
+
+/* A missing file of IPAM counts as copied if this host has had peers. */
 void
 state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 {
-	struct timespec now, uptime;
 	struct statx st = {0};
 	bool exists = statx(state->dir, STATE_IPAM, AT_SYMLINK_NOFOLLOW,
 			  STATX_BASIC_STATS | STATX_BTIME, &st) == 0;
-	int64_t created = st.stx_mask & STATX_BTIME ? st.stx_btime.tv_sec
-						    : st.stx_ctime.tv_sec;
 
-	conf->rebooted = exists && clock_gettime(CLOCK_REALTIME, &now) == 0 &&
-	    clock_gettime(CLOCK_BOOTTIME, &uptime) == 0 &&
-	    st.stx_mtime.tv_sec < now.tv_sec - uptime.tv_sec;
+	conf->rebooted = exists && file_predates_boot(&st);
 	conf->had_peers = state_has(state, STATE_HAD_PEERS);
 	if (exists)
-		conf->copied = created > st.stx_mtime.tv_sec + 1 ||
-		    state_has(state, STATE_RESTORED);
+		conf->copied =
+		    file_is_copy(&st) || state_has(state, STATE_RESTORED);
 	else
 		conf->copied = conf->had_peers;
 	conf->damaged = state_has(state, STATE_IPAM_DAMAGED);
