@@ -45,6 +45,7 @@
  * time.
  */
 #define QUIET_MS 2000
+#define SUN_PATH_SIZE sizeof(((struct sockaddr_un *)NULL)->sun_path)
 #define ROLE_LEN 9 /* bytes in the record, with the newline */
 
 enum role {
@@ -63,13 +64,19 @@ struct supervised {
 	int status; /* exit status of the parent */
 };
 
+/* The health of a new daemon while the previous supervisor is on standby. */
+struct probation {
+	uint64_t started, last_healthy; /* ms */
+	bool has_worked; /* the daemon has answered SUPERVISOR_WORKS */
+};
+
 static const char roles[ROLES][ROLE_LEN + 1] = {
     "starting\n", "waiting \n", "active  \n", "aside   \n", "failed  \n"};
 
 static struct {
 	struct state *state;
 	int (*run)(int);
-	char path[2 * sizeof(((struct sockaddr_un *)NULL)->sun_path)];
+	char path[2 * SUN_PATH_SIZE]; /* path of the hand-over socket */
 	enum role role;
 	int record; /* the file with our role */
 	int signals;
@@ -103,6 +110,9 @@ static void start_daemon(void);
 static bool accept_request(void);
 static void serve(void);
 static void become_standby(void);
+static bool is_from_root(int);
+static bool recv_request(int);
+static void check_health(struct probation *);
 
 static void
 close_fd(int *fd)
@@ -196,10 +206,11 @@ stop(struct supervised *supervised)
 	const uint64_t end = clock_ms(CLOCK_MONOTONIC) + STOP_MS;
 
 	close_fd(&supervised->fd);
-	for (; supervised->pid != 0; reap()) {
+	while (supervised->pid != 0) {
 		if (clock_ms(CLOCK_MONOTONIC) > end)
 			kill(supervised->pid, SIGKILL);
-		poll(NULL, 0, 1);
+		poll(NULL, 0, 1); /* sleeps for 1 ms */
+		reap();
 	}
 }
 
@@ -251,7 +262,9 @@ await(int a, int b, int ms)
 	poll(fds, 3, ms);
 	if (fds[0].revents != 0)
 		handle_signal();
-	return fds[1].revents != 0 ? a : fds[2].revents != 0 ? b : -1;
+	if (fds[1].revents != 0)
+		return a;
+	return fds[2].revents != 0 ? b : -1;
 }
 
 /* Forks a parent process, which waits for our orders on a socket. */
@@ -369,6 +382,24 @@ start_daemon(void)
 		log_warn("no other weaved can take over: %s", error);
 }
 
+static bool
+is_from_root(int fd)
+{
+	struct ucred client;
+	socklen_t len = sizeof(client);
+
+	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &client, &len) == 0 &&
+	    client.uid == 0;
+}
+
+/* Waits for the first byte, and returns true if it is SUPERVISOR_REQUEST. */
+static bool
+recv_request(int fd)
+{
+	return await(fd, -1, ANSWER_MS) != -1 &&
+	    recv_byte(fd) == SUPERVISOR_REQUEST;
+}
+
 /*
  * Accepts a connection. Returns true if it is a hand-over request from root;
  * "successor" is then the connection.
@@ -376,16 +407,10 @@ start_daemon(void)
 static bool
 accept_request(void)
 {
-	struct ucred client;
-	socklen_t len = sizeof(client);
-
 	supervisor.successor =
 	    accept4(supervisor.listener, NULL, NULL, SOCK_CLOEXEC);
-	if (getsockopt(supervisor.successor, SOL_SOCKET, SO_PEERCRED, &client,
-		&len) == 0 &&
-	    client.uid == 0 &&
-	    await(supervisor.successor, -1, ANSWER_MS) != -1 &&
-	    recv_byte(supervisor.successor) == SUPERVISOR_REQUEST) {
+	if (is_from_root(supervisor.successor) &&
+	    recv_request(supervisor.successor)) {
 		if (supervisor.backup.pid == 0)
 			fork_backup();
 		prepare_backup();
@@ -398,6 +423,44 @@ accept_request(void)
 }
 
 /*
+ * Reads the daemon's answers to earlier health checks, and sends the next
+ * check. Exits if the daemon has been unhealthy for too long.
+ */
+static void
+check_health(struct probation *probation)
+{
+	uint64_t now;
+	int answer;
+
+	/*
+	 * The readiness probe measures from the record's last change, so
+	 * rewrite the record until the daemon works.
+	 */
+	if (!probation->has_worked)
+		set_role(ROLE_ACTIVE);
+	now = clock_ms(CLOCK_MONOTONIC);
+	/*
+	 * An unhealthy parent does not answer. SUPERVISOR_CONNECTS counts as
+	 * healthy only in the first CONNECT_MS, and only until the daemon has
+	 * worked.
+	 */
+	while ((answer = recv_byte(supervisor.running.fd)) != -1) {
+		if (answer == SUPERVISOR_WORKS) {
+			probation->has_worked = true;
+			probation->last_healthy = now;
+		} else if (!probation->has_worked &&
+		    now < probation->started + CONNECT_MS)
+			probation->last_healthy = now;
+	}
+	if (now - probation->last_healthy > PROBATION_MS) {
+		log_error("this weaved does not work, so it gives the "
+			  "host back to the one that ran before");
+		leave(1);
+	}
+	send_byte(supervisor.running.fd, SUPERVISOR_WORKS);
+}
+
+/*
  * Supervises the running daemon, and returns when another supervisor wants to
  * take over. While the previous supervisor is on standby, checks the daemon's
  * health, and exits if it fails.
@@ -406,9 +469,9 @@ static void
 serve(void)
 {
 	const uint64_t started = clock_ms(CLOCK_MONOTONIC);
-	uint64_t now, last_healthy = started;
-	bool has_worked = false;
-	int fd, answer;
+	struct probation probation = {
+	    .started = started, .last_healthy = started};
+	int fd;
 
 	for (;;) {
 		fd = await(supervisor.listener, supervisor.predecessor,
@@ -417,32 +480,8 @@ serve(void)
 			close_fd(&supervisor.predecessor);
 		else if (fd != -1 && accept_request())
 			return;
-		if (supervisor.predecessor == -1)
-			continue;
-		/*
-		 * The readiness probe measures from the record's last change,
-		 * so rewrite it until the daemon works.
-		 */
-		if (!has_worked)
-			set_role(ROLE_ACTIVE);
-		now = clock_ms(CLOCK_MONOTONIC);
-		/*
-		 * An unhealthy parent does not answer. SUPERVISOR_CONNECTS
-		 * counts as healthy only in the first CONNECT_MS, and only
-		 * until the daemon has worked.
-		 */
-		while ((answer = recv_byte(supervisor.running.fd)) != -1) {
-			has_worked |= answer == SUPERVISOR_WORKS;
-			if (answer == SUPERVISOR_WORKS ||
-			    (!has_worked && now < started + CONNECT_MS))
-				last_healthy = now;
-		}
-		if (now - last_healthy > PROBATION_MS) {
-			log_error("this weaved does not work, so it gives the "
-				  "host back to the one that ran before");
-			leave(1);
-		}
-		send_byte(supervisor.running.fd, SUPERVISOR_WORKS);
+		if (supervisor.predecessor != -1)
+			check_health(&probation);
 	}
 }
 
@@ -477,8 +516,7 @@ supervisor_run(const char *record, const struct conf *conf, struct state *state,
 	supervisor.run = run;
 	snprintf(supervisor.path, sizeof(supervisor.path),
 	    "%s" SUPERVISOR_SOCKET, conf->control_socket);
-	/* Half of the buffer is the size of sun_path. */
-	if (strlen(supervisor.path) >= sizeof(supervisor.path) / 2)
+	if (strlen(supervisor.path) >= SUN_PATH_SIZE)
 		fatalx("control-socket: the path is too long for a hand-over");
 	set_role(open_record(record));
 	sigemptyset(&signals);
