@@ -34,6 +34,7 @@ static const char *const paths[DOCKER_QUESTIONS] = {
 static int sockets[DRIVERS];
 
 static int send_request(const struct imsg_docker_ask *);
+static bool is_valid_request(const struct imsg_docker_ask *);
 
 bool
 docker_open(char error[CONF_ERROR_MAX])
@@ -98,9 +99,10 @@ send_request(const struct imsg_docker_ask *message)
 
 	snprintf(sun.sun_path, sizeof(sun.sun_path), "%s/docker.sock",
 	    parent.conf->docker_directory);
-	if (fd == -1 ||
-	    (connect(fd, (const struct sockaddr *)&sun, sizeof(sun)) == 0 &&
-		write(fd, request, (size_t)len) == len))
+	if (fd == -1)
+		return -1;
+	if (connect(fd, (const struct sockaddr *)&sun, sizeof(sun)) == 0 &&
+	    write(fd, request, (size_t)len) == len)
 		return fd;
 	error = errno;
 	close(fd);
@@ -108,29 +110,37 @@ send_request(const struct imsg_docker_ask *message)
 	return -1;
 }
 
+static bool
+is_valid_request(const struct imsg_docker_ask *message)
+{
+	if (message->question == DOCKER_INSPECT)
+		return docker_is_id(message->container, DOCKER_ID_DIGITS);
+	return message->question < DOCKER_QUESTIONS;
+}
+
 void
 parent_handle_docker_request(void *arg, struct imsg *imsg)
 {
 	const struct imsg_docker_ask *message = imsg->data;
 	struct pipe *pipe = spawn_pipe(arg);
-	struct imsg_docker_failed failed;
+	struct imsg_docker_failed failed = {.error = 0};
 	int fd;
 
 	if (pipe == NULL || pipe_pending(pipe) > PENDING_MAX ||
-	    message->question >= DOCKER_QUESTIONS ||
-	    (message->question == DOCKER_INSPECT &&
-		!docker_is_id(message->container, DOCKER_ID_DIGITS))) {
+	    !is_valid_request(message)) {
 		spawn_protocol_error(arg);
 		return;
 	}
 	/* If DNS names are off, the child needs no data from Docker. */
-	errno = 0;
-	if (parent.conf->set.dns.port != 0 &&
-	    (fd = send_request(message)) != -1) {
-		spawn_send(arg, IMSG_DOCKER_ANSWER, imsg->hdr.id, fd, NULL, 0);
-		return;
+	if (parent.conf->set.dns.port != 0) {
+		fd = send_request(message);
+		if (fd != -1) {
+			spawn_send(
+			    arg, IMSG_DOCKER_ANSWER, imsg->hdr.id, fd, NULL, 0);
+			return;
+		}
+		failed.error = (uint32_t)errno;
 	}
-	failed.error = (uint32_t)errno;
 	spawn_send(
 	    arg, IMSG_DOCKER_FAILED, imsg->hdr.id, -1, &failed, sizeof(failed));
 }
