@@ -184,14 +184,13 @@ child_handle_file(void *arg, struct imsg *imsg)
 {
 	const struct imsg_file_saved *answer = imsg->data;
 	struct child_file *file = &child.files[imsg->hdr.id % STATE_FILES];
+	const bool is_saved = imsg->hdr.type == IMSG_FILE_SAVED;
+	const bool is_loaded = file->parts == NULL;
 
-	/*
-	 * IMSG_FILE_SAVED may come only after loading, the others only before.
-	 */
-	if (file->loaded == NULL ||
-	    (file->parts == NULL) != (imsg->hdr.type == IMSG_FILE_SAVED))
+	/* IMSG_FILE_SAVED must come after loading, and the others before. */
+	if (file->loaded == NULL || is_saved != is_loaded)
 		fatal_bug("the parent process sent an unexpected file");
-	if (imsg->hdr.type == IMSG_FILE_SAVED)
+	if (is_saved)
 		file->saved(
 		    answer->error == 0 ? NULL : strerror((int)answer->error));
 	else if (imsg->hdr.type == IMSG_FILE_END) {

@@ -129,6 +129,12 @@ struct sandbox_profile {
 	bool connects; /* Landlock lets the process connect by TCP */
 };
 
+/* Two comma-separated lists of the sandbox's measures. */
+struct sandbox_report {
+	char *applied; /* has CTL_TEXT_MAX bytes */
+	char missing[CTL_TEXT_MAX];
+};
+
 static const char *const resolver_paths[] = {"/etc", "/run/systemd/resolve",
     "/run/resolvconf", "/run/NetworkManager", NULL};
 
@@ -177,7 +183,14 @@ static bool sandbox_seccomp(const struct sandbox_profile *);
 static bool sandbox_add_calls(scmp_filter_ctx, const char *const *);
 static int sandbox_add_call(scmp_filter_ctx, const char *);
 static void sandbox_set_rlimit(int, rlim_t);
-static void sandbox_add_measure(char[CTL_TEXT_MAX], const char *);
+static void sandbox_record(struct sandbox_report *, const char *, bool);
+static int sandbox_allow_if(scmp_filter_ctx, int, unsigned, scmp_datum_t);
+static int sandbox_allow_if_either(
+    scmp_filter_ctx, int, unsigned, scmp_datum_t, scmp_datum_t);
+static void sandbox_drop_privileges(const struct sandbox_profile *, uint32_t,
+    uint32_t, struct sandbox_report *);
+static void sandbox_restrict_access(const struct sandbox_profile *,
+    enum sandbox_policy, struct sandbox_report *);
 
 const char *const *
 sandbox_allowed(enum proc_id proc)
@@ -325,6 +338,25 @@ sandbox_landlock(const struct sandbox_profile *profile)
 	return landlock_enforce(rules) == -1 ? -1 : version;
 }
 
+/* Allows a call if its argument number "arg", from 0, has this value. */
+static int
+sandbox_allow_if(
+    scmp_filter_ctx ctx, int call, unsigned arg, scmp_datum_t value)
+{
+	return seccomp_rule_add(
+	    ctx, SCMP_ACT_ALLOW, call, 1, SCMP_CMP(arg, SCMP_CMP_EQ, value));
+}
+
+/* Like sandbox_allow_if(), but for two values. */
+static int
+sandbox_allow_if_either(
+    scmp_filter_ctx ctx, int call, unsigned arg, scmp_datum_t a, scmp_datum_t b)
+{
+	int error = sandbox_allow_if(ctx, call, arg, a);
+
+	return error != 0 ? error : sandbox_allow_if(ctx, call, arg, b);
+}
+
 /*
  * Adds the rule for one entry of a list of calls. If a call is harmless only
  * with certain arguments, the rule allows only those. "mmap EACCES" allows
@@ -341,23 +373,14 @@ sandbox_add_call(scmp_filter_ctx ctx, const char *name)
 		    SCMP_SYS(getsockopt), 2, SCMP_A1(SCMP_CMP_EQ, IPPROTO_TCP),
 		    SCMP_A2(SCMP_CMP_EQ, TCP_INFO));
 	if (strcmp(name, "ioctl SIOCGIFNAME") == 0)
-		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
-		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFNAME));
+		return sandbox_allow_if(ctx, SCMP_SYS(ioctl), 1, SIOCGIFNAME);
 	if (strcmp(name, "ioctl SIOCGIFINDEX") == 0)
-		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
-		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFINDEX));
-	if (strcmp(name, "socket IP") == 0) {
-		int error = seccomp_rule_add(ctx, SCMP_ACT_ALLOW,
-		    SCMP_SYS(socket), 1, SCMP_A0(SCMP_CMP_EQ, AF_INET));
-
-		return error != 0
-		    ? error
-		    : seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(socket), 1,
-			  SCMP_A0(SCMP_CMP_EQ, AF_INET6));
-	}
+		return sandbox_allow_if(ctx, SCMP_SYS(ioctl), 1, SIOCGIFINDEX);
+	if (strcmp(name, "socket IP") == 0)
+		return sandbox_allow_if_either(
+		    ctx, SCMP_SYS(socket), 0, AF_INET, AF_INET6);
 	if (strcmp(name, "ioctl FIONREAD") == 0)
-		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
-		    SCMP_A1(SCMP_CMP_EQ, FIONREAD));
+		return sandbox_allow_if(ctx, SCMP_SYS(ioctl), 1, FIONREAD);
 #ifndef WEAVED_SANITIZE
 	if (strcmp(name, "mmap EACCES") == 0)
 		return seccomp_rule_add(ctx, SCMP_ACT_ERRNO(EACCES),
@@ -371,14 +394,8 @@ sandbox_add_call(scmp_filter_ctx ctx, const char *name)
 	if (strcmp(name, "mmap") == 0 || strcmp(name, "mprotect") == 0)
 		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, call, 1,
 		    SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0));
-	if (strcmp(name, "fcntl") == 0) {
-		int error = seccomp_rule_add(ctx, SCMP_ACT_ALLOW, call, 1,
-		    SCMP_A1(SCMP_CMP_EQ, F_GETFL));
-
-		return error != 0 ? error
-				  : seccomp_rule_add(ctx, SCMP_ACT_ALLOW, call,
-					1, SCMP_A1(SCMP_CMP_EQ, F_SETFL));
-	}
+	if (strcmp(name, "fcntl") == 0)
+		return sandbox_allow_if_either(ctx, call, 1, F_GETFL, F_SETFL);
 #endif
 	return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, call, 0);
 }
@@ -411,13 +428,54 @@ sandbox_seccomp(const struct sandbox_profile *profile)
 	return done;
 }
 
-/* Appends the name of a measure to a comma-separated list. */
+/* Appends the name of a measure to one of the report's lists. */
 static void
-sandbox_add_measure(char text[CTL_TEXT_MAX], const char *what)
+sandbox_record(struct sandbox_report *report, const char *what, bool applied)
 {
-	if (text[0] != '\0')
-		strlcat(text, ", ", CTL_TEXT_MAX);
-	strlcat(text, what, CTL_TEXT_MAX);
+	char *list = applied ? report->applied : report->missing;
+
+	if (list[0] != '\0')
+		strlcat(list, ", ", CTL_TEXT_MAX);
+	strlcat(list, what, CTL_TEXT_MAX);
+}
+
+/* Changes to this user, and keeps only the profile's capabilities. */
+static void
+sandbox_drop_privileges(const struct sandbox_profile *profile, uint32_t uid,
+    uint32_t gid, struct sandbox_report *report)
+{
+	char user[64];
+
+	if (!sandbox_limit_bounding_set(0))
+		sandbox_record(report, "bounding set", false);
+	/*
+	 * Keep the permitted capabilities across the change of uid;
+	 * sandbox_caps_set() then reduces them to the profile's.
+	 */
+	prctl(PR_SET_KEEPCAPS, profile->caps != 0);
+	snprintf(user, sizeof(user), "uid %u", uid);
+	sandbox_record(report, user, sandbox_drop_root(uid, gid));
+	prctl(PR_SET_KEEPCAPS, 0);
+	sandbox_record(report, profile->caps_detail,
+	    sandbox_caps_set(profile->caps) && sandbox_caps_are(profile->caps));
+	sandbox_record(report, "no new privileges",
+	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0);
+}
+
+/* Applies Landlock. Only SANDBOX_STRICT objects to a kernel without it. */
+static void
+sandbox_restrict_access(const struct sandbox_profile *profile,
+    enum sandbox_policy policy, struct sandbox_report *report)
+{
+	const int abi = sandbox_landlock(profile);
+	const bool failed = abi == -1;
+	char detail[64];
+
+	if (abi > 0) {
+		snprintf(detail, sizeof(detail), "landlock %d", abi);
+		sandbox_record(report, detail, true);
+	} else if (failed || policy == SANDBOX_STRICT)
+		sandbox_record(report, "landlock", false);
 }
 
 bool
@@ -425,55 +483,29 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
     uint32_t gid, void (*prepare)(void), char text[CTL_TEXT_MAX])
 {
 	const struct sandbox_profile *profile = &profiles[proc];
-	char missing[CTL_TEXT_MAX] = "", detail[64];
-	int landlock;
+	struct sandbox_report report = {.applied = text};
 
 	text[0] = '\0';
-	/* Each measure is added to "text" if it works, or else to "missing". */
 	if (profile->empty_root)
-		sandbox_add_measure(
-		    sandbox_chroot() ? text : missing, "empty root");
-	if (!sandbox_limit_bounding_set(0))
-		sandbox_add_measure(missing, "bounding set");
-	/*
-	 * Keep the permitted capabilities across the change of uid;
-	 * sandbox_caps_set() then reduces them to the profile's.
-	 */
-	prctl(PR_SET_KEEPCAPS, profile->caps != 0);
-	snprintf(detail, sizeof(detail), "uid %u", uid);
-	sandbox_add_measure(
-	    sandbox_drop_root(uid, gid) ? text : missing, detail);
-	prctl(PR_SET_KEEPCAPS, 0);
-	sandbox_add_measure(
-	    sandbox_caps_set(profile->caps) && sandbox_caps_are(profile->caps)
-		? text
-		: missing,
-	    profile->caps_detail);
-	sandbox_add_measure(
-	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 ? text : missing,
-	    "no new privileges");
+		sandbox_record(&report, "empty root", sandbox_chroot());
+	sandbox_drop_privileges(profile, uid, gid, &report);
 	prctl(PR_SET_DUMPABLE, 0);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	sandbox_set_rlimit(RLIMIT_CORE, 0);
 	sandbox_set_rlimit(RLIMIT_FSIZE, 0);
-	if ((landlock = sandbox_landlock(profile)) > 0) {
-		snprintf(detail, sizeof(detail), "landlock %d", landlock);
-		sandbox_add_measure(text, detail);
-	} else if (landlock == -1 || policy == SANDBOX_STRICT)
-		sandbox_add_measure(missing, "landlock");
+	sandbox_restrict_access(profile, policy, &report);
 	if (prepare != NULL)
 		prepare();
 	sandbox_set_rlimit(RLIMIT_NPROC, 0);
-	sandbox_add_measure(
-	    sandbox_seccomp(profile) ? text : missing, "seccomp");
-	if (missing[0] == '\0')
+	sandbox_record(&report, "seccomp", sandbox_seccomp(profile));
+	if (report.missing[0] == '\0')
 		return true;
 	if (policy == SANDBOX_BEST_EFFORT) {
 		strlcat(text, "; missing: ", CTL_TEXT_MAX);
-		strlcat(text, missing, CTL_TEXT_MAX);
+		strlcat(text, report.missing, CTL_TEXT_MAX);
 		return true;
 	}
-	strlcpy(text, missing, CTL_TEXT_MAX);
+	strlcpy(text, report.missing, CTL_TEXT_MAX);
 	return false;
 }
 
