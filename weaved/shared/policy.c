@@ -4,11 +4,15 @@
 #include "weaved/shared/policy.h"
 
 static bool exempt_valid(const struct policy_exempt *);
+static bool nodes_valid(const struct policy_nodes *);
 static bool port_valid(const struct policy_port *);
 static bool members_valid(const struct policy_members *, size_t);
 static bool ranges_valid(const struct policy_ranges *, size_t);
 static bool rule_valid(const struct policy_rule *, bool);
 static bool rules_valid(const struct policy_rules *, size_t);
+static bool has_family_of_own(struct ipaddr, size_t);
+static bool rule_fits_chain(const struct policy_rule *, bool);
+static bool rule_protocol_valid(const struct policy_rule *);
 
 size_t
 policy_members_len(size_t n)
@@ -41,6 +45,14 @@ exempt_valid(const struct policy_exempt *message)
 	return message->n <= EXEMPT_MAX;
 }
 
+/* Returns true if the address has the family of own[index]. */
+static bool
+has_family_of_own(struct ipaddr addr, size_t index)
+{
+	return POLICY_OWN_IS_IPV6(index) ? !ipaddr_is_ipv4(addr)
+					 : ipaddr_is_ipv4(addr);
+}
+
 static bool
 nodes_valid(const struct policy_nodes *message)
 {
@@ -49,8 +61,7 @@ nodes_valid(const struct policy_nodes *message)
 	if (message->n > POLICY_NODES_MAX)
 		return false;
 	for (size_t i = 0; i < POLICY_OWN_MAX; i++)
-		if (ipaddr_is_set(own[i]) &&
-		    ipaddr_is_ipv4(own[i]) == POLICY_OWN_IS_IPV6(i))
+		if (ipaddr_is_set(own[i]) && !has_family_of_own(own[i], i))
 			return false;
 	for (size_t i = 0; i < message->n; i++) {
 		const struct policy_node *node = &message->nodes[i];
@@ -58,7 +69,7 @@ nodes_valid(const struct policy_nodes *message)
 		if (!ipaddr_is_unicast(node->addr) ||
 		    node->own >= POLICY_OWN_MAX ||
 		    !ipaddr_is_set(own[node->own]) ||
-		    ipaddr_is_ipv4(node->addr) == POLICY_OWN_IS_IPV6(node->own))
+		    !has_family_of_own(node->addr, node->own))
 			return false;
 	}
 	return true;
@@ -99,28 +110,45 @@ ranges_valid(const struct policy_ranges *message, size_t len)
 	    message->n > POLICY_RANGES_MAX ||
 	    len != policy_ranges_len(message->n))
 		return false;
-	for (size_t i = 0; i < message->n; i++)
-		if (ipaddr_compare(ranges[i].first, ranges[i].last) > 0 ||
-		    (i > 0 &&
-			ipaddr_compare(ranges[i - 1].last, ranges[i].first) >=
-			    0))
+	for (size_t i = 0; i < message->n; i++) {
+		if (ipaddr_compare(ranges[i].first, ranges[i].last) > 0)
 			return false;
+		/* The ranges must ascend, and must not overlap. */
+		if (i > 0 &&
+		    ipaddr_compare(ranges[i - 1].last, ranges[i].first) >= 0)
+			return false;
+	}
 	return true;
+}
+
+/* A chain without tiers can only accept, and has no lower list or domains. */
+static bool
+rule_fits_chain(const struct policy_rule *rule, bool tiered)
+{
+	if (!tiered)
+		return rule->action == POLICY_ACCEPT && rule->lower == 0 &&
+		    rule->domain == 0;
+	if (rule->domain != 0 && (rule->except != 0 || rule->servers != 0))
+		return false;
+	/* POLICY_LEARN is the last action. */
+	return rule->action <= POLICY_LEARN && rule->lower <= 1;
+}
+
+/* A rule for all protocols cannot have conditions on ports. */
+static bool
+rule_protocol_valid(const struct policy_rule *rule)
+{
+	if (rule->protocol == 0)
+		return rule->nports == 0 && rule->servers == 0;
+	return rule->protocol == IPPROTO_TCP || rule->protocol == IPPROTO_UDP ||
+	    rule->protocol == IPPROTO_SCTP;
 }
 
 static bool
 rule_valid(const struct policy_rule *rule, bool tiered)
 {
-	bool ports = rule->protocol == IPPROTO_TCP ||
-	    rule->protocol == IPPROTO_UDP || rule->protocol == IPPROTO_SCTP;
-
-	if (rule->nports > POLICY_PORTS_MAX ||
-	    rule->action > (tiered ? POLICY_LEARN : POLICY_ACCEPT) ||
-	    rule->lower > tiered ||
-	    (rule->domain != 0 &&
-		(!tiered || rule->except != 0 || rule->servers != 0)) ||
-	    (!ports && rule->protocol != 0) ||
-	    (!ports && (rule->nports > 0 || rule->servers != 0)))
+	if (rule->nports > POLICY_PORTS_MAX || !rule_fits_chain(rule, tiered) ||
+	    !rule_protocol_valid(rule))
 		return false;
 	for (size_t i = 0; i < rule->nports; i++)
 		if (rule->ports[i].first > rule->ports[i].last ||
@@ -154,7 +182,8 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	switch (type) {
 	case POLICY_BEGIN:
 		return len == sizeof(*begin) && begin->whole <= 1 &&
-		    begin->tiered <= begin->whole;
+		    (begin->tiered == 0 ||
+			(begin->tiered == 1 && begin->whole == 1));
 	case POLICY_SET:
 		return len == sizeof(*set) && set->set != 0 &&
 		    set->kind < POLICY_KINDS;

@@ -23,6 +23,7 @@ static bool add_line(struct ranges *, const char *, size_t, uint32_t);
 static int compare(const void *, const void *);
 static void drop_duplicates(struct ranges *);
 static void drop_overlapping(struct ranges *);
+static bool is_duplicate(const struct range *, const struct range *);
 
 /* Keeps the lowest line number with a fault in *first. */
 static void
@@ -76,9 +77,12 @@ line_length(const char *text, size_t len)
 {
 	size_t n = 0;
 
-	while (n < len && text[n] != '\n' &&
-	    (text[n] != '\r' || (n + 1 < len && text[n + 1] == '\n')))
-		n++;
+	for (; n < len; n++) {
+		const bool lf_follows = n + 1 < len && text[n + 1] == '\n';
+
+		if (text[n] == '\n' || (text[n] == '\r' && !lf_follows))
+			break;
+	}
 	return n;
 }
 
@@ -99,7 +103,7 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 		len = (size_t)(comment - text);
 	snprintf(line, sizeof(line), "%.*s", (int)MIN(len, sizeof(line)), text);
 	fields = sscanf(line, "%31s %31s %63s %c", net, name, key, &extra);
-	if (strlen(line) != len) { /* it is too long, or has a NUL */
+	if (strlen(line) != len) { /* the line is too long, or has a NUL */
 		record_fault(&ranges->malformed, number);
 		fields = MIN(fields, 1);
 	}
@@ -121,6 +125,7 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 	range->first = subnet.addr;
 	range->last = last_address(subnet);
 	range->line = number;
+	/* A subnet stands alone, or with exactly a peer ID and a host key. */
 	if (fields > 1 && (fields != 3 || !parse_owner(name, key, range)))
 		record_fault(&ranges->malformed, number);
 	return true;
@@ -134,6 +139,13 @@ compare(const void *left, const void *right)
 	return (a->first > b->first) - (a->first < b->first);
 }
 
+static bool
+is_duplicate(const struct range *a, const struct range *b)
+{
+	return a->first == b->first && a->last == b->last &&
+	    range_is_of(a, b->peer, b->key);
+}
+
 /* Removes duplicate lines, so that they do not count as overlapping. */
 static void
 drop_duplicates(struct ranges *ranges)
@@ -142,9 +154,7 @@ drop_duplicates(struct ranges *ranges)
 	size_t kept = 1;
 
 	for (size_t i = 1; i < ranges->n; i++)
-		if (list[i].first != list[kept - 1].first ||
-		    list[i].last != list[kept - 1].last ||
-		    !range_is_of(&list[kept - 1], list[i].peer, list[i].key))
+		if (!is_duplicate(&list[kept - 1], &list[i]))
 			list[kept++] = list[i];
 	ranges->n = kept;
 }
@@ -161,10 +171,11 @@ drop_overlapping(struct ranges *ranges)
 
 	for (size_t i = 0; i < ranges->n; i++) {
 		const struct range range = ranges->list[i];
+		const bool overlaps_earlier = range.first <= highest;
+		const bool overlaps_next = i + 1 < ranges->n &&
+		    ranges->list[i + 1].first <= range.last;
 
-		if (range.first <= highest ||
-		    (i + 1 < ranges->n &&
-			ranges->list[i + 1].first <= range.last))
+		if (overlaps_earlier || overlaps_next)
 			record_fault(&ranges->overlapping, range.line);
 		else if (range.peer != PEERNAME_UNKNOWN)
 			ranges->list[kept++] = range;
