@@ -21,10 +21,16 @@
  */
 #define FULL_DUMP_MAX 1000
 
+/* Which of an entry's two tuples a filter applies to. */
+enum direction {
+	ORIGINAL,
+	REPLY
+};
+
 struct search {
 	const struct ipnet *addresses;
 	size_t n;
-	bool others; /* the dump had an entry of another address */
+	bool unfiltered; /* a dump had an entry of another address */
 };
 
 static struct {
@@ -35,13 +41,15 @@ static struct {
 
 static bool is_from(const struct search *, const struct nlattr *);
 static void delete_if_matching(struct nlmsghdr *, void *);
-static void count_cb(struct nlmsghdr *, void *);
-static struct nl_msg *build_request(
-    int, int, uint8_t, const struct ipnet *, bool);
-static void dump_and_delete(
-    struct search *, uint8_t, const struct ipnet *, bool);
+static void parse_count(struct nlmsghdr *, void *);
+static bool flush_source(const struct ipnet *, enum direction);
 static bool flush(const struct search *);
 static void delete_by_dump(struct search *);
+static struct nl_msg *filtered_request(
+    int, int, const struct ipnet *, enum direction);
+static void delete_in_family(struct search *, uint8_t);
+static void delete_by_source(
+    struct search *, const struct ipnet *, enum direction);
 
 /* Returns true if one of the addresses is the source in this tuple. */
 static bool
@@ -77,7 +85,7 @@ delete_if_matching(struct nlmsghdr *hdr, void *arg)
 
 	if (!is_from(search, nlmsg_find_attr(hdr, head, CTA_TUPLE_ORIG)) &&
 	    !is_from(search, nlmsg_find_attr(hdr, head, CTA_TUPLE_REPLY))) {
-		search->others = true;
+		search->unfiltered = true;
 		return;
 	}
 	/* The dumped attributes identify the entry, so send them back. */
@@ -87,7 +95,7 @@ delete_if_matching(struct nlmsghdr *hdr, void *arg)
 }
 
 static void
-count_cb(struct nlmsghdr *hdr, void *arg)
+parse_count(struct nlmsghdr *hdr, void *arg)
 {
 	struct nlattr *count = nlmsg_find_attr(
 	    hdr, sizeof(struct nfgenmsg), CTA_STATS_GLOBAL_ENTRIES);
@@ -97,50 +105,66 @@ count_cb(struct nlmsghdr *hdr, void *arg)
 }
 
 /*
- * Returns a request about the entries of an address family. If "source" is an
- * IPv4 address, it is only about the entries that have it as the source of
- * their original tuple, or of their reply tuple. IPv6 gets no such filter,
- * because many kernels invert its result.
+ * Returns a request about the entries whose tuple of this direction has the
+ * IPv4 address "source" as its source. IPv6 gets no such filter, because many
+ * kernels invert its result.
  */
 static struct nl_msg *
-build_request(
-    int type, int flags, uint8_t family, const struct ipnet *source, bool reply)
+filtered_request(
+    int type, int flags, const struct ipnet *source, enum direction direction)
 {
-	const struct nfgenmsg head = {family, NFNETLINK_V0};
+	const struct nfgenmsg head = {AF_INET, NFNETLINK_V0};
+	const bool reply = direction == REPLY;
 	struct nl_msg *msg = NETLINK_MESSAGE(TYPE(type), flags, head);
 	struct nlattr *tuple, *ip, *filter;
 
-	if (source != NULL) {
-		tuple = netlink_nest(msg,
-		    (reply ? CTA_TUPLE_REPLY : CTA_TUPLE_ORIG) | NLA_F_NESTED);
-		ip = netlink_nest(msg, CTA_TUPLE_IP | NLA_F_NESTED);
-		netlink_put(msg, CTA_IP_V4_SRC, source->bytes, 4);
-		netlink_end(msg, ip);
-		netlink_end(msg, tuple);
-		filter = netlink_nest(msg, CTA_FILTER | NLA_F_NESTED);
-		NETLINK_PUT(msg,
-		    reply ? CTA_FILTER_REPLY_FLAGS : CTA_FILTER_ORIG_FLAGS,
-		    uint32_t, FILTER_SOURCE);
-		netlink_end(msg, filter);
-	}
+	tuple = netlink_nest(
+	    msg, (reply ? CTA_TUPLE_REPLY : CTA_TUPLE_ORIG) | NLA_F_NESTED);
+	ip = netlink_nest(msg, CTA_TUPLE_IP | NLA_F_NESTED);
+	netlink_put(msg, CTA_IP_V4_SRC, source->bytes, 4);
+	netlink_end(msg, ip);
+	netlink_end(msg, tuple);
+	filter = netlink_nest(msg, CTA_FILTER | NLA_F_NESTED);
+	NETLINK_PUT(msg, reply ? CTA_FILTER_REPLY_FLAGS : CTA_FILTER_ORIG_FLAGS,
+	    uint32_t, FILTER_SOURCE);
+	netlink_end(msg, filter);
 	return msg;
 }
 
+/* Dumps all entries of an address family, and deletes the matching ones. */
 static void
-dump_and_delete(struct search *search, uint8_t family,
-    const struct ipnet *source, bool reply)
+delete_in_family(struct search *search, uint8_t family)
 {
+	const struct nfgenmsg head = {family, NFNETLINK_V0};
+
 	netlink_query(sockets.lister,
-	    build_request(IPCTNL_MSG_CT_GET, NLM_F_DUMP, family, source, reply),
+	    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET), NLM_F_DUMP, head),
+	    delete_if_matching, search);
+}
+
+/*
+ * Dumps and deletes the entries of one IPv4 source. Before Linux 5.8 the kernel
+ * ignores the filter, so the first dump checks all entries, and later dumps are
+ * skipped.
+ */
+static void
+delete_by_source(
+    struct search *search, const struct ipnet *source, enum direction direction)
+{
+	if (search->unfiltered)
+		return;
+	netlink_query(sockets.lister,
+	    filtered_request(IPCTNL_MSG_CT_GET, NLM_F_DUMP, source, direction),
 	    delete_if_matching, search);
 }
 
 static bool
-flush_source(const struct ipnet *address, bool reply)
+flush_source(const struct ipnet *address, enum direction direction)
 {
-	return netlink_request(sockets.deleter,
-		   build_request(
-		       IPCTNL_MSG_CT_DELETE, 0, AF_INET, address, reply)) != -1;
+	struct nl_msg *msg =
+	    filtered_request(IPCTNL_MSG_CT_DELETE, 0, address, direction);
+
+	return netlink_request(sockets.deleter, msg) != -1;
 }
 
 /*
@@ -155,30 +179,27 @@ flush(const struct search *search)
 		const struct ipnet *address = &search->addresses[i];
 
 		if (address->family != AF_INET ||
-		    !flush_source(address, false) ||
-		    !flush_source(address, true))
+		    !flush_source(address, ORIGINAL) ||
+		    !flush_source(address, REPLY))
 			return false;
 	}
 	return true;
 }
 
-/*
- * Dumps the entries and deletes those of the addresses. Before Linux 5.8 the
- * kernel ignores the filter, so the first dump checks all entries.
- */
+/* Dumps the entries and deletes those of the addresses. */
 static void
 delete_by_dump(struct search *search)
 {
 	const struct nfgenmsg all = {AF_UNSPEC, NFNETLINK_V0};
-	uint32_t count = 1;
+	uint32_t count = 1; /* forces a full dump if the query fails */
 	bool ipv6 = false;
 
 	netlink_query(sockets.lister,
-	    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET_STATS), 0, all), count_cb,
+	    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET_STATS), 0, all), parse_count,
 	    &count);
 	if (count <= FULL_DUMP_MAX) {
 		if (count > 0)
-			dump_and_delete(search, AF_UNSPEC, NULL, false);
+			delete_in_family(search, AF_UNSPEC);
 		return;
 	}
 	for (size_t i = 0; i < search->n; i++) {
@@ -188,13 +209,11 @@ delete_by_dump(struct search *search)
 			ipv6 = true;
 			continue;
 		}
-		if (!search->others)
-			dump_and_delete(search, AF_INET, address, false);
-		if (!search->others)
-			dump_and_delete(search, AF_INET, address, true);
+		delete_by_source(search, address, ORIGINAL);
+		delete_by_source(search, address, REPLY);
 	}
 	if (ipv6)
-		dump_and_delete(search, AF_INET6, NULL, false);
+		delete_in_family(search, AF_INET6);
 }
 
 void

@@ -76,16 +76,18 @@ netcheck_configured(struct netlink *netlink, struct subnet range,
     const struct ip6map *ip6map, const char *bridge, char *error, size_t size)
 {
 	char why[256];
+	bool ok = true;
 
+	if (!ip6map->only)
+		ok = netcheck(netlink, range, bridge, why, sizeof(why));
 	/*
 	 * For IPv6, ignore shorter prefixes: a route to the whole site often
 	 * covers ours.
 	 */
-	if ((ip6map->only ||
-		netcheck(netlink, range, bridge, why, sizeof(why))) &&
-	    (ip6map->prefix.family == 0 ||
-		is_free(netlink, ip6map_subnet(ip6map), ip6map->prefix.len,
-		    bridge, why, sizeof(why))))
+	if (ok && ip6map->prefix.family != 0)
+		ok = is_free(netlink, ip6map_subnet(ip6map), ip6map->prefix.len,
+		    bridge, why, sizeof(why));
+	if (ok)
 		return true;
 	snprintf(error, size,
 	    "ipalloc-range: %s; use another range, the same on all hosts", why);

@@ -29,8 +29,8 @@
 struct netlink {
 	struct nl_sock *sock;
 	struct nl_cb *cb;
-	/* errno of the current request, or -1 if there is no answer yet */
-	int error;
+	bool answered; /* the answer to the current request is complete */
+	int error; /* errno from that answer, or 0 */
 	uint32_t seq; /* sequence number of the current request */
 	bool interrupted; /* entries changed during the dump */
 	netlink_parse parse;
@@ -237,6 +237,7 @@ handle_done(struct nl_msg *msg, void *arg)
 	    nlmsg_datalen(hdr) >= (int)sizeof(error))
 		memcpy(&error, nlmsg_data(hdr), sizeof(error));
 	netlink->error = error < 0 ? -error : 0;
+	netlink->answered = true;
 	return NL_STOP;
 }
 
@@ -246,6 +247,7 @@ handle_error(struct sockaddr_nl *from, struct nlmsgerr *error, void *arg)
 	struct netlink *netlink = arg;
 
 	netlink->error = error->error == 0 ? EIO : -error->error;
+	netlink->answered = true;
 	return NL_STOP;
 }
 
@@ -306,16 +308,16 @@ netlink_query(
 	}
 	netlink->parse = parse;
 	netlink->arg = arg;
-	netlink->error = -1;
+	netlink->answered = false;
 	netlink->interrupted = false;
 	nlmsg_hdr(msg)->nlmsg_flags |= NLM_F_ACK;
 	if (nl_send_auto(netlink->sock, msg) < 0)
 		error = EIO;
 	netlink->seq = nlmsg_hdr(msg)->nlmsg_seq;
 	nlmsg_free(msg);
-	while (error == 0 && netlink->error == -1)
+	while (error == 0 && !netlink->answered)
 		if (nl_recvmsgs(netlink->sock, netlink->cb) < 0 &&
-		    netlink->error == -1)
+		    !netlink->answered)
 			error = EIO;
 	if (error == 0)
 		error = netlink->error;

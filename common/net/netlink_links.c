@@ -43,8 +43,10 @@ parse_linkinfo(struct nlattr *info, struct netlink_link *link)
 	copy_string(link->kind, sizeof(link->kind), in[IFLA_INFO_KIND]);
 	if (in[IFLA_INFO_SLAVE_DATA] == NULL ||
 	    in[IFLA_INFO_SLAVE_KIND] == NULL ||
-	    strcmp(nla_get_string(in[IFLA_INFO_SLAVE_KIND]), "bridge") != 0 ||
-	    nla_parse_nested(
+	    strcmp(nla_get_string(in[IFLA_INFO_SLAVE_KIND]), "bridge") != 0)
+		return;
+	/* The link is a port of a bridge. */
+	if (nla_parse_nested(
 		port, IFLA_BRPORT_MAX, in[IFLA_INFO_SLAVE_DATA], NULL) != 0 ||
 	    port[IFLA_BRPORT_MODE] == NULL)
 		return;

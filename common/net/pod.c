@@ -30,6 +30,7 @@
 
 /* longest wait until the bridge forwards packets from a new port, ms */
 #define FORWARDS_MS 1000
+#define ALL_LABEL_PARTS (~0u)
 #define NAME_TRIES 8 /* names to try for a veth, because some may be in use */
 _Static_assert(sizeof(POD_ALIAS_PREFIX) + CTL_IP_ID_MAX <= NETLINK_ALIAS_MAX,
     "an alias has room for an id");
@@ -66,7 +67,7 @@ static int make_pair(
     struct netlink *, const struct pod *, const uint8_t[6], char *);
 static int write_label(struct netlink *, const struct pod *, int,
     const struct port_label *, unsigned, char *);
-static int ask_guard(const struct pod *, int, char *);
+static int ask_guard(const struct pod *, int, bool *, char *);
 static void fill_label(const struct pod *, struct port_label *);
 static int change_label(
     struct netlink *, const struct pod *, const struct ipnet *, bool, char *);
@@ -86,6 +87,17 @@ static int check_port(
     struct netlink *, const struct pod *, struct pod_links *, char *);
 static int check_inside(
     struct netlink *, const struct pod *, struct pod_links *, char *);
+static void choose_mac(const struct pod *, uint8_t[6]);
+static int update_label(struct netlink *, const struct pod *, int,
+    const struct port_label *, unsigned, char *);
+static void ignore_router_advertisements(const struct netlink_link *);
+static int join_bridge(
+    struct netlink *, const struct pod *, const struct pod_links *, char *);
+static void set_inside_sysctls(const struct pod *, bool);
+static int add_address(struct netlink *, const struct pod *,
+    const struct netlink_link *, const struct ipnet *, char *);
+static int remove_address(struct netlink *, const struct pod *,
+    const struct netlink_link *, const struct ipnet *, char *);
 
 int
 pod_fail(char *error, const char *fmt, ...)
@@ -211,9 +223,9 @@ find_ports(struct netlink *host, struct matches *matches, bool maybe_adopted)
 		else if (errno != ENODEV)
 			return -1;
 	}
-	return matches->n == 0 && maybe_adopted
-	    ? netlink_list_links(host, match_port, matches)
-	    : 0;
+	if (matches->n > 0 || !maybe_adopted)
+		return 0;
+	return netlink_list_links(host, match_port, matches);
 }
 
 /* Returns -1 unless the id has exactly one port. */
@@ -271,13 +283,16 @@ is_weave_net_link(struct netlink *host, int ns, const struct netlink_link *link,
 {
 	int nsid;
 
-	return strcmp(link->kind, "veth") == 0 &&
-	    netlink_get_link_by_index(
-		host, NETLINK_NSID_NONE, link->peer, port) == 0 &&
-	    port->peer == link->index && port->alias[0] == '\0' &&
-	    strncmp(port->name, POD_PORT_PREFIX, sizeof(POD_PORT_PREFIX) - 1) ==
-	    0 &&
-	    netlink_get_nsid(host, ns, &nsid) == 0 &&
+	if (strcmp(link->kind, "veth") != 0)
+		return false;
+	if (netlink_get_link_by_index(
+		host, NETLINK_NSID_NONE, link->peer, port) != 0 ||
+	    port->peer != link->index)
+		return false;
+	if (port->alias[0] != '\0' ||
+	    strncmp(port->name, POD_PORT_PREFIX, strlen(POD_PORT_PREFIX)) != 0)
+		return false;
+	return netlink_get_nsid(host, ns, &nsid) == 0 &&
 	    nsid != NETLINK_NSID_NONE && nsid == port->nsid;
 }
 
@@ -420,6 +435,20 @@ set_pod_sysctl(const struct pod *pod, const char *family, const char *setting,
 	netlink_leave(host_ns);
 }
 
+static void
+choose_mac(const struct pod *pod, uint8_t mac[6])
+{
+	bool first_is_ipv4 =
+	    pod->naddresses > 0 && pod->addresses[0].family == AF_INET;
+
+	if (pod->derive_mac && first_is_ipv4) {
+		peername_put(pod_derived_mac(&pod->addresses[0]), mac);
+		return;
+	}
+	arc4random_buf(mac, 6);
+	mac[0] = (mac[0] & 0xfc) | 0x02; /* unicast, local */
+}
+
 /*
  * Fills in the port label. If no MAC address is given, chooses one here instead
  * of reading it from the new interface, because a running pod could change it
@@ -432,14 +461,8 @@ fill_label(const struct pod *pod, struct port_label *label)
 	    .naddresses = pod->naddresses,
 	    .exempt = pod->exempt};
 	memcpy(label->mac, pod->mac, sizeof(label->mac));
-	if (!pod->has_mac && pod->derive_mac && pod->naddresses > 0 &&
-	    pod->addresses[0].family == AF_INET)
-		peername_put(pod_derived_mac(&pod->addresses[0]), label->mac);
-	else if (!pod->has_mac) {
-		arc4random_buf(label->mac, sizeof(label->mac));
-		label->mac[0] =
-		    (label->mac[0] & 0xfc) | 0x02; /* unicast, local */
-	}
+	if (!pod->has_mac)
+		choose_mac(pod, label->mac);
 	memcpy(label->addresses, pod->addresses, sizeof(label->addresses));
 	memcpy(label->namespace, pod->namespace, sizeof(label->namespace));
 	memcpy(label->name, pod->name, sizeof(label->name));
@@ -457,55 +480,74 @@ write_label(struct netlink *host, const struct pod *pod, int port,
 	    strerror(errno));
 }
 
-/* Returns 1 if the port is guarded now, 0 if it need not be, or -1. */
+/*
+ * Has the guard apply the port's label. On success, sets *guarded, unless that
+ * pointer is NULL, to whether the port is guarded now.
+ */
 static int
-ask_guard(const struct pod *pod, int port, char *error)
+ask_guard(const struct pod *pod, int port, bool *guarded, char *error)
 {
-	int result = pod->guard == NULL
-	    ? 0
-	    : pod->guard(pod->daemon, port, error, POD_ERROR_MAX);
+	int answer = 0;
 
-	if (result == -1)
+	if (pod->guard != NULL)
+		answer = pod->guard(pod->daemon, port, error, POD_ERROR_MAX);
+	if (answer == -1) {
 		errno = EAGAIN;
-	return result;
+		return -1;
+	}
+	if (guarded != NULL)
+		*guarded = answer != 0;
+	return 0;
 }
 
-/* Makes the veth pair, and connects the host's end to the bridge. */
+/* Writes parts of the port label, and has the guard apply them. */
 static int
-make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
-    char *error)
+update_label(struct netlink *host, const struct pod *pod, int port,
+    const struct port_label *label, unsigned parts, char *error)
 {
-	char alias[NETLINK_ALIAS_MAX], path[128];
-	const struct netlink_link *port = &links->port;
-	struct port_label label;
-	int guarded;
-
-	fill_label(pod, &label);
-	if (make_pair(host, pod, label.mac, error) == -1)
+	if (write_label(host, pod, port, label, parts, error) == -1)
 		return -1;
-	if (find_port(host, pod->id, &links->port) == -1)
-		return pod_fail(
-		    error, "the new veth was removed by another program");
-	alias_of(pod->id, alias);
-	/* A pod's router advertisements must not change the host's routes. */
+	return ask_guard(pod, port, NULL, error);
+}
+
+/* A pod's router advertisements must not change the host's routes. */
+static void
+ignore_router_advertisements(const struct netlink_link *port)
+{
+	char path[128];
+
 	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/accept_ra",
 	    port->name);
 	write_sysctl(path, "0");
-	if (write_label(host, pod, port->index, &label, ~0u, error) == -1)
-		return -1;
+}
+
+/* Connects the port to the bridge, and sets its alias and hairpin mode. */
+static int
+join_bridge(struct netlink *host, const struct pod *pod,
+    const struct pod_links *links, char *error)
+{
+	const struct netlink_link *port = &links->port;
+	char alias[NETLINK_ALIAS_MAX];
+
+	alias_of(pod->id, alias);
 	if (netlink_set_port(host, port->index, links->bridge.index, alias) ==
-	    -1)
-		return errno == EXFULL
-		    ? pod_fail(error,
-			  "bridge %s has %d ports, and the kernel allows no more; remove pods from this host",
-			  pod->bridge, POD_PORTS_MAX)
-		    : pod_fail(error, "cannot make %s a port of %s: %s",
-			  port->name, pod->bridge, strerror(errno));
+	    -1) {
+		if (errno == EXFULL)
+			return pod_fail(error,
+			    "bridge %s has %d ports, and the kernel allows no more; remove pods from this host",
+			    pod->bridge, POD_PORTS_MAX);
+		return pod_fail(error, "cannot make %s a port of %s: %s",
+		    port->name, pod->bridge, strerror(errno));
+	}
 	if (netlink_set_hairpin(host, port->index, pod->hairpin) == -1)
 		return pod_fail(error, "cannot set the hairpin mode of %s: %s",
 		    port->name, strerror(errno));
-	if ((guarded = ask_guard(pod, port->index, error)) == -1)
-		return -1;
+	return 0;
+}
+
+static void
+set_inside_sysctls(const struct pod *pod, bool guarded)
+{
 	/*
 	 * All networks share one Ethernet segment, so by default each interface
 	 * of a pod would answer ARP for the addresses of the others.
@@ -523,6 +565,30 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 		set_pod_sysctl(pod, "ipv6", "addr_gen_mode", "0");
 		set_pod_sysctl(pod, "ipv6", "dad_transmits", "0");
 	}
+}
+
+/* Makes the veth pair, and connects the host's end to the bridge. */
+static int
+make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
+    char *error)
+{
+	const struct netlink_link *port = &links->port;
+	struct port_label label;
+	bool guarded;
+
+	fill_label(pod, &label);
+	if (make_pair(host, pod, label.mac, error) == -1)
+		return -1;
+	if (find_port(host, pod->id, &links->port) == -1)
+		return pod_fail(
+		    error, "the new veth was removed by another program");
+	ignore_router_advertisements(port);
+	if (write_label(
+		host, pod, port->index, &label, ALL_LABEL_PARTS, error) == -1 ||
+	    join_bridge(host, pod, links, error) == -1 ||
+	    ask_guard(pod, port->index, &guarded, error) == -1)
+		return -1;
+	set_inside_sysctls(pod, guarded);
 	if (netlink_set_up(host, port->index) == -1)
 		return pod_fail(
 		    error, "cannot set %s up: %s", port->name, strerror(errno));
@@ -594,10 +660,10 @@ pod_configure(
 	if (host == NULL || inside == NULL)
 		pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
-	else if (write_label(host, pod, links->port.index, &label,
-		     PORT_ADDRESSES, error) == 0 &&
-	    ask_guard(pod, links->port.index, error) != -1 &&
-	    (result = configure_inside(inside, pod, links, error)) == 0)
+	else if (update_label(host, pod, links->port.index, &label,
+		     PORT_ADDRESSES, error) == 0)
+		result = configure_inside(inside, pod, links, error);
+	if (result == 0)
 		garp_send(inside, pod->ns, &links->inside, pod->addresses,
 		    pod->naddresses);
 	netlink_close(host);
@@ -776,7 +842,9 @@ pod_update_label_mac(const struct pod *pod, const struct pod_links *links,
 		result = write_label(host, pod, port, &label, PORT_MAC, error);
 	}
 	netlink_close(host);
-	return result == -1 || ask_guard(pod, port, error) == -1 ? -1 : 0;
+	if (result == -1)
+		return -1;
+	return ask_guard(pod, port, NULL, error);
 }
 
 int
@@ -829,20 +897,48 @@ change_label(struct netlink *host, const struct pod *pod,
 	for (size_t i = 0; i < old.naddresses; i++)
 		if (!ipnet_equal_address(&old.addresses[i], address))
 			new.addresses[new.naddresses++] = old.addresses[i];
-	if (add && old.has_mac && new.naddresses < PORT_LABEL_ADDRS_MAX)
-		new.addresses[new.naddresses++] = *address;
-	else if (add && old.has_mac && pod->guard != NULL && !new.exempt) {
-		errno = E2BIG;
-		return pod_fail(error,
-		    "a guarded pod can have only %d addresses",
-		    PORT_LABEL_ADDRS_MAX);
+	if (add && old.has_mac) {
+		if (new.naddresses < PORT_LABEL_ADDRS_MAX)
+			new.addresses[new.naddresses++] = *address;
+		else if (pod->guard != NULL && !new.exempt) {
+			errno = E2BIG;
+			return pod_fail(error,
+			    "a guarded pod can have only %d addresses",
+			    PORT_LABEL_ADDRS_MAX);
+		}
 	}
-	if (write_label(host, pod, port.index, &new, parts, error) == 0 &&
-	    ask_guard(pod, port.index, error) != -1)
+	if (update_label(host, pod, port.index, &new, parts, error) == 0)
 		return 0;
 	port_write(host, port.index, &old, parts);
 	errno = EAGAIN;
 	return -1;
+}
+
+static int
+add_address(struct netlink *inside, const struct pod *pod,
+    const struct netlink_link *link, const struct ipnet *address, char *error)
+{
+	char text[IPNET_STRLEN];
+
+	if (netlink_add_address(inside, link->index, address) == -1)
+		return pod_fail(error, "cannot give %s the address %s: %s",
+		    pod->ifname, ipnet_format(address, text), strerror(errno));
+	garp_send(inside, pod->ns, link, address, 1);
+	return 0;
+}
+
+static int
+remove_address(struct netlink *inside, const struct pod *pod,
+    const struct netlink_link *link, const struct ipnet *address, char *error)
+{
+	char text[IPNET_STRLEN];
+
+	if (netlink_delete_address(inside, link->index, address) == -1 &&
+	    errno != EADDRNOTAVAIL)
+		return pod_fail(error, "cannot remove %s from %s: %s",
+		    ipnet_format(address, text), pod->ifname, strerror(errno));
+	conntrack_forget(address, 1);
+	return 0;
 }
 
 int
@@ -852,8 +948,7 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	struct netlink *host = netlink_open(-1);
 	struct netlink *inside = netlink_open(pod->ns);
 	struct netlink_link link;
-	char text[IPNET_STRLEN];
-	int result = 0;
+	int result;
 
 	/*
 	 * Otherwise, removing the first address of a subnet would remove all
@@ -869,17 +964,10 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 		    pod_fail(error, "the pod has no interface %s", pod->ifname);
 	else if (change_label(host, pod, address, add, error) == -1)
 		result = -1;
-	else if (add && netlink_add_address(inside, link.index, address) == -1)
-		result = pod_fail(error, "cannot give %s the address %s: %s",
-		    pod->ifname, ipnet_format(address, text), strerror(errno));
 	else if (add)
-		garp_send(inside, pod->ns, &link, address, 1);
-	else if (netlink_delete_address(inside, link.index, address) == -1 &&
-	    errno != EADDRNOTAVAIL)
-		result = pod_fail(error, "cannot remove %s from %s: %s",
-		    ipnet_format(address, text), pod->ifname, strerror(errno));
+		result = add_address(inside, pod, &link, address, error);
 	else
-		conntrack_forget(address, 1);
+		result = remove_address(inside, pod, &link, address, error);
 	netlink_close(host);
 	netlink_close(inside);
 	return result;

@@ -75,12 +75,13 @@ static void
 keep_port(void *arg, const struct netlink_link *link)
 {
 	struct ports *ports = arg;
+	bool on_bridge = ports->bridge != 0 && link->master == ports->bridge;
+	bool leads_to_namespace = link->nsid != NETLINK_NSID_NONE;
 	struct netlink_link *kept;
 
-	if (strcmp(link->kind, "veth") != 0 ||
-	    (!is_ours(link) &&
-		(ports->bridge == 0 || link->master != ports->bridge ||
-		    link->nsid == NETLINK_NSID_NONE)))
+	if (strcmp(link->kind, "veth") != 0)
+		return;
+	if (!is_ours(link) && !(on_bridge && leads_to_namespace))
 		return;
 	if ((kept = ARRAY_APPEND(ports->links, ports->n, SIZE_MAX)) == NULL)
 		ports->no_memory = true;

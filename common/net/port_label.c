@@ -62,6 +62,7 @@ static void parse_entries(struct nlmsghdr *, void *);
 static int read_entries(struct netlink *, struct entries *);
 static int change_entries(
     struct netlink *, int, const struct entries *, const struct entries *);
+static void read_value(struct port_label *, enum key, const char *);
 
 static size_t
 write_prefix(int index, enum key key, char text[ENTRY_MAX])
@@ -152,11 +153,46 @@ read_entries(struct netlink *netlink, struct entries *entries)
 	    parse_entries, entries);
 }
 
+/* Stores the value of one entry in the label. Ignores an invalid value. */
+static void
+read_value(struct port_label *label, enum key key, const char *value)
+{
+	uint64_t mac;
+
+	switch (key) {
+	case KEY_MAC:
+		if (peername_parse(value, &mac)) {
+			label->has_mac = true;
+			peername_put(mac, label->mac);
+		}
+		break;
+	case KEY_ADDRESS:
+		if (label->naddresses < PORT_LABEL_ADDRS_MAX &&
+		    ipnet_parse_address(
+			value, &label->addresses[label->naddresses]))
+			label->naddresses++;
+		break;
+	case KEY_NAMESPACE:
+		strlcpy(label->namespace, value, PORT_NAMESPACE_MAX);
+		break;
+	case KEY_NAME:
+		strlcpy(label->name, value, PORT_NAME_MAX);
+		break;
+	case KEY_EXEMPT:
+		label->exempt = true;
+		break;
+	case KEY_ANNOTATED:
+		label->annotated = true;
+		break;
+	case KEYS:
+		break;
+	}
+}
+
 int
 port_read(struct netlink *netlink, int index, struct port_label *label)
 {
 	struct entries entries = {.index = index, .parts = ~0u};
-	uint64_t mac;
 
 	memset(label, 0, sizeof(*label));
 	if (read_entries(netlink, &entries) == -1)
@@ -164,21 +200,8 @@ port_read(struct netlink *netlink, int index, struct port_label *label)
 	label->pinned = entries.pinned;
 	for (size_t i = 0; i < entries.n; i++) {
 		const char *value = strchr(entries.list[i].text, '=') + 1;
-		enum key key = entries.list[i].key;
 
-		if (key == KEY_MAC && peername_parse(value, &mac)) {
-			label->has_mac = true;
-			peername_put(mac, label->mac);
-		} else if (key == KEY_ADDRESS &&
-		    label->naddresses < PORT_LABEL_ADDRS_MAX)
-			label->naddresses += ipnet_parse_address(
-			    value, &label->addresses[label->naddresses]);
-		else if (key == KEY_NAMESPACE)
-			strlcpy(label->namespace, value, PORT_NAMESPACE_MAX);
-		else if (key == KEY_NAME)
-			strlcpy(label->name, value, PORT_NAME_MAX);
-		label->exempt |= key == KEY_EXEMPT;
-		label->annotated |= key == KEY_ANNOTATED;
+		read_value(label, entries.list[i].key, value);
 	}
 	return 0;
 }
@@ -266,7 +289,8 @@ port_set_static_fdb(
 	    : NETLINK_MESSAGE(RTM_DELNEIGH, 0, head);
 
 	netlink_put(msg, NDA_LLADDR, mac, 6);
-	return netlink_request(netlink, msg) == 0 || (!on && errno == ENOENT)
-	    ? 0
-	    : -1;
+	if (netlink_request(netlink, msg) == 0)
+		return 0;
+	/* It is no error if the entry to be removed is missing. */
+	return !on && errno == ENOENT ? 0 : -1;
 }

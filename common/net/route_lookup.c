@@ -32,7 +32,7 @@ struct parts {
 };
 
 static void
-parse(struct nlmsghdr *hdr, void *arg)
+parse_entry(struct nlmsghdr *hdr, void *arg)
 {
 	const struct rtmsg *head = nlmsg_data(hdr);
 	struct nlattr *in[RTA_MAX + 1];
@@ -42,15 +42,31 @@ parse(struct nlmsghdr *hdr, void *arg)
 	if (nlmsg_parse(hdr, sizeof(*head), in, RTA_MAX, NULL) != 0)
 		return;
 	nla_memcpy(&hop, in[RTA_MULTIPATH], sizeof(hop));
-	*entry = (struct entry){head->rtm_type,
-	    {head->rtm_family, head->rtm_dst_len},
-	    {head->rtm_family, head->rtm_src_len},
+	*entry = (struct entry){.type = head->rtm_type,
+	    .dst = {head->rtm_family, head->rtm_dst_len},
+	    .src = {head->rtm_family, head->rtm_src_len},
 	    .index = (uint32_t)hop.rtnh_ifindex};
 	nla_memcpy(entry->dst.bytes, in[RTA_DST], sizeof(entry->dst.bytes));
 	nla_memcpy(entry->src.bytes, in[RTA_SRC], sizeof(entry->src.bytes));
 	nla_memcpy(&entry->table, in[RTA_TABLE], sizeof(entry->table));
 	nla_memcpy(&entry->priority, in[RTA_PRIORITY], sizeof(entry->priority));
 	nla_memcpy(&entry->index, in[RTA_OIF], sizeof(entry->index));
+}
+
+static bool
+drops_packets(const struct entry *entry)
+{
+	return entry->type == RTN_BLACKHOLE || entry->type == RTN_UNREACHABLE ||
+	    entry->type == RTN_PROHIBIT;
+}
+
+static bool
+matches_packet(const struct entry *entry, const struct search *search)
+{
+	if (!ipnet_any_contains(&entry->dst, 1, search->to))
+		return false;
+	return entry->src.len == 0 ||
+	    ipnet_any_contains(&entry->src, 1, search->from);
 }
 
 /* Keeps the longest matching route or rule that drops packets. */
@@ -60,12 +76,9 @@ find_dropping(struct nlmsghdr *hdr, void *arg)
 	struct search *search = arg;
 	struct entry entry = {0};
 
-	parse(hdr, &entry);
-	if (entry.type >= RTN_BLACKHOLE && entry.type <= RTN_PROHIBIT &&
-	    entry.dst.len >= search->best.dst.len &&
-	    ipnet_any_contains(&entry.dst, 1, search->to) &&
-	    (entry.src.len == 0 ||
-		ipnet_any_contains(&entry.src, 1, search->from)))
+	parse_entry(hdr, &entry);
+	if (drops_packets(&entry) && entry.dst.len >= search->best.dst.len &&
+	    matches_packet(&entry, search))
 		search->best = entry;
 }
 
@@ -85,33 +98,38 @@ name_dropping(struct netlink *netlink, struct search *search, char *text)
 	char dst[IPNET_STRLEN];
 
 	text[0] = '\0';
-	for (int rules = 0; rules < 2 && best->type == 0; rules++) {
-		netlink_dump_unbuffered(netlink,
-		    NETLINK_MESSAGE(
-			rules ? RTM_GETRULE : RTM_GETROUTE, NLM_F_DUMP, head),
-		    find_dropping, search);
-		if (best->type != 0)
-			snprintf(text, ROUTE_TEXT_MAX, "the %s %s %s %s %u",
-			    rules ? "ip rule" : "route", types[best->type],
-			    ipnet_format(&best->dst, dst),
-			    rules ? "pref" : "table",
-			    rules ? best->priority : best->table);
+	netlink_dump_unbuffered(netlink,
+	    NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head), find_dropping,
+	    search);
+	if (drops_packets(best)) {
+		snprintf(text, ROUTE_TEXT_MAX, "the route %s %s table %u",
+		    types[best->type], ipnet_format(&best->dst, dst),
+		    best->table);
+		return;
 	}
+	netlink_dump_unbuffered(netlink,
+	    NETLINK_MESSAGE(RTM_GETRULE, NLM_F_DUMP, head), find_dropping,
+	    search);
+	if (drops_packets(best))
+		snprintf(text, ROUTE_TEXT_MAX, "the ip rule %s %s pref %u",
+		    types[best->type], ipnet_format(&best->dst, dst),
+		    best->priority);
 }
 
-static int
-look_up(struct netlink *netlink, struct ipaddr from, struct ipaddr to, int in,
-    uint32_t mark, char text[ROUTE_TEXT_MAX])
+/* Builds the request for the route that such a packet would take. */
+static struct nl_msg *
+lookup_message(struct ipaddr from, struct ipaddr to, int in, uint32_t mark)
 {
-	const size_t len = ipaddr_is_ipv4(to) ? 4 : 16;
-	const struct rtmsg head = {len == 4 ? AF_INET : AF_INET6,
-	    (uint8_t)(8 * len), ipaddr_is_set(from) ? (uint8_t)(8 * len) : 0,
-	    .rtm_flags = RTM_F_FIB_MATCH | (len == 4 ? RTM_F_LOOKUP_TABLE : 0)};
+	const bool ipv4 = ipaddr_is_ipv4(to);
+	const size_t len = ipv4 ? 4 : 16;
+	const uint8_t bits = (uint8_t)(8 * len);
+	const struct rtmsg head = {.rtm_family = ipv4 ? AF_INET : AF_INET6,
+	    .rtm_dst_len = bits,
+	    .rtm_src_len = ipaddr_is_set(from) ? bits : 0,
+	    .rtm_flags = RTM_F_FIB_MATCH | (ipv4 ? RTM_F_LOOKUP_TABLE : 0)};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETROUTE, 0, head);
-	struct netlink_link link = {0};
-	struct entry route = {0};
-	char dst[IPNET_STRLEN];
 
+	/* An IPv4 address is in the last bytes of a struct ipaddr. */
 	netlink_put(msg, RTA_DST, to.bytes + sizeof(to) - len, len);
 	if (ipaddr_is_set(from))
 		netlink_put(msg, RTA_SRC, from.bytes + sizeof(from) - len, len);
@@ -119,7 +137,19 @@ look_up(struct netlink *netlink, struct ipaddr from, struct ipaddr to, int in,
 		NETLINK_PUT(msg, RTA_IIF, uint32_t, in);
 	if (mark != 0)
 		NETLINK_PUT(msg, RTA_MARK, uint32_t, mark);
-	if (netlink_query(netlink, msg, parse, &route) == -1) {
+	return msg;
+}
+
+static int
+look_up(struct netlink *netlink, struct ipaddr from, struct ipaddr to, int in,
+    uint32_t mark, char text[ROUTE_TEXT_MAX])
+{
+	struct nl_msg *msg = lookup_message(from, to, in, mark);
+	struct netlink_link link = {0};
+	struct entry route = {0};
+	char dst[IPNET_STRLEN];
+
+	if (netlink_query(netlink, msg, parse_entry, &route) == -1) {
 		if (text != NULL)
 			name_dropping(
 			    netlink, &(struct search){from, to}, text);
@@ -154,7 +184,7 @@ collect_part(struct nlmsghdr *hdr, void *arg)
 	struct parts *parts = arg;
 	struct entry entry = {0};
 
-	parse(hdr, &entry);
+	parse_entry(hdr, &entry);
 	parts->entries_read++;
 	if (entry.dst.len > parts->subnet->len &&
 	    ipnet_contains(parts->subnet, &entry.dst) &&

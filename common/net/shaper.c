@@ -98,7 +98,7 @@ add_redirect(struct netlink *netlink, int port, int ifb)
 	const struct tc_mirred redirect = {.action = TC_ACT_STOLEN,
 	    .eaction = TCA_EGRESS_REDIR,
 	    .ifindex = (uint32_t)ifb};
-	struct nlattr *nests[4];
+	struct nlattr *options, *actions, *action, *action_options;
 	struct nl_msg *msg = tc_message(RTM_NEWQDISC,
 	    (struct tcmsg){.tcm_ifindex = port,
 		.tcm_handle = INGRESS,
@@ -112,15 +112,17 @@ add_redirect(struct netlink *netlink, int port, int ifb)
 		.tcm_parent = INGRESS,
 		.tcm_info = htons(ETH_P_ALL)},
 	    "u32");
-	nests[0] = netlink_nest(msg, TCA_OPTIONS);
+	options = netlink_nest(msg, TCA_OPTIONS);
 	netlink_put(msg, TCA_U32_SEL, &all, sizeof(all));
-	nests[1] = netlink_nest(msg, TCA_U32_ACT);
-	nests[2] = netlink_nest(msg, 1);
+	actions = netlink_nest(msg, TCA_U32_ACT);
+	action = netlink_nest(msg, 1); /* actions are numbered from 1 */
 	netlink_put_string(msg, TCA_ACT_KIND, "mirred");
-	nests[3] = netlink_nest(msg, TCA_ACT_OPTIONS);
+	action_options = netlink_nest(msg, TCA_ACT_OPTIONS);
 	netlink_put(msg, TCA_MIRRED_PARMS, &redirect, sizeof(redirect));
-	for (size_t i = 4; i-- > 0;)
-		netlink_end(msg, nests[i]);
+	netlink_end(msg, action_options);
+	netlink_end(msg, action);
+	netlink_end(msg, actions);
+	netlink_end(msg, options);
 	return netlink_request(netlink, msg);
 }
 

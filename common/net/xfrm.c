@@ -21,6 +21,8 @@
 #define PRIORITY_GUARD 0x7766
 
 #define REPLAY_WINDOW 256 /* packets */
+#define ICV_BITS 128 /* length of AES-GCM's authentication tag */
+#define REQID_PORT_SHIFT 16 /* see reqid_of() */
 #define TEST_SPI 0x7765
 
 static struct {
@@ -105,25 +107,30 @@ xfrm_flushed(int fd)
 		uint8_t rest[64];
 	} message;
 	bool flushed = false;
-	ssize_t n;
 
-	while ((n = recv(fd, &message, sizeof(message), 0)) > 0 ||
-	    errno == ENOBUFS)
-		flushed |=
-		    n == -1 || message.hdr.nlmsg_type == XFRM_MSG_FLUSHPOLICY;
-	return flushed;
+	for (;;) {
+		ssize_t n = recv(fd, &message, sizeof(message), 0);
+
+		if (n <= 0 && errno != ENOBUFS)
+			return flushed;
+		if (n == -1 || message.hdr.nlmsg_type == XFRM_MSG_FLUSHPOLICY)
+			flushed = true;
+	}
 }
 
-/* Sends a request, which may be NULL, waits for the answer, and wipes it. */
+/* Sends msg, which may be NULL, and waits for the answer. Then wipes msg. */
 static int
 ask(struct nl_msg *msg)
 {
 	int result = -1;
 
-	errno = msg == NULL ? ENOMEM : EBADF;
-	if (msg == NULL)
+	if (msg == NULL) {
+		errno = ENOMEM;
 		return -1;
+	}
+	errno = EBADF; /* the error if the socket is closed */
 	if (xfrm.requests != NULL) {
+		/* Hold a reference, because netlink_request() frees msg. */
 		nlmsg_get(msg);
 		result = netlink_request(xfrm.requests, msg);
 	}
@@ -140,7 +147,7 @@ ask(struct nl_msg *msg)
 static uint32_t
 reqid_of(const struct xfrm_peer *peer)
 {
-	return (uint32_t)xfrm.port << 16 | peer->number;
+	return (uint32_t)xfrm.port << REQID_PORT_SHIFT | peer->number;
 }
 
 static void
@@ -221,7 +228,7 @@ install_key(const struct xfrm_sa *sa)
 	union {
 		struct xfrm_algo_aead head;
 		uint8_t bytes[sizeof(struct xfrm_algo_aead) + XFRM_KEY_LEN];
-	} aead = {.head = {"rfc4106(gcm(aes))", 8 * XFRM_KEY_LEN, 128}};
+	} aead = {.head = {"rfc4106(gcm(aes))", 8 * XFRM_KEY_LEN, ICV_BITS}};
 	union {
 		struct xfrm_replay_state_esn head;
 		uint8_t bytes[sizeof(struct xfrm_replay_state_esn) +
@@ -304,10 +311,9 @@ int
 xfrm_start(uint16_t port)
 {
 	xfrm.port = port;
-	return install_guard(XFRM_POLICY_OUT) == 0 &&
-		install_guard(XFRM_POLICY_IN) == 0
-	    ? 0
-	    : -1;
+	if (install_guard(XFRM_POLICY_OUT) == -1)
+		return -1;
+	return install_guard(XFRM_POLICY_IN);
 }
 
 /* Ignores errors, because the policies to be removed may not exist. */
@@ -373,7 +379,7 @@ remove_if_ours(struct nlmsghdr *hdr)
 		remove_policy(&policy.sel, policy.dir);
 	if (hdr->nlmsg_type == XFRM_MSG_NEWSA &&
 	    copy_head(hdr, &sa, sizeof(sa)) && sa.id.proto == IPPROTO_ESP &&
-	    sa.reqid >> 16 == xfrm.port) {
+	    sa.reqid >> REQID_PORT_SHIFT == xfrm.port) {
 		const struct xfrm_usersa_id id = {.daddr = sa.id.daddr,
 		    .spi = sa.id.spi,
 		    .family = sa.family,
@@ -399,11 +405,13 @@ remove_ours(uint16_t type)
 	while (!done) {
 		int left = (int)recv(xfrm.lists, buf, sizeof(buf), 0);
 
-		done = left == -1 && errno != EINTR;
+		if (left == -1 && errno != EINTR)
+			break;
 		for (struct nlmsghdr *hdr = (void *)buf; nlmsg_ok(hdr, left);
 		    hdr = nlmsg_next(hdr, &left)) {
-			done |= hdr->nlmsg_type == NLMSG_DONE ||
-			    hdr->nlmsg_type == NLMSG_ERROR;
+			if (hdr->nlmsg_type == NLMSG_DONE ||
+			    hdr->nlmsg_type == NLMSG_ERROR)
+				done = true;
 			remove_if_ours(hdr);
 		}
 	}
