@@ -23,6 +23,7 @@
 /* How long after connecting we retry requests to a starting daemon, ms. */
 #define START_MS 5000
 #define PAUSE_MS 50 /* pause between these retries */
+#define HELLO_ID 1 /* the greeting is the first request */
 
 struct ctlclient {
 	struct imsgbuf *buf;
@@ -48,6 +49,13 @@ static int ctlclient_take_end(struct ctlclient *, const struct imsg *, char *);
 static bool ctlclient_take_cause(struct ctlclient *, const struct imsg *);
 static int ctlclient_ask_once(struct ctlclient *, uint32_t, const void *,
     size_t, ctlclient_row, void *, char *);
+static bool is_unknown_type(const struct imsg *);
+static bool is_well_formed(const struct imsg *);
+static int ctlclient_take_hello(
+    struct ctlclient *, const struct imsg *, uint32_t, char *);
+static int ctlclient_take_row(
+    struct ctlclient *, const struct imsg *, ctlclient_row, void *, char *);
+static bool is_temporary(enum cause);
 
 int
 ctlclient_fail(char error[CTLCLIENT_ERROR_MAX], const char *fmt, ...)
@@ -136,12 +144,11 @@ ctlclient_wait(struct ctlclient *client, uint64_t deadline, char *error)
 	for (;;) {
 		uint64_t now = clock_ms(CLOCK_MONOTONIC);
 
-		/* Request 1 is the greeting. */
 		if (now >= deadline)
 			return ctlclient_fail(error, "weaved does not answer%s",
-			    client->id > 1
-				? ""
-				: ": its control process hangs, keeps dying or has too many clients");
+			    client->id <= HELLO_ID
+				? ": its control process hangs, keeps dying or has too many clients"
+				: "");
 		pfd.events = POLLIN;
 		if (imsgbuf_pending(client->buf) > 0)
 			pfd.events |= POLLOUT;
@@ -164,10 +171,23 @@ ctlclient_wait(struct ctlclient *client, uint64_t deadline, char *error)
 	}
 }
 
-/*
- * Receives the next message, which the caller frees. Its type may be one that
- * only a later release knows.
- */
+/* Returns true for a type that only a later release knows. */
+static bool
+is_unknown_type(const struct imsg *imsg)
+{
+	return imsg->hdr.type >= CTL_TYPE_MAX;
+}
+
+static bool
+is_well_formed(const struct imsg *imsg)
+{
+	if (imsg->fd != -1)
+		return false;
+	return is_unknown_type(imsg) ||
+	    ctl_valid(imsg->hdr.type, imsg->data, imsg->len);
+}
+
+/* Receives the next message, which the caller frees. */
 static int
 ctlclient_next(
     struct ctlclient *client, uint64_t deadline, struct imsg *imsg, char *error)
@@ -184,12 +204,11 @@ ctlclient_next(
 		if (got == -1)
 			break;
 	}
-	if (got == 1 && imsg->fd == -1 &&
-	    (imsg->hdr.type >= CTL_TYPE_MAX ||
-		ctl_valid(imsg->hdr.type, imsg->data, imsg->len)))
-		return 0;
-	if (got == 1)
+	if (got == 1) {
+		if (is_well_formed(imsg))
+			return 0;
 		imsg_free(imsg);
+	}
 	return ctlclient_fail(error,
 	    "weaved sent a malformed answer; if it was upgraded, restart it");
 }
@@ -234,6 +253,28 @@ ctlclient_take_end(
 	return ctlclient_fail(error, "%s", clean);
 }
 
+/* Handles the answer to our greeting, which offered "version". */
+static int
+ctlclient_take_hello(struct ctlclient *client, const struct imsg *imsg,
+    uint32_t version, char *error)
+{
+	struct ctl_hello hello;
+
+	if (imsg->hdr.type == CTL_END &&
+	    ctlclient_take_end(client, imsg, error) == -1)
+		return -1;
+	if (imsg->hdr.type != CTL_HELLO)
+		return ctlclient_fail(error,
+		    "weaved sent no greeting; if it was upgraded, restart it");
+	memcpy(&hello, imsg->data, sizeof(hello));
+	if (hello.version == version)
+		return 0;
+	return ctlclient_fail(error,
+	    "weaved speaks control protocol %u, %s speaks %u; "
+	    "upgrade the older one",
+	    hello.version, client->software, version);
+}
+
 /* Sets *version_refused if the daemon does not support this version. */
 static int
 ctlclient_hello(struct ctlclient *client, uint32_t version,
@@ -250,18 +291,7 @@ ctlclient_hello(struct ctlclient *client, uint32_t version,
 		clock_ms(CLOCK_MONOTONIC) + (uint64_t)client->timeout, &imsg,
 		error) == -1)
 		return -1;
-	if (imsg.hdr.type == CTL_HELLO) {
-		memcpy(&hello, imsg.data, sizeof(hello));
-		result = hello.version == version
-		    ? 0
-		    : ctlclient_fail(error,
-			  "weaved speaks control protocol %u, %s speaks %u; "
-			  "upgrade the older one",
-			  hello.version, client->software, version);
-	} else if (imsg.hdr.type != CTL_END ||
-	    (result = ctlclient_take_end(client, &imsg, error)) == 0)
-		result = ctlclient_fail(error,
-		    "weaved sent no greeting; if it was upgraded, restart it");
+	result = ctlclient_take_hello(client, &imsg, version, error);
 	*version_refused = imsg.hdr.type == CTL_END;
 	imsg_free(&imsg);
 	return result;
@@ -303,17 +333,16 @@ struct ctlclient *
 ctlclient_open(const char *path, const char *software, int timeout_ms,
     char error[CTLCLIENT_ERROR_MAX])
 {
-	uint32_t version = CTL_VERSION;
-	struct ctlclient *client;
-	bool version_refused;
+	for (uint32_t version = CTL_VERSION; version >= CTL_VERSION_OLD;
+	    version--) {
+		bool version_refused = false;
+		struct ctlclient *client = ctlclient_try(path, software,
+		    timeout_ms, version, &version_refused, error);
 
-	do {
-		version_refused = false;
-		client = ctlclient_try(path, software, timeout_ms, version,
-		    &version_refused, error);
-	} while (
-	    client == NULL && version_refused && --version >= CTL_VERSION_OLD);
-	return client;
+		if (client != NULL || !version_refused)
+			return client;
+	}
+	return NULL;
 }
 
 /*
@@ -333,13 +362,32 @@ ctlclient_take_cause(struct ctlclient *client, const struct imsg *imsg)
 	return true;
 }
 
+/* Passes a row of the answer to the caller's function "row". */
+static int
+ctlclient_take_row(struct ctlclient *client, const struct imsg *imsg,
+    ctlclient_row row, void *arg, char *error)
+{
+	/* enum ctl_type lists greeting and requests before CTL_END. */
+	const bool is_request = imsg->hdr.type < CTL_END;
+	const char *why;
+
+	if (is_unknown_type(imsg) || ctlclient_take_cause(client, imsg))
+		return 0;
+	if (imsg->hdr.id != client->id || is_request || row == NULL)
+		return ctlclient_fail(error,
+		    "weaved sent an unexpected answer; if it was "
+		    "upgraded, restart it");
+	client->has_rows = true;
+	why = row(arg, imsg->hdr.type, imsg->data, imsg->len);
+	return why == NULL ? 0 : ctlclient_fail(error, "%s", why);
+}
+
 static int
 ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
     size_t len, ctlclient_row row, void *arg, char *error)
 {
 	uint64_t deadline =
 	    clock_ms(CLOCK_MONOTONIC) + (uint64_t)client->timeout;
-	const char *why = NULL;
 	bool end = false;
 	struct imsg imsg;
 	int result = ctlclient_send(client, type, data, len, error);
@@ -350,28 +398,26 @@ ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
 		end = imsg.hdr.type == CTL_END && imsg.hdr.id == client->id;
 		if (end)
 			result = ctlclient_take_end(client, &imsg, error);
-		else if (imsg.hdr.type >= CTL_TYPE_MAX ||
-		    ctlclient_take_cause(client, &imsg))
-			;
-		else if (imsg.hdr.id != client->id || imsg.hdr.type < CTL_END ||
-		    row == NULL)
-			why = "weaved sent an unexpected answer; if it was "
-			      "upgraded, restart it";
-		else {
-			client->has_rows = true;
-			why = row(arg, imsg.hdr.type, imsg.data, imsg.len);
-		}
-		if (why != NULL)
-			result = ctlclient_fail(error, "%s", why);
+		else
+			result =
+			    ctlclient_take_row(client, &imsg, row, arg, error);
 		imsg_free(&imsg);
 	}
 	return result;
 }
 
 /*
- * Retries while the daemon is starting, busy, or stretching a new password. It
- * has not acted on the request then, so any request is safe to repeat.
+ * Returns true if the daemon is starting, busy, or stretching a new password.
+ * It has not acted on the request then, so any request is safe to repeat.
  */
+static bool
+is_temporary(enum cause refusal)
+{
+	return refusal == CAUSE_ENGINE_BUSY || refusal == CAUSE_STARTING ||
+	    refusal == CAUSE_PASSWORD_CHANGING;
+}
+
+/* Repeats the request after a temporary refusal. */
 int
 ctlclient_query(struct ctlclient *client, uint32_t type, const void *data,
     size_t len, ctlclient_row row, void *arg, char error[CTLCLIENT_ERROR_MAX])
@@ -381,11 +427,9 @@ ctlclient_query(struct ctlclient *client, uint32_t type, const void *data,
 
 	while (ctlclient_ask_once(client, type, data, len, row, arg, error) ==
 	    -1) {
-		if ((client->refusal != CAUSE_ENGINE_BUSY &&
-			client->refusal != CAUSE_STARTING &&
-			client->refusal != CAUSE_PASSWORD_CHANGING) ||
-		    client->has_rows ||
-		    clock_ms(CLOCK_MONOTONIC) >= MIN(end, client->repeat_until))
+		if (!is_temporary(client->refusal) || client->has_rows)
+			return -1;
+		if (clock_ms(CLOCK_MONOTONIC) >= MIN(end, client->repeat_until))
 			return -1;
 		poll(NULL, 0, PAUSE_MS);
 	}

@@ -34,22 +34,32 @@ take_status(void *arg, uint32_t type, const void *row, size_t len)
 {
 	struct ctlip_status *status = arg;
 
-	if (type == CTL_STATUS)
+	switch (type) {
+	case CTL_STATUS:
 		memcpy(&status->status, row, len);
-	else if (type == CTL_IP6MAP)
+		break;
+	case CTL_IP6MAP:
 		memcpy(&status->ip6map, row, len);
-	else if (type == CTL_NETPOL)
+		break;
+	case CTL_NETPOL:
 		status->policies = true;
-	else if (type == CTL_CAUSE)
-		status->unattached |= ((const struct ctl_cause *)row)->cause ==
-		    CAUSE_NOT_ATTACHED;
-	else if (type == CTL_RANGES)
+		break;
+	case CTL_CAUSE:
+		if (((const struct ctl_cause *)row)->cause ==
+		    CAUSE_NOT_ATTACHED)
+			status->unattached = true;
+		break;
+	case CTL_RANGES:
 		status->ranges = true;
-	else if (type == CTL_IPAM) {
+		break;
+	case CTL_IPAM:
 		status->has_ipam = true;
 		memcpy(&status->ipam, row, len);
-	} else if (type == CTL_GUARD_STATE)
+		break;
+	case CTL_GUARD_STATE:
 		status->guard = ((const struct ctl_guard *)row)->on;
+		break;
+	}
 	return NULL;
 }
 
@@ -190,13 +200,14 @@ ctlip_release(struct ctlclient *client, const char *id, uint32_t addr,
 	char ignored[CTLCLIENT_ERROR_MAX];
 	struct ctl_ip_answer row;
 
-	if (ctlip_query(client, CTL_IP_RELEASE, ip, id, &row, error) == 0 ||
-	    (ctlip_list(client, find_address, &search, ignored) == 0 &&
-		!search.found))
+	if (ctlip_query(client, CTL_IP_RELEASE, ip, id, &row, error) == 0)
 		return 0;
-	return -1;
+	if (ctlip_list(client, find_address, &search, ignored) == -1)
+		return -1;
+	return search.found ? -1 : 0;
 }
 
+/* Copies the row's id to "arg" if it names a port that no longer exists. */
 static void
 find_gone(void *arg, const struct ctl_address *row)
 {
@@ -212,14 +223,15 @@ ctlip_release_gone(struct ctlclient *client, char error[CTLCLIENT_ERROR_MAX])
 {
 	char id[CTL_IP_ID_MAX];
 
-	do {
+	for (;;) {
 		id[0] = '\0';
-		if (ctlip_list(client, find_gone, id, error) == -1 ||
-		    (id[0] != '\0' &&
-			ctlip_release(client, id, 0, error) == -1))
+		if (ctlip_list(client, find_gone, id, error) == -1)
 			return -1;
-	} while (id[0] != '\0');
-	return 0;
+		if (id[0] == '\0')
+			return 0;
+		if (ctlip_release(client, id, 0, error) == -1)
+			return -1;
+	}
 }
 
 static const char *
