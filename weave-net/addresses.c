@@ -32,6 +32,8 @@ static int delegated_add(
 static int delegate(struct call *, enum cni_command, struct cni_error *);
 static void match_owned(void *, const struct ctl_address *);
 static void collect(void *, const struct ctl_address *);
+static bool has_address(const struct result *, const struct ipnet *);
+static int parse_delegated(struct result *, json_t *, struct cni_error *);
 
 static int
 require_ipam(struct call *call, struct cni_error *error)
@@ -57,6 +59,15 @@ is_host_address(struct ipnet address)
 	    (struct subnet){ipnet_ipv4(&address), address.len}, addr);
 }
 
+static bool
+has_address(const struct result *result, const struct ipnet *address)
+{
+	for (size_t i = 0; i < result->nips; i++)
+		if (ipnet_equal_address(&result->ips[i].address, address))
+			return true;
+	return false;
+}
+
 /*
  * Claims all requested addresses. If a claim fails, returns -1, and the caller
  * must release the addresses that were claimed before.
@@ -69,7 +80,6 @@ claim(struct call *call, struct result *result, char *why)
 	for (size_t i = 0; i < conf->nips; i++) {
 		struct result_ip *ip = &result->ips[result->nips];
 		char text[IPNET_STRLEN];
-		size_t same = 0;
 
 		ip->address = conf->ips[i];
 		if (ip->address.family == AF_INET6 &&
@@ -79,12 +89,9 @@ claim(struct call *call, struct result *result, char *why)
 			    ipnet_format_address(&ip->address, text));
 		/*
 		 * The runtime may request both an IPv4 address and its IPv6
-		 * mapping. The search ends at the latest at "ip" itself.
+		 * mapping.
 		 */
-		while (!ipnet_equal_address(
-		    &result->ips[same].address, &ip->address))
-			same++;
-		if (same < result->nips)
+		if (has_address(result, &ip->address))
 			continue;
 		if (conf->ips[i].len == 0)
 			ip->address.len = conf->subnet.len != 0
@@ -107,20 +114,20 @@ weaved_add(struct call *call, struct result *result, struct cni_error *error)
 {
 	const struct netconf *conf = &call->conf;
 	char why[CTLCLIENT_ERROR_MAX], ignored[CTLCLIENT_ERROR_MAX];
-	int code;
+	const bool has_requested_ips = conf->nips > 0;
+	int status;
 
-	if ((conf->nips > 0 && claim(call, result, why) == -1) ||
-	    (conf->nips == 0 &&
-		ctlip_allocate(call->daemon, call->id, call->port, conf->subnet,
-		    &result->ips[result->nips++].address, why) == -1)) {
-		/*
-		 * Let the runtime try again later, unless the request itself is
-		 * wrong.
-		 */
-		code = conf->nips > 0 ||
-			ctlclient_refusal(call->daemon) == CAUSE_IPAM_SUBNET
-		    ? CNI_IPAM
-		    : CNI_AGAIN;
+	if (has_requested_ips)
+		status = claim(call, result, why);
+	else
+		status = ctlip_allocate(call->daemon, call->id, call->port,
+		    conf->subnet, &result->ips[result->nips++].address, why);
+	if (status == -1) {
+		/* The runtime may try again, unless its request is wrong. */
+		bool request_is_wrong = has_requested_ips ||
+		    ctlclient_refusal(call->daemon) == CAUSE_IPAM_SUBNET;
+		int code = request_is_wrong ? CNI_IPAM : CNI_AGAIN;
+
 		ctlip_release(call->daemon, call->id, 0, ignored);
 		return cni_fail(error, code, NULL,
 		    "unable to allocate IP address: %s", why);
@@ -132,6 +139,19 @@ weaved_add(struct call *call, struct result *result, struct cni_error *error)
 	}
 	memcpy(result->routes, conf->routes, sizeof(result->routes));
 	result->nroutes = conf->nroutes;
+	return 0;
+}
+
+/* Reads an IPAM plugin's output, which is NULL if the plugin gave no JSON. */
+static int
+parse_delegated(struct result *result, json_t *output, struct cni_error *error)
+{
+	if (output != NULL && result_parse(result, output, error) == -1)
+		return -1;
+	if (output == NULL || result->nips == 0)
+		return cni_fail(error, CNI_IPAM, NULL,
+		    "IPAM plugin failed to allocate IP address");
+	result->ninterfaces = 0;
 	return 0;
 }
 
@@ -147,17 +167,9 @@ delegated_add(struct call *call, struct result *result, json_t **held,
 	struct cni_error ignored;
 
 	if (delegate_run(&call->env, &call->conf, COMMAND_ADD, held, error) ==
-	    -1)
-		;
-	else if (*held != NULL && result_parse(result, *held, error) == -1)
-		;
-	else if (*held == NULL || result->nips == 0)
-		cni_fail(error, CNI_IPAM, NULL,
-		    "IPAM plugin failed to allocate IP address");
-	else {
-		result->ninterfaces = 0;
+		0 &&
+	    parse_delegated(result, *held, error) == 0)
 		return 0;
-	}
 	delegate(call, COMMAND_DEL, &ignored);
 	return -1;
 }

@@ -32,6 +32,14 @@ enum gateway_rating {
 	GATEWAY_SAME_SUBNET /* each address is in the other's subnet */
 };
 
+/* Indexes of the interfaces in the result of ADD. */
+enum {
+	INTERFACE_BRIDGE,
+	INTERFACE_PORT,
+	INTERFACE_POD,
+	INTERFACES
+};
+
 /* State of GC while it walks the pods. */
 struct garbage {
 	const struct call *call;
@@ -70,6 +78,8 @@ static const struct result_interface *filter_own_ips(
 static command net_add, net_del, net_check, net_status, net_gc, ipam_add,
     ipam_del, ipam_check, ipam_status, ipam_gc;
 static void remove_garbage(void *, const struct pod_row *);
+static int add_default_route(
+    const struct call *, struct result *, struct cni_error *);
 
 static const struct {
 	enum netconf_version since;
@@ -165,8 +175,8 @@ rate_gateway(
 /*
  * Sets *gateway to the bridge's address that rate_gateway() rates highest, and
  * *rating to its rating. If several addresses have this rating, takes the first
- * of them. Before the call, *rating is the lowest rating that the caller
- * accepts; if no address reaches it, nothing changes.
+ * of them. If the bridge has no address of the pod's family, leaves *gateway
+ * unchanged, and sets *rating to GATEWAY_ELSEWHERE.
  */
 static int
 find_gateway(const struct call *call, const struct ipnet *pod_address,
@@ -181,6 +191,7 @@ find_gateway(const struct call *call, const struct ipnet *pod_address,
 	/* weaved's IPAM gives IPv4 addresses, also to an IPv6-only pod. */
 	for (int i = 0; i < n && call->conf.ipam_type == NULL; i++)
 		ip6_unmap(&call->status.ip6map, &list[i]);
+	*rating = GATEWAY_ELSEWHERE;
 	/* Go backwards, so that the first of equally good addresses wins. */
 	for (int i = n - 1; i >= 0; i--)
 		if (list[i].family == pod_address->family &&
@@ -239,7 +250,8 @@ choose_gateway(
 	const struct ctl_expose any = {0};
 	char why[CTLCLIENT_ERROR_MAX];
 	struct ctl_expose got;
-	enum gateway_rating rating = GATEWAY_ELSEWHERE;
+	enum gateway_rating rating;
+	bool in_default_subnet, is_podman;
 
 	if (first->gateway.family != 0 || result->nroutes > 0)
 		return 0;
@@ -249,9 +261,11 @@ choose_gateway(
 	if (rating != GATEWAY_ELSEWHERE || first->address.family != AF_INET ||
 	    !call->status.has_ipam)
 		return 0;
+	in_default_subnet =
+	    subnet_contains(default_subnet, ipnet_ipv4(&first->address));
 	/* Only podman (netavark.c) sets a route priority. */
-	if (call->conf.route_priority != 0 && call->conf.subnet.len != 0 &&
-	    !subnet_contains(default_subnet, ipnet_ipv4(&first->address)) &&
+	is_podman = call->conf.route_priority != 0;
+	if (is_podman && call->conf.subnet.len != 0 && !in_default_subnet &&
 	    expose_in_subnet(call, &first->gateway))
 		return 0;
 	/*
@@ -259,8 +273,7 @@ choose_gateway(
 	 * does not help a pod in another subnet, so keep the gateway that
 	 * find_gateway() has chosen.
 	 */
-	if (first->gateway.family != 0 &&
-	    !subnet_contains(default_subnet, ipnet_ipv4(&first->address)))
+	if (first->gateway.family != 0 && !in_default_subnet)
 		return 0;
 	if (expose_host(call->daemon, &any, CTLIP_WAIT_MS, &got, why) == -1)
 		return cni_fail(error, CNI_AGAIN, NULL,
@@ -279,6 +292,30 @@ gateway_of(const struct result *result, const struct netlink_route *route)
 	return NULL;
 }
 
+/* Adds a default route through the gateway of the pod's first address. */
+static int
+add_default_route(
+    const struct call *call, struct result *result, struct cni_error *error)
+{
+	const struct result_ip *first = &result->ips[0];
+	const struct ipnet anywhere = {.family = first->address.family};
+	struct ipnet gateway = first->gateway;
+
+	gateway.len = (uint8_t)(ipnet_size(&gateway) * 8);
+	/* A gateway outside the pod's subnet needs its own route. */
+	if (!ipnet_contains(&first->address, &gateway) &&
+	    add_route(result, &gateway, NULL, error) == -1)
+		return -1;
+	if (add_route(result, &anywhere, &gateway, error) == -1)
+		return -1;
+	result->routes[result->nroutes - 1].priority =
+	    call->conf.route_priority;
+	/* The container may have these routes from another network. */
+	for (size_t i = 0; i < result->nroutes; i++)
+		result->routes[i].append = call->conf.route_priority != 0;
+	return 0;
+}
+
 /*
  * Adds a default route if the result has no routes. Otherwise fills in the
  * gateway of each route that names none.
@@ -287,57 +324,42 @@ static int
 complete_routes(
     const struct call *call, struct result *result, struct cni_error *error)
 {
-	const struct result_ip *first = &result->ips[0];
-	const struct ipnet anywhere = {.family = first->address.family};
-	const struct ipnet *gw;
-
 	if (choose_gateway(call, result, error) == -1)
 		return -1;
-	if (result->nroutes == 0 && first->gateway.family != 0) {
-		struct ipnet gateway = first->gateway;
+	if (result->nroutes == 0 && result->ips[0].gateway.family != 0)
+		return add_default_route(call, result, error);
+	for (size_t i = 0; i < result->nroutes; i++) {
+		struct netlink_route *route = &result->routes[i];
+		const struct ipnet *gw = gateway_of(result, route);
+		bool has_scope = route->scope != -1;
 
-		gateway.len = (uint8_t)(ipnet_size(&gateway) * 8);
-		/* A gateway outside the pod's subnet needs its own route. */
-		if (!ipnet_contains(&first->address, &gateway) &&
-		    add_route(result, &gateway, NULL, error) == -1)
-			return -1;
-		if (add_route(result, &anywhere, &gateway, error) == -1)
-			return -1;
-		result->routes[result->nroutes - 1].priority =
-		    call->conf.route_priority;
-		/* The container may have these routes from another network. */
-		for (size_t i = 0; i < result->nroutes; i++)
-			result->routes[i].append =
-			    call->conf.route_priority != 0;
-		return 0;
+		if (route->gw.family == 0 && !has_scope && gw != NULL)
+			route->gw = *gw;
 	}
-	for (size_t i = 0; i < result->nroutes; i++)
-		if (result->routes[i].gw.family == 0 &&
-		    result->routes[i].scope == -1 &&
-		    (gw = gateway_of(result, &result->routes[i])) != NULL)
-			result->routes[i].gw = *gw;
 	return 0;
 }
 
-/* Lists bridge, port and pod interface; the addresses belong to the third. */
+/* Lists the interfaces in the result, and assigns the addresses to the pod. */
 static void
 add_interfaces(const struct call *call, struct result *result,
     const struct pod_links *links)
 {
 	const struct netlink_link *list[] = {
-	    &links->bridge, &links->port, &links->inside};
+	    [INTERFACE_BRIDGE] = &links->bridge,
+	    [INTERFACE_PORT] = &links->port,
+	    [INTERFACE_POD] = &links->inside};
 
-	for (size_t i = 0; i < 3; i++) {
+	for (size_t i = 0; i < INTERFACES; i++) {
 		struct result_interface *to = &result->interfaces[i];
 
 		strlcpy(to->name, list[i]->name, sizeof(to->name));
 		peername_format(peername_get(list[i]->mac), to->mac);
 		to->mtu = list[i]->mtu;
-		to->sandbox = i == 2 ? call->env.netns : NULL;
+		to->sandbox = i == INTERFACE_POD ? call->env.netns : NULL;
 	}
-	result->ninterfaces = 3;
+	result->ninterfaces = INTERFACES;
 	for (size_t i = 0; i < result->nips; i++)
-		result->ips[i].interface = 2;
+		result->ips[i].interface = INTERFACE_POD;
 }
 
 static int
@@ -347,11 +369,11 @@ attach(const struct pod *pod, struct pod_links *links, struct cni_error *error)
 
 	if (pod_attach(pod, links, why) == 0)
 		return 0;
-	return cni_fail(error,
-	    errno == EEXIST       ? CNI_EXISTS
-		: errno == EAGAIN ? CNI_AGAIN
-				  : CNI_SETUP,
-	    NULL, "%s", why);
+	if (errno == EEXIST)
+		return cni_fail(error, CNI_EXISTS, NULL, "%s", why);
+	if (errno == EAGAIN)
+		return cni_fail(error, CNI_AGAIN, NULL, "%s", why);
+	return cni_fail(error, CNI_SETUP, NULL, "%s", why);
 }
 
 static int
@@ -415,24 +437,23 @@ add(struct call *call, int ns, struct result *result, json_t **held,
 	struct pod_links links = {0};
 	char why[POD_ERROR_MAX];
 	struct pod pod;
-	int status;
 
 	*held = NULL;
 	init_pod(&pod, call, ns);
 	if (call->conf.ipam_type != NULL && attach(&pod, &links, error) == -1)
 		return -1;
-	if ((status = addresses_add(call, result, held, error)) == 0 &&
-	    ((status = policy_block(call, result, error)) == -1 ||
-		(status = configure_pod(call, &pod, &links, result, error)) ==
-		    -1))
+	if (addresses_add(call, result, held, error) == 0) {
+		if (policy_block(call, result, error) == 0 &&
+		    configure_pod(call, &pod, &links, result, error) == 0)
+			return 0;
 		addresses_del(call, &ignored);
+	}
 	/*
-	 * If this ADD has failed, remove the interface, even one that an
+	 * This ADD has failed. Remove the interface, even one that an
 	 * earlier ADD made, because its addresses have been released.
 	 */
-	if (status == -1)
-		pod_detach(call->id, -1, NULL, why);
-	return status;
+	pod_detach(call->id, -1, NULL, why);
+	return -1;
 }
 
 /*
@@ -462,8 +483,10 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
 		return -1;
 	if (open_ns(call, &ns, error) == -1)
 		return -1;
-	if ((status = call_open(call, error)) == 0 &&
-	    (status = add(call, ns, &result, &held, error)) == 0) {
+	status = call_open(call, error);
+	if (status == 0)
+		status = add(call, ns, &result, &held, error);
+	if (status == 0) {
 		policy_await(call, &result);
 		*output = result_build(&result, call->conf.version);
 		if (call->conf.prev != NULL)
@@ -585,10 +608,11 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 		    "prevResult has no interface %s", pod.ifname);
 	else {
 		pod.has_mac = netconf_parse_mac(inside->mac, pod.mac);
-		status = pod_check(&pod, &links, why) == 0 &&
-			pod_update_label_mac(&pod, &links, why) == 0
-		    ? addresses_check(call, &prev, error)
-		    : cni_fail(error, CNI_CHECK, NULL, "%s", why);
+		if (pod_check(&pod, &links, why) == 0 &&
+		    pod_update_label_mac(&pod, &links, why) == 0)
+			status = addresses_check(call, &prev, error);
+		else
+			status = cni_fail(error, CNI_CHECK, NULL, "%s", why);
 	}
 	close(ns);
 	return status;
@@ -643,7 +667,9 @@ ipam_add(struct call *call, json_t **output, struct cni_error *error)
 	json_t *held;
 	int status = addresses_add(call, &result, &held, error);
 
-	if (status == 0 && (status = ip6map_add(call, &result, error)) == 0)
+	if (status == 0)
+		status = ip6map_add(call, &result, error);
+	if (status == 0)
 		*output = result_build(&result, call->conf.version);
 	json_decref(held);
 	return status;

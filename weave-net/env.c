@@ -85,16 +85,21 @@ valid_args(const char *args)
 int
 env_arg(const struct cni_env *env, const char *key, char *buf, size_t size)
 {
-	const char *arg = env->args;
-	size_t len, keylen = strlen(key);
+	const size_t keylen = strlen(key);
+	const char *next;
 
-	for (; arg != NULL; arg = arg[len] == ';' ? arg + len + 1 : NULL) {
-		len = strcspn(arg, ";");
-		if (len <= keylen + 1 || len - keylen > size ||
-		    strncmp(arg, key, keylen) != 0 || arg[keylen] != '=')
+	for (const char *arg = env->args; arg != NULL; arg = next) {
+		size_t len = strcspn(arg, ";"), value_len;
+
+		next = arg[len] == ';' ? arg + len + 1 : NULL;
+		if (len <= keylen || strncmp(arg, key, keylen) != 0 ||
+		    arg[keylen] != '=')
 			continue;
-		memcpy(buf, arg + keylen + 1, len - keylen - 1);
-		buf[len - keylen - 1] = '\0';
+		value_len = len - keylen - 1;
+		if (value_len == 0 || value_len >= size)
+			continue;
+		memcpy(buf, arg + keylen + 1, value_len);
+		buf[value_len] = '\0';
 		return 1;
 	}
 	return 0;

@@ -181,12 +181,18 @@ main(int argc, char *argv[])
 	if (sodium_init() == -1)
 		return 1;
 	if (strcmp(name, NETAVARK_NAME) == 0) {
-		if ((result = run_netavark(argv + optind, &call, &error)) == -1)
+		result = run_netavark(argv + optind, &call, &error);
+		if (result == -1)
 			print(json_pack("{ss}", "error", error.msg));
-	} else if ((result = run(strcmp(name, "weave-ipam") == 0 ? PROGRAM_IPAM
-								 : PROGRAM_NET,
-			&call, &error_version, &error)) == -1)
-		print(cni_error_json(&error, error_version));
+	} else {
+		enum program program = strcmp(name, "weave-ipam") == 0
+		    ? PROGRAM_IPAM
+		    : PROGRAM_NET;
+
+		result = run(program, &call, &error_version, &error);
+		if (result == -1)
+			print(cni_error_json(&error, error_version));
+	}
 	call_close(&call);
 	netconf_free(&call.conf);
 	return streams_flush(name) && result == 0 ? 0 : 1;

@@ -18,6 +18,7 @@ static int add_name(
     struct call *, const json_t *, uint32_t, bool, struct cni_error *);
 static int add_names(struct call *, json_t *, json_t *, struct cni_error *);
 static json_t *describe(const struct call *, json_t *, json_t *);
+static json_t *build_netconf(json_t *, json_t *);
 
 /*
  * Handles "create". Disables podman's own IPAM and DNS, which know only this
@@ -62,6 +63,25 @@ create(json_t *network, json_t **output, struct cni_error *error)
 	return 0;
 }
 
+/* Returns the CNI configuration, or NULL. In the format, "*" omits NULL. */
+static json_t *
+build_netconf(json_t *network, json_t *options)
+{
+	json_t *first = json_array_get(json_object_get(network, "subnets"), 0);
+	const char *subnet =
+	    json_string_value(json_object_get(first, "subnet"));
+	const char *mac =
+	    json_string_value(json_object_get(options, "static_mac"));
+	json_t *ips = json_object_get(options, "static_ips");
+
+	if (!json_is_array(ips))
+		ips = NULL;
+	return json_pack("{s:s, s:O, s:s, s:{s:s*}, s:{s:O*, s:s*}}",
+	    "cniVersion", "1.1.0", "name", json_object_get(network, "name"),
+	    "type", "weave-net", "ipam", "subnet", subnet, "runtimeConfig",
+	    "ips", ips, "mac", mac);
+}
+
 /*
  * Translates netavark's input into a CNI call, which then points into "input".
  */
@@ -71,8 +91,6 @@ translate(json_t *input, const char *netns, struct call *call,
 {
 	json_t *network = json_object_get(input, "network");
 	json_t *options = json_object_get(input, "network_options");
-	json_t *ips = json_object_get(options, "static_ips");
-	json_t *subnet = json_array_get(json_object_get(network, "subnets"), 0);
 	struct cni_env *env = &call->env;
 	json_t *root;
 
@@ -82,12 +100,7 @@ translate(json_t *input, const char *netns, struct call *call,
 	    json_string_value(json_object_get(input, "container_id"));
 	env->ifname =
 	    json_string_value(json_object_get(options, "interface_name"));
-	root =
-	    json_pack("{sssOsss{ss*}s{sO*ss*}}", "cniVersion", "1.1.0", "name",
-		json_object_get(network, "name"), "type", "weave-net", "ipam",
-		"subnet", json_string_value(json_object_get(subnet, "subnet")),
-		"runtimeConfig", "ips", json_is_array(ips) ? ips : NULL, "mac",
-		json_string_value(json_object_get(options, "static_mac")));
+	root = build_netconf(network, options);
 	if (root != NULL && netconf_parse(&call->conf, root, error) == -1)
 		return -1;
 	if (root == NULL || env->container == NULL || env->ifname == NULL ||
@@ -109,8 +122,9 @@ add_name(struct call *call, const json_t *label, uint32_t addr, bool primary,
 
 	strlcpy(name.id, call->id, sizeof(name.id));
 	if (!json_is_string(label) ||
-	    !names_complete_container(json_string_value(label), name.name) ||
-	    ctlclient_query(call->daemon, CTL_NAME_ADD, &name, sizeof(name),
+	    !names_complete_container(json_string_value(label), name.name))
+		return 0;
+	if (ctlclient_query(call->daemon, CTL_NAME_ADD, &name, sizeof(name),
 		NULL, NULL, why) == 0 ||
 	    ctlclient_refusal(call->daemon) == CAUSE_NAMES_OFF)
 		return 0;

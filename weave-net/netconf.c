@@ -10,6 +10,9 @@
 
 #include "weave-net/netconf.h"
 
+#define POD_MTU_MIN 552 /* Linux's lowest path MTU */
+#define MAC_TEXT_LEN (sizeof("xx:xx:xx:xx:xx:xx") - 1)
+
 static const char *const versions[VERSIONS] = {
     [VERSION_0_3_0] = "0.3.0",
     [VERSION_0_3_1] = "0.3.1",
@@ -31,6 +34,8 @@ static int parse_runtime(struct netconf *, struct cni_error *);
 static int parse_dns(struct netconf *, struct cni_error *);
 static int parse_attachments(struct netconf *, struct cni_error *);
 static int parse_route(json_t *, struct netlink_route *, struct cni_error *);
+static bool has_type(const json_t *, json_type);
+static bool is_nonzero_unicast(const uint8_t[6]);
 
 const char *
 netconf_version_text(enum netconf_version version)
@@ -89,6 +94,14 @@ invalid_key(struct cni_error *error, const char *key, const char *what)
 	    "invalid network configuration: \"%s\" %s", key, what);
 }
 
+/* The type JSON_TRUE stands for both boolean values. */
+static bool
+has_type(const json_t *item, json_type type)
+{
+	return type == JSON_TRUE ? json_is_boolean(item)
+				 : json_typeof(item) == type;
+}
+
 int
 netconf_get(json_t *object, const char *key, json_type type, json_t **value,
     struct cni_error *error)
@@ -104,9 +117,7 @@ netconf_get(json_t *object, const char *key, json_type type, json_t **value,
 
 	if (item == NULL || json_is_null(item))
 		return 0;
-	/* The type JSON_TRUE stands for both boolean values. */
-	if (json_typeof(item) != type &&
-	    (type != JSON_TRUE || !json_is_false(item)))
+	if (!has_type(item, type))
 		return invalid_key(error, key, types[type]);
 	*value = item;
 	return 0;
@@ -203,11 +214,11 @@ netconf_parse_mac(const char *text, uint8_t mac[6])
 	unsigned bytes[6];
 	int end = 0;
 
-	if (strlen(text) != 17 ||
-	    strspn(text, "0123456789abcdefABCDEF:") != 17 ||
+	if (strlen(text) != MAC_TEXT_LEN ||
+	    strspn(text, "0123456789abcdefABCDEF:") != MAC_TEXT_LEN ||
 	    sscanf(text, "%2x:%2x:%2x:%2x:%2x:%2x%n", &bytes[0], &bytes[1],
 		&bytes[2], &bytes[3], &bytes[4], &bytes[5], &end) != 6 ||
-	    end != 17)
+	    (size_t)end != MAC_TEXT_LEN)
 		return false;
 	for (int i = 0; i < 6; i++)
 		mac[i] = (uint8_t)bytes[i];
@@ -277,7 +288,8 @@ parse_top_level(struct netconf *conf, struct cni_error *error)
 	    netconf_string(conf->root, "bridge", &conf->bridge, error) == -1 ||
 	    netconf_string(
 		conf->root, "controlSocket", &conf->control, error) == -1 ||
-	    netconf_number(conf->root, "mtu", 65535, &conf->mtu, error) == -1 ||
+	    netconf_number(conf->root, "mtu", UINT16_MAX, &conf->mtu, error) ==
+		-1 ||
 	    netconf_get(conf->root, "guard", JSON_TRUE, &guard, error) == -1 ||
 	    netconf_get(
 		conf->root, "hairpinMode", JSON_TRUE, &hairpin, error) == -1)
@@ -296,7 +308,7 @@ parse_top_level(struct netconf *conf, struct cni_error *error)
 	if (conf->control != NULL && conf->control[0] != '/')
 		return invalid_key(
 		    error, "controlSocket", "is not an absolute path");
-	if (conf->mtu != 0 && conf->mtu < 552)
+	if (conf->mtu != 0 && conf->mtu < POD_MTU_MIN)
 		return invalid_key(error, "mtu", "must be from 552 to 65535");
 	return 0;
 }
@@ -409,6 +421,15 @@ parse_bandwidth(struct netconf *conf, json_t *runtime, struct cni_error *error)
 	return 0;
 }
 
+static bool
+is_nonzero_unicast(const uint8_t mac[6])
+{
+	static const uint8_t zero[6];
+	const bool is_multicast = (mac[0] & 1) != 0;
+
+	return !is_multicast && memcmp(mac, zero, sizeof(zero)) != 0;
+}
+
 /* Reads what the runtime requests for the pod by capabilities. */
 static int
 parse_runtime(struct netconf *conf, struct cni_error *error)
@@ -426,8 +447,8 @@ parse_runtime(struct netconf *conf, struct cni_error *error)
 	if (mac == NULL)
 		return 0;
 	conf->has_mac = true;
-	if (!netconf_parse_mac(mac, conf->mac) || (conf->mac[0] & 1) != 0 ||
-	    memcmp(conf->mac, "\0\0\0\0\0", 6) == 0)
+	if (!netconf_parse_mac(mac, conf->mac) ||
+	    !is_nonzero_unicast(conf->mac))
 		return invalid_key(error, "mac",
 		    "must be a unicast MAC address (example: "
 		    "0a:58:0a:20:00:01)");
@@ -469,7 +490,7 @@ parse_attachments(struct netconf *conf, struct cni_error *error)
 	static const char *const keys[] = {
 	    "cni.dev/attachments", NETCONF_VALID};
 
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
 		if (netconf_get(conf->root, keys[i], JSON_ARRAY, &conf->valid,
 			error) == -1)
 			return -1;

@@ -8,6 +8,8 @@
 /* how long DEL waits for weaved to remove them, ms */
 #define DEL_MS 1000
 #define ADDRESSES_MAX 8 /* maximum number of addresses of a pod */
+/* first version of the control protocol with which ports are blocked */
+#define BLOCK_PORT_VERSION 3
 
 /* The addresses that IPAM has assigned to the pod of this call. */
 struct owned {
@@ -19,6 +21,7 @@ struct owned {
 static bool get_pod_name(const struct call *, struct ctl_pod *);
 static void notify_daemon(const struct call *, struct ctl_pod *, uint32_t, int);
 static void collect_owned(void *, const struct ctl_address *);
+static const char *socket_path(const struct call *);
 
 /*
  * Writes the pod's name and namespace to *pod. Returns false if they are not
@@ -63,11 +66,22 @@ policy_block_port(const struct call *call, int port, struct cni_error *error)
 	char why[CTLCLIENT_ERROR_MAX];
 
 	if (!call->status.policies || call->status.guard ||
-	    ctlclient_version(call->daemon) < 3 ||
-	    ctlip_guard(call->daemon, port, why, sizeof(why)) != -1)
+	    ctlclient_version(call->daemon) < BLOCK_PORT_VERSION)
+		return 0;
+	if (ctlip_guard(call->daemon, port, why, sizeof(why)) != -1)
 		return 0;
 	return cni_fail(error, CNI_AGAIN, NULL,
 	    "unable to apply network policies: %s", why);
+}
+
+static const char *
+socket_path(const struct call *call)
+{
+	if (call->env.control != NULL)
+		return call->env.control;
+	if (call->conf.control != NULL)
+		return call->conf.control;
+	return CTL_SOCKET_PATH;
 }
 
 /*
@@ -79,12 +93,9 @@ static void
 notify_daemon(
     const struct call *call, struct ctl_pod *pod, uint32_t addr, int ms)
 {
-	const char *path = call->env.control != NULL ? call->env.control
-	    : call->conf.control != NULL             ? call->conf.control
-						     : CTL_SOCKET_PATH;
 	char why[CTLCLIENT_ERROR_MAX];
 	struct ctlclient *daemon =
-	    ctlclient_open(path, "weave-net " VERSION, ms, why);
+	    ctlclient_open(socket_path(call), "weave-net " VERSION, ms, why);
 
 	pod->addr = addr;
 	if (daemon != NULL)
