@@ -52,6 +52,7 @@ static struct {
 
 /* The argument of the handlers of answers: the process that sent the answer. */
 #define SERVER(server) ((void *)(uintptr_t)(server))
+#define SERVER_OF(arg) ((enum clients_server)(uintptr_t)(arg))
 
 /* IMSG_ROW may have any length here, because clients_row() checks the row. */
 #define ANSWER_DISPATCH                                    \
@@ -77,23 +78,34 @@ static const struct dispatch_entry table[] = {
 	IMSG_HOST_STATUS, struct imsg_host_status, control_handle_host_status),
 };
 
-static const struct dispatch_entry server_tables[CLIENTS_SERVERS][6] = {
-    [CLIENTS_ENGINE] = {ANSWER_DISPATCH, RELAY_DISPATCH, FINDING_DISPATCH,
-	DISPATCH(IMSG_MESH_STATUS, struct imsg_mesh_status,
-	    control_handle_mesh_status)},
-    [CLIENTS_POLICIES] = {ANSWER_DISPATCH, RELAY_DISPATCH, FINDING_DISPATCH,
-	DISPATCH(IMSG_POLICIES, struct imsg_kube_status,
-	    control_handle_kube_status)},
-    [CLIENTS_NETCFG] = {ANSWER_DISPATCH},
+static const struct dispatch_entry engine_table[] = {
+    ANSWER_DISPATCH,
+    RELAY_DISPATCH,
+    FINDING_DISPATCH,
+    DISPATCH(
+	IMSG_MESH_STATUS, struct imsg_mesh_status, control_handle_mesh_status),
 };
+
+static const struct dispatch_entry kube_table[] = {
+    ANSWER_DISPATCH,
+    RELAY_DISPATCH,
+    FINDING_DISPATCH,
+    DISPATCH(
+	IMSG_POLICIES, struct imsg_kube_status, control_handle_kube_status),
+};
+
+static const struct dispatch_entry netcfg_table[] = {ANSWER_DISPATCH};
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static const struct {
 	enum proc_id proc;
-	size_t entries; /* number of entries in its row of server_tables */
+	const struct dispatch_entry *table;
+	size_t entries;
 } servers[CLIENTS_SERVERS] = {
-    [CLIENTS_ENGINE] = {PROC_ENGINE, 6},
-    [CLIENTS_POLICIES] = {PROC_KUBE, 6},
-    [CLIENTS_NETCFG] = {PROC_NETCFG, 2},
+    [CLIENTS_ENGINE] = {PROC_ENGINE, engine_table, COUNT(engine_table)},
+    [CLIENTS_POLICIES] = {PROC_KUBE, kube_table, COUNT(kube_table)},
+    [CLIENTS_NETCFG] = {PROC_NETCFG, netcfg_table, COUNT(netcfg_table)},
 };
 
 /* The kind of client that each of our processes is, or 0 if it is none. */
@@ -149,7 +161,7 @@ control_connect(enum clients_server server, int fd)
 {
 	pipe_free(control.pipes[server]);
 	control.pipes[server] =
-	    pipe_new(child_base(), fd, server_tables[server],
+	    pipe_new(child_base(), fd, servers[server].table,
 		servers[server].entries, control_server_ended, SERVER(server));
 	if (control.pipes[server] == NULL)
 		fatal("cannot use the pipe to another process of weaved");
@@ -174,7 +186,7 @@ control_handle_socket(void *arg, struct imsg *imsg)
 static void
 control_handle_row(void *arg, struct imsg *imsg)
 {
-	enum clients_server server = (enum clients_server)(uintptr_t)arg;
+	enum clients_server server = SERVER_OF(arg);
 
 	if (!clients_row(control.clients, server, imsg->hdr.id, imsg->data,
 		imsg->len, proc_now()))
@@ -184,7 +196,7 @@ control_handle_row(void *arg, struct imsg *imsg)
 static void
 control_handle_end(void *arg, struct imsg *imsg)
 {
-	enum clients_server server = (enum clients_server)(uintptr_t)arg;
+	enum clients_server server = SERVER_OF(arg);
 
 	if (!clients_end(control.clients, server, imsg->hdr.id, imsg->data,
 		imsg->len, proc_now()))
@@ -195,7 +207,7 @@ control_handle_end(void *arg, struct imsg *imsg)
 static void
 control_handle_finding(void *arg, struct imsg *imsg)
 {
-	enum clients_server server = (enum clients_server)(uintptr_t)arg;
+	enum clients_server server = SERVER_OF(arg);
 
 	if (!clients_finding(
 		control.clients, server, imsg->hdr.id, imsg->data, proc_now()))
@@ -247,7 +259,7 @@ control_handle_pod_address(void *arg, struct imsg *imsg)
 	if (pod_address_valid(imsg->data))
 		control_handle_relay(arg, imsg);
 	else
-		control_malformed((enum clients_server)(uintptr_t)arg);
+		control_malformed(SERVER_OF(arg));
 }
 
 /* Reports a server for an invalid answer, and closes the pipe to it. */
@@ -264,7 +276,7 @@ control_malformed(enum clients_server server)
 static void
 control_server_ended(void *arg, enum pipe_end end)
 {
-	enum clients_server server = (enum clients_server)(uintptr_t)arg;
+	enum clients_server server = SERVER_OF(arg);
 
 	if (end == PIPE_BROKEN)
 		child_protocol_error(servers[server].proc);
@@ -402,8 +414,7 @@ control_flush_at_exit(void)
 void
 control_main(void)
 {
-	child_init(PROC_CONTROL, table, sizeof(table) / sizeof(table[0]),
-	    SERVER(CLIENTS_PARENT));
+	child_init(PROC_CONTROL, table, COUNT(table), SERVER(CLIENTS_PARENT));
 	control.clients = clients_new(&clients_ops, NULL);
 	control.timer = timer_new(child_base(), control_tick, NULL);
 	if (control.clients == NULL)

@@ -6,6 +6,7 @@ static request_check check_show, check_word, check_log_level, check_ip,
     check_claim, check_bench, check_expose, check_hide, check_rotate,
     check_explain, check_pod, check_name_add, check_name_remove,
     check_docker_ip, check_docker_claim, check_endpoint;
+static bool is_word(const char *);
 
 /*
  * The permissions: each request, the clients that may make it, and the process
@@ -229,16 +230,22 @@ check_rotate(const void *data)
 	return CAUSE_NONE;
 }
 
+static bool
+is_word(const char *text)
+{
+	return check_word(text) == CAUSE_NONE;
+}
+
 static enum cause
 check_explain(const void *data)
 {
 	const struct ctl_explain *message = data;
 
-	return check_word(message->client) != CAUSE_NONE ||
-		check_word(message->server) != CAUSE_NONE ||
-		(message->port != 0 && message->protocol == 0)
-	    ? CAUSE_POD_SYNTAX
-	    : CAUSE_NONE;
+	if (!is_word(message->client) || !is_word(message->server))
+		return CAUSE_POD_SYNTAX;
+	if (message->port != 0 && message->protocol == 0)
+		return CAUSE_POD_SYNTAX;
+	return CAUSE_NONE;
 }
 
 static enum cause
@@ -246,11 +253,11 @@ check_pod(const void *data)
 {
 	const struct ctl_pod *message = data;
 
-	return message->addr == 0 || message->gone > 1 ||
-		check_word(message->namespace) != CAUSE_NONE ||
-		check_word(message->name) != CAUSE_NONE
-	    ? CAUSE_POD_SYNTAX
-	    : CAUSE_NONE;
+	if (message->addr == 0 || message->gone > 1)
+		return CAUSE_POD_SYNTAX;
+	if (!is_word(message->namespace) || !is_word(message->name))
+		return CAUSE_POD_SYNTAX;
+	return CAUSE_NONE;
 }
 
 static enum cause
@@ -265,10 +272,10 @@ check_name_add(const void *data)
 	/*
 	 * Reject an ID of the maximum length: peers would drop it as truncated.
 	 */
-	return check_word(message->id) != CAUSE_NONE ||
-		strlen(message->id) == sizeof(message->id) - 1
-	    ? CAUSE_ID_CHARACTERS
-	    : CAUSE_NONE;
+	if (!is_word(message->id) ||
+	    strlen(message->id) == sizeof(message->id) - 1)
+		return CAUSE_ID_CHARACTERS;
+	return CAUSE_NONE;
 }
 
 static enum cause
@@ -276,10 +283,10 @@ check_name_remove(const void *data)
 {
 	const struct ctl_name *message = data;
 
-	return message->id[0] == '\0' && message->name[0] == '\0' &&
-		message->addr == 0
-	    ? CAUSE_NAME_INCOMPLETE
-	    : CAUSE_NONE;
+	if (message->id[0] == '\0' && message->name[0] == '\0' &&
+	    message->addr == 0)
+		return CAUSE_NAME_INCOMPLETE;
+	return CAUSE_NONE;
 }
 
 const struct request_kind *
