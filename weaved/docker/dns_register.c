@@ -35,6 +35,8 @@ static void collect_name(const char *, uint32_t, bool);
 static void collect_relative_name(const json_t *, uint32_t, bool);
 static void collect_network(const json_t *, const json_t *);
 static void find_stale(uint32_t, const void *);
+static bool next_name_has(uint32_t);
+static bool is_current(const struct ctl_name *);
 static request_done next_address, owner_found, ask_names, names_found, add_next;
 
 /* Adds a name to the list. Skips names that Docker allows but DNS does not. */
@@ -57,9 +59,12 @@ collect_relative_name(const json_t *label, uint32_t addr, bool primary)
 	const char *text = json_string_value(label);
 	char name[NAMES_SIZE];
 
+	if (text == NULL)
+		return;
 	/* Docker puts a slash before the name of a container. */
-	if (text != NULL &&
-	    names_complete_container(text + (*text == '/'), name))
+	if (*text == '/')
+		text++;
+	if (names_complete_container(text, name))
 		collect_name(name, addr, primary);
 }
 
@@ -90,6 +95,14 @@ collect_network(const json_t *description, const json_t *network)
 	}
 }
 
+/* Returns true if a name is left, and the next one has this address. */
+static bool
+next_name_has(uint32_t addr)
+{
+	return dns_register.next < dns_register.n &&
+	    dns_register.list[dns_register.next].addr == addr;
+}
+
 /* Looks up the address of the next name, or ends the registration. */
 static void
 next_address(struct request *request, const char *error)
@@ -109,8 +122,7 @@ owner_found(struct request *request, const char *error)
 		ask_names(request, error);
 		return;
 	}
-	while (dns_register.next < dns_register.n &&
-	    dns_register.list[dns_register.next].addr == request->address.addr)
+	while (next_name_has(request->address.addr))
 		dns_register.next++;
 	next_address(request, error);
 }
@@ -129,10 +141,29 @@ ask_names(struct request *request, const char *error)
 }
 
 /*
+ * Returns true if the container should have this registered name. A previous
+ * primary name that is only an alias now is not current: it is removed, and
+ * added again as an alias.
+ */
+static bool
+is_current(const struct ctl_name *name)
+{
+	if (strcmp(dns_register.id, name->id) != 0)
+		return false;
+	for (size_t i = 0; i < dns_register.n; i++) {
+		if (dns_register.list[i].addr != name->addr ||
+		    strcasecmp(dns_register.list[i].name, name->name) != 0)
+			continue;
+		if (dns_register.list[i].primary || !name->primary)
+			return true;
+	}
+	return false;
+}
+
+/*
  * A name is stale if the container has been renamed, or if the name is that of
- * an earlier container with this address. A previous name that is still an
- * alias is stale, too, and is added again as an alias. Names that an operator
- * has added stay.
+ * an earlier container with this address. Names that an operator has added
+ * stay.
  */
 static void
 find_stale(uint32_t type, const void *row)
@@ -142,13 +173,8 @@ find_stale(uint32_t type, const void *row)
 	if (type != CTL_NAME || !name->local || !name->pod ||
 	    !docker_is_id(name->id, DOCKER_ID_DIGITS))
 		return;
-	for (size_t i = 0; i < dns_register.n; i++)
-		if (dns_register.list[i].addr == name->addr &&
-		    strcasecmp(dns_register.list[i].name, name->name) == 0 &&
-		    strcmp(dns_register.id, name->id) == 0 &&
-		    (dns_register.list[i].primary || !name->primary))
-			return;
-	dns_register.stale = *name;
+	if (!is_current(name))
+		dns_register.stale = *name;
 }
 
 /* Removes one stale name and looks again, until none is left. */
@@ -170,9 +196,7 @@ add_next(struct request *request, const char *error)
 {
 	struct ctl_name *name = &request->data.name;
 
-	if (error != NULL || dns_register.next == dns_register.n ||
-	    dns_register.list[dns_register.next].addr !=
-		request->address.addr) {
+	if (error != NULL || !next_name_has(request->address.addr)) {
 		next_address(request, error);
 		return;
 	}

@@ -5,8 +5,8 @@
  *
  *	RequestAddress	request_address, release_stale_owner, ask_address,
  *			address_granted
- *	CreateEndpoint	create_endpoint, prepare_endpoint, mac_reserved,
- *			make_endpoint, endpoint_made
+ *	CreateEndpoint	create_endpoint, prepare_endpoint, reserve_mac,
+ *			mac_reserved, make_endpoint, endpoint_made
  */
 #include <sys/socket.h>
 
@@ -27,6 +27,7 @@
 #define CALL_MS 25000 /* our timeout for a call; Docker's is longer */
 #define CALLS_MAX 1024 /* unanswered calls; a bridge has no more ports */
 #define RECENT_MAX 256 /* see driver.recent */
+#define ROUTE_CONNECTED 1 /* Docker's type of a route without a next hop */
 #define GATEWAY "com.docker.network.gateway"
 #define MULTICAST "works.weave.multicast"
 #define ENABLE_IP "com.docker.network.enable_ipv" /* handled by Docker */
@@ -70,9 +71,14 @@ static struct recent *find_recent(const char *);
 static bool has_overlap(const struct recent *);
 static void make_endpoint(struct call *);
 static bool read_tag(struct call *, char[DOCKER_TAG_DIGITS + 1]);
+static bool read_pools(struct call *);
+static bool can_obey_option(const char *, const char *, bool);
+static const char *option_advice(const char *);
+static void reserve_mac(struct call *, uint64_t);
+static const struct method *find_method(const char *);
 
 /* Each call has a handler, or always the same answer. */
-static const struct {
+static const struct method {
 	const char *path;
 	call_handler *handler;
 	const char *answer;
@@ -223,6 +229,24 @@ request_pool(struct call *call)
 }
 
 /*
+ * Parses Pool into call->subnet, by default IPAM's default subnet, and SubPool
+ * into call->range, by default the whole subnet.
+ */
+static bool
+read_pools(struct call *call)
+{
+	const char *pool = string_member(call->input, "Pool");
+	const char *sub_pool = string_member(call->input, "SubPool");
+	const struct ctl_ipam *ipam = &call->request.ipam;
+
+	call->subnet = (struct subnet){ipam->subnet_addr, ipam->subnet_len};
+	if (*pool != '\0' && !subnet_parse(pool, &call->subnet))
+		return false;
+	call->range = call->subnet;
+	return *sub_pool == '\0' || subnet_parse(sub_pool, &call->range);
+}
+
+/*
  * If the user has given no subnet, we answer with the pool 0.0.0.0/0, and only
  * the pool's id has the real subnet. Docker refuses a pool that overlaps a
  * route of the host, as the real subnet does after "weavectl ip expose".
@@ -232,30 +256,28 @@ answer_pool(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
 	const char *pool = string_member(call->input, "Pool");
-	const char *sub_pool = string_member(call->input, "SubPool");
-	const struct ctl_ipam *ipam = &request->ipam;
-	const struct subnet ipalloc_range = {ipam->range_addr, ipam->range_len};
-	struct subnet subnet = {ipam->subnet_addr, ipam->subnet_len}, range;
-	char id[64], first[SUBNET_STRLEN], second[SUBNET_STRLEN];
-	bool valid = *pool == '\0' || subnet_parse(pool, &subnet);
+	const struct subnet ipalloc_range = {
+	    request->ipam.range_addr, request->ipam.range_len};
+	char id[64], subnet[SUBNET_STRLEN], range[SUBNET_STRLEN];
 
-	range = subnet;
-	if (error != NULL)
+	if (error != NULL) {
 		refuse(call, "%s", error);
-	else if (!valid ||
-	    (*sub_pool != '\0' && !subnet_parse(sub_pool, &range)) ||
-	    !is_within(range, subnet) || !is_within(range, ipalloc_range))
-		refuse(call, "the subnet must be within %s (ipalloc-range)",
-		    subnet_format(ipalloc_range, first));
-	else {
-		snprintf(id, sizeof(id), "weave-%s-%s",
-		    subnet_format(subnet, first), subnet_format(range, second));
-		pool = *pool == '\0' ? "0.0.0.0/0" : first;
-		/* Without a gateway here, Docker would allocate one. */
-		reply(call,
-		    json_pack("{sssss{ss}}", "PoolID", id, "Pool", pool, "Data",
-			GATEWAY, pool));
+		return;
 	}
+	if (!read_pools(call) || !is_within(call->range, call->subnet) ||
+	    !is_within(call->range, ipalloc_range)) {
+		refuse(call, "the subnet must be within %s (ipalloc-range)",
+		    subnet_format(ipalloc_range, range));
+		return;
+	}
+	snprintf(id, sizeof(id), "weave-%s-%s",
+	    subnet_format(call->subnet, subnet),
+	    subnet_format(call->range, range));
+	pool = *pool == '\0' ? "0.0.0.0/0" : subnet;
+	/* Without a gateway here, Docker would allocate one. */
+	reply(call,
+	    json_pack("{s:s, s:s, s:{s:s}}", "PoolID", id, "Pool", pool, "Data",
+		GATEWAY, pool));
 }
 
 /* Parses the id from answer_pool() into call->subnet and call->range. */
@@ -398,6 +420,28 @@ create_network(struct call *call)
 		queue_lookup(&call->request, 0, check_options);
 }
 
+/* "multicast" says whether the network gets multicast. */
+static bool
+can_obey_option(const char *key, const char *value, bool multicast)
+{
+	/* As in Go, "1", "t" and "true" mean true; so does an empty value. */
+	bool on = *value == '\0' || strchr("1tT", *value) != NULL;
+
+	if (strcmp(key, MULTICAST) == 0)
+		return on == multicast;
+	return strncmp(key, ENABLE_IP, strlen(ENABLE_IP)) == 0;
+}
+
+static const char *
+option_advice(const char *key)
+{
+	if (strcmp(key, MULTICAST) == 0)
+		return "exactly the networks on ipalloc-default-subnet have multicast";
+	if (strstr(key, "mtu") != NULL)
+		return "set mtu in weaved.conf instead";
+	return "leave it out";
+}
+
 /*
  * Rejects "-o" options that we do not implement. Weave Net's multicast option
  * is accepted if it asks for what the network gets anyway.
@@ -418,25 +462,19 @@ check_options(struct request *request, const char *error)
 	const json_t *value;
 	const char *key;
 
-	json_object_foreach(options, key, value) {
-		const char *text = string_member(options, key);
-		/* As in Go, "1", "t" and "true" are true; so is no value. */
-		bool on = *text == '\0' || strchr("1tT", *text) != NULL;
-
-		if (error != NULL ||
-		    strncmp(key, ENABLE_IP, strlen(ENABLE_IP)) == 0 ||
-		    (strcmp(key, MULTICAST) == 0 && on == multicast))
-			continue;
-		refuse(call, "weaved's driver cannot obey the option %.64s; %s",
-		    key,
-		    strcmp(key, MULTICAST) == 0
-			? "exactly the networks on ipalloc-default-subnet have multicast"
-			: strstr(key, "mtu") != NULL
-			? "set mtu in weaved.conf instead"
-			: "leave it out");
+	if (error != NULL) {
+		refuse(call, "%s", error);
 		return;
 	}
-	reply_outcome(request, error);
+	json_object_foreach(options, key, value) {
+		if (can_obey_option(
+			key, string_member(options, key), multicast))
+			continue;
+		refuse(call, "weaved's driver cannot obey the option %.64s; %s",
+		    key, option_advice(key));
+		return;
+	}
+	reply_outcome(request, NULL);
 }
 
 /* Refuses the call and returns false if it names no endpoint. */
@@ -485,10 +523,7 @@ prepare_endpoint(struct request *request, const char *error)
 	struct call *call = (struct call *)request;
 	const char *given = string_member(
 	    json_object_get(call->input, "Interface"), "MacAddress");
-	const struct subnet ipalloc_range = {
-	    request->ipam.range_addr, request->ipam.range_len};
 	struct ctl_endpoint *endpoint = &call->endpoint;
-	struct ctl_ip *ip = &request->data.ip;
 	uint64_t mac = (uint64_t)CTL_MAC_PREFIX << 32 | request->address.addr;
 
 	if (error != NULL)
@@ -503,16 +538,31 @@ prepare_endpoint(struct request *request, const char *error)
 		peername_put(mac, endpoint->mac);
 		strlcpy(endpoint->owner, request->address.id,
 		    sizeof(endpoint->owner));
-		*ip = (struct ctl_ip){.addr = (uint32_t)mac, .len = 32};
-		strlcpy(ip->id, endpoint->owner, sizeof(ip->id));
-		/* Claim the IP address that the given MAC address encodes. */
-		if (mac >> 32 == CTL_MAC_PREFIX && ip->addr != endpoint->addr &&
-		    subnet_contains(ipalloc_range, ip->addr))
-			queue_send(
-			    request, CTL_IP_CLAIM, sizeof(*ip), mac_reserved);
-		else
-			make_endpoint(call);
+		reserve_mac(call, mac);
 	}
+}
+
+/*
+ * If the MAC address is derived from another address in ipalloc-range, claims
+ * that address. Then makes the endpoint.
+ */
+static void
+reserve_mac(struct call *call, uint64_t mac)
+{
+	struct request *request = &call->request;
+	const struct subnet ipalloc_range = {
+	    request->ipam.range_addr, request->ipam.range_len};
+	const bool is_derived = mac >> 32 == CTL_MAC_PREFIX;
+	const uint32_t origin = (uint32_t)mac;
+	struct ctl_ip *ip = &request->data.ip;
+
+	*ip = (struct ctl_ip){.addr = origin, .len = 32};
+	strlcpy(ip->id, call->endpoint.owner, sizeof(ip->id));
+	if (is_derived && origin != call->endpoint.addr &&
+	    subnet_contains(ipalloc_range, origin))
+		queue_send(request, CTL_IP_CLAIM, sizeof(*ip), mac_reserved);
+	else
+		make_endpoint(call);
 }
 
 static void
@@ -579,7 +629,9 @@ find_recent(const char *tag)
 static bool
 has_overlap(const struct recent *recent)
 {
-	for (size_t i = 0; recent->sandbox[0] != '\0' && i < RECENT_MAX; i++) {
+	if (recent->sandbox[0] == '\0')
+		return false;
+	for (size_t i = 0; i < RECENT_MAX; i++) {
 		const struct recent *other = &driver.recent[i];
 
 		if (other != recent &&
@@ -632,13 +684,24 @@ join(struct call *call)
 		}
 		if (recent->multicast)
 			routes = json_pack("[{sssi}]", "Destination",
-			    "224.0.0.0/4", "RouteType", 1);
+			    "224.0.0.0/4", "RouteType", ROUTE_CONNECTED);
 	}
 	reply(call,
-	    json_pack("{s{ss+ss}so*}", "InterfaceName", "SrcName",
+	    json_pack("{s:{s:s+, s:s}, s:o*}", "InterfaceName", "SrcName",
 		DOCKER_INSIDE_PREFIX, tag, "DstPrefix", "ethwe", "StaticRoutes",
 		routes));
 	watcher_start();
+}
+
+static const struct method *
+find_method(const char *path)
+{
+	if (path == NULL)
+		return NULL;
+	for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
+		if (strcmp(methods[i].path, path) == 0)
+			return &methods[i];
+	return NULL;
 }
 
 void
@@ -648,8 +711,7 @@ driver_call(struct evhttp_request *http, void *unused)
 	const char *path =
 	    evhttp_uri_get_path(evhttp_request_get_evhttp_uri(http));
 	struct call *call = calloc(1, sizeof(*call));
-	const size_t n = sizeof(methods) / sizeof(methods[0]);
-	size_t i = 0;
+	const struct method *method = find_method(path);
 
 	if (call == NULL)
 		fatal("no memory for a call of Docker");
@@ -657,16 +719,14 @@ driver_call(struct evhttp_request *http, void *unused)
 	call->request.deadline = proc_now() + CALL_MS;
 	call->input = json_loadb((const char *)evbuffer_pullup(body, -1),
 	    evbuffer_get_length(body), 0, NULL);
-	while (i < n && (path == NULL || strcmp(methods[i].path, path) != 0))
-		i++;
 	if (++driver.ncalls > CALLS_MAX)
 		refuse(call, "%d calls wait for weaved already", CALLS_MAX);
-	else if (i == n)
+	else if (method == NULL)
 		reply_text(call, HTTP_NOTFOUND, "{\"Err\":\"unknown call\"}");
-	else if (methods[i].handler == NULL)
-		reply_text(call, HTTP_OK, methods[i].answer);
-	else if (methods[i].handler != activate && !json_is_object(call->input))
+	else if (method->handler == NULL)
+		reply_text(call, HTTP_OK, method->answer);
+	else if (method->handler != activate && !json_is_object(call->input))
 		refuse(call, "the call has no JSON object");
 	else
-		methods[i].handler(call);
+		method->handler(call);
 }

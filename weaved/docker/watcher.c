@@ -38,11 +38,19 @@ struct container {
 	unsigned tries;
 };
 
+/* What the HTTP status of Docker's answer says. */
+enum answer_status {
+	ANSWER_PENDING, /* the headers have not ended yet */
+	ANSWER_OK,
+	ANSWER_NOT_FOUND,
+	ANSWER_REFUSED /* any other status */
+};
+
 /* A request to Docker's API. Only one of each kind is pending at a time. */
 struct question {
 	bool asked; /* the request is pending */
 	struct bufferevent *answer; /* NULL until the parent sends the socket */
-	int status; /* 200, 404, -1 for others; 0 until the headers end */
+	enum answer_status status;
 };
 
 static struct {
@@ -65,6 +73,8 @@ static void request_ended(struct question *, const char *);
 static void answer_readable(struct bufferevent *, void *);
 static void answer_ended(struct bufferevent *, short, void *);
 static struct question *question_of(const struct imsg *);
+static const char *parse_answer(const struct question *, json_t **);
+static enum answer_status take_headers(struct evbuffer *);
 
 void
 watcher_init(void)
@@ -145,6 +155,8 @@ inspect_done(const char *error)
 {
 	struct container *container = watcher.current;
 	bool again = error != NULL && container->tries < TRIES_MAX;
+	const struct container *next;
+	bool next_has_failed;
 
 	watcher.current = NULL;
 	if (again)
@@ -152,11 +164,9 @@ inspect_done(const char *error)
 	else if (error != NULL)
 		log_failure("register a container", error);
 	/* Pause only if the next container has failed before, too. */
-	event_after(watcher.timer,
-	    again && TAILQ_FIRST(&watcher.waiting) != NULL &&
-		    TAILQ_FIRST(&watcher.waiting)->tries > 0
-		? RETRY_MS
-		: 0);
+	next = TAILQ_FIRST(&watcher.waiting);
+	next_has_failed = next != NULL && next->tries > 0;
+	event_after(watcher.timer, again && next_has_failed ? RETRY_MS : 0);
 	free(container);
 }
 
@@ -193,9 +203,30 @@ handle_event(char *line, size_t len)
 }
 
 /*
+ * Parses a complete answer into *root. Returns the error, or NULL. Leaves *root
+ * unchanged for the event stream, and if an inspected container is gone.
+ */
+static const char *
+parse_answer(const struct question *question, json_t **root)
+{
+	bool is_inspect = question == &watcher.questions[DOCKER_INSPECT];
+	struct evbuffer *input;
+
+	if (is_inspect && question->status == ANSWER_NOT_FOUND)
+		return NULL;
+	if (question->status != ANSWER_OK)
+		return "Docker has refused the request";
+	if (question == &watcher.questions[DOCKER_EVENTS])
+		return NULL;
+	input = bufferevent_get_input(question->answer);
+	*root = parse_json(
+	    (char *)evbuffer_pullup(input, -1), evbuffer_get_length(input));
+	return *root == NULL ? "Docker's answer is not JSON" : NULL;
+}
+
+/*
  * Completes a request: registers the inspected container, or queues all listed
- * ones. "error" is NULL if Docker has closed the connection. For an inspection,
- * 404 is no error, because the container may be gone; "root" then stays NULL.
+ * ones. "error" is NULL if Docker has closed the connection.
  */
 static void
 request_ended(struct question *question, const char *error)
@@ -203,19 +234,10 @@ request_ended(struct question *question, const char *error)
 	bool is_inspect = question == &watcher.questions[DOCKER_INSPECT];
 	bool is_list = question == &watcher.questions[DOCKER_LIST];
 	json_t *root = NULL, *item;
-	struct evbuffer *input;
 	size_t i;
 
-	if (error == NULL && question->status == 200 &&
-	    (is_inspect || is_list)) {
-		input = bufferevent_get_input(question->answer);
-		root = parse_json((char *)evbuffer_pullup(input, -1),
-		    evbuffer_get_length(input));
-		if (root == NULL)
-			error = "Docker's answer is not JSON";
-	} else if (error == NULL &&
-	    question->status != (is_inspect ? 404 : 200))
-		error = "Docker has refused the request";
+	if (error == NULL)
+		error = parse_answer(question, &root);
 	if (question->answer != NULL)
 		bufferevent_free(question->answer);
 	*question = (struct question){0};
@@ -234,6 +256,25 @@ request_ended(struct question *question, const char *error)
 	json_decref(root);
 }
 
+/* Removes the HTTP headers from the input, if they are complete. */
+static enum answer_status
+take_headers(struct evbuffer *input)
+{
+	static const char blank_line[] = "\r\n\r\n";
+	char head[sizeof("HTTP/1.0 200")] = "";
+	const char *code = head + strlen("HTTP/1.0");
+	struct evbuffer_ptr end =
+	    evbuffer_search(input, blank_line, strlen(blank_line), NULL);
+
+	if (end.pos == -1)
+		return ANSWER_PENDING;
+	evbuffer_copyout(input, head, sizeof(head) - 1);
+	evbuffer_drain(input, (size_t)end.pos + strlen(blank_line));
+	if (strcmp(code, " 200") == 0)
+		return ANSWER_OK;
+	return strcmp(code, " 404") == 0 ? ANSWER_NOT_FOUND : ANSWER_REFUSED;
+}
+
 /*
  * Reads the HTTP status, and the events as they come; other answers wait for
  * request_ended(). Lists the containers only after the event stream has
@@ -245,22 +286,15 @@ answer_readable(struct bufferevent *answer, void *arg)
 	struct evbuffer *input = bufferevent_get_input(answer);
 	struct question *question = arg;
 	bool is_events = question == &watcher.questions[DOCKER_EVENTS];
-	struct evbuffer_ptr end;
-	char *line, head[sizeof("HTTP/1.0 200")] = "";
+	char *line;
 	size_t len;
 
-	if (question->status == 0 &&
-	    (end = evbuffer_search(input, "\r\n\r\n", 4, NULL)).pos != -1) {
-		evbuffer_copyout(input, head, sizeof(head) - 1);
-		evbuffer_drain(input, (size_t)end.pos + 4);
-		/* The status follows the 8 bytes of "HTTP/1.0". */
-		question->status = strcmp(head + 8, " 200") == 0 ? 200
-		    : strcmp(head + 8, " 404") == 0              ? 404
-								 : -1;
-		if (is_events && question->status == 200)
+	if (question->status == ANSWER_PENDING) {
+		question->status = take_headers(input);
+		if (is_events && question->status == ANSWER_OK)
 			ask(DOCKER_LIST, "");
 	}
-	while (is_events && question->status == 200 &&
+	while (is_events && question->status == ANSWER_OK &&
 	    (line = evbuffer_readln(input, &len, EVBUFFER_EOL_LF)) != NULL) {
 		handle_event(line, len);
 		free(line);
@@ -272,10 +306,12 @@ answer_readable(struct bufferevent *answer, void *arg)
 static void
 answer_ended(struct bufferevent *answer, short what, void *arg)
 {
-	request_ended(arg,
-	    what & BEV_EVENT_EOF           ? NULL
-		: what & BEV_EVENT_TIMEOUT ? "Docker does not answer"
-					   : strerror(errno));
+	if (what & BEV_EVENT_EOF)
+		request_ended(arg, NULL);
+	else if (what & BEV_EVENT_TIMEOUT)
+		request_ended(arg, "Docker does not answer");
+	else
+		request_ended(arg, strerror(errno));
 }
 
 static struct question *
