@@ -79,6 +79,9 @@ static void http_evict_clients(struct endpoint_server *, uint64_t);
 static void http_sweep(evutil_socket_t, short, void *);
 static void http_client_gone(struct evhttp_connection *, void *);
 static void http_request(struct evhttp_request *, void *);
+static struct connection *oldest_evictable(struct endpoint_server *, uint64_t);
+static void start_reply_timeouts(
+    struct endpoint_server *, const struct bufferevent *);
 
 static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,
@@ -158,6 +161,24 @@ connection_shut_down(const struct connection *connection)
 	shutdown(bufferevent_getfd(connection->bev), SHUT_RDWR);
 }
 
+/* Returns the connection that has been evictable longest, or NULL. */
+static struct connection *
+oldest_evictable(struct endpoint_server *endpoint, uint64_t now)
+{
+	struct connection *oldest = NULL;
+
+	for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
+		struct connection *connection = &endpoint->connections[i];
+
+		if (connection->evictable_at > now)
+			continue;
+		if (oldest == NULL ||
+		    connection->evictable_at < oldest->evictable_at)
+			oldest = connection;
+	}
+	return oldest;
+}
+
 /*
  * Evicts connections that send no request or do not read their reply, so that
  * they cannot lock out other clients. A legitimate client sends its request
@@ -167,18 +188,8 @@ static void
 http_evict_clients(struct endpoint_server *endpoint, uint64_t now)
 {
 	for (unsigned n = 0; n < EVICT_MAX; n++) {
-		struct connection *oldest = NULL;
+		struct connection *oldest = oldest_evictable(endpoint, now);
 
-		for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
-			struct connection *connection =
-			    &endpoint->connections[i];
-
-			if (connection->evictable_at <= now &&
-			    (oldest == NULL ||
-				connection->evictable_at <
-				    oldest->evictable_at))
-				oldest = connection;
-		}
 		if (oldest == NULL)
 			return;
 		connection_shut_down(oldest);
@@ -284,6 +295,21 @@ http_client_gone(struct evhttp_connection *connection, void *request)
 	answers_forget(request);
 }
 
+/* The request has arrived, so the time limits for the reply apply from now. */
+static void
+start_reply_timeouts(
+    struct endpoint_server *endpoint, const struct bufferevent *bev)
+{
+	for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
+		struct connection *connection = &endpoint->connections[i];
+
+		if (connection->bev != bev)
+			continue;
+		connection->deadline = proc_now() + REPLY_MS;
+		connection->evictable_at = proc_now() + REPLY_FULL_MS;
+	}
+}
+
 /* Checks the path first, then the method, then the parameters. */
 static void
 http_request(struct evhttp_request *request, void *arg)
@@ -300,14 +326,8 @@ http_request(struct evhttp_request *request, void *arg)
 	    path == NULL ? NULL : view_find(path, metrics);
 	enum evhttp_cmd_type command = evhttp_request_get_command(request);
 
-	for (size_t i = 0; i < CONNECTIONS_MAX; i++)
-		if (endpoint->connections[i].bev ==
-		    evhttp_connection_get_bufferevent(connection)) {
-			endpoint->connections[i].deadline =
-			    proc_now() + REPLY_MS;
-			endpoint->connections[i].evictable_at =
-			    proc_now() + REPLY_FULL_MS;
-		}
+	start_reply_timeouts(
+	    endpoint, evhttp_connection_get_bufferevent(connection));
 	if (view == NULL && !wants_index)
 		answers_reply(request, HTTP_NOTFOUND,
 		    "there is no such page; / has links to all pages");

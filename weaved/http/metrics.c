@@ -14,6 +14,21 @@
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
+enum path_type {
+	TYPE_FASTDP,
+	TYPE_SLEEVE,
+	TYPE_UNKNOWN,
+	PATH_TYPES
+};
+
+static const char *const path_types[PATH_TYPES] = {
+    "fastdp", "sleeve", "unknown"};
+
+/* How often a finding occurs, by severity. */
+struct finding_count {
+	uint32_t notes, warnings;
+};
+
 struct peers {
 	/* one connection for each peer, sorted by name */
 	struct ctl_connection *list;
@@ -61,7 +76,6 @@ static void print_single(
 static int compare_peers(const void *, const void *);
 static void peer_merge(struct ctl_connection *, const struct ctl_connection *);
 static struct peers peers_collect(const struct report *);
-static const char *path_type(const struct ctl_connection *);
 static void print_weave_connections(const struct report *, FILE *);
 static void print_weave_ipam(const struct report *, FILE *);
 static void print_build(const struct report *, FILE *);
@@ -84,6 +98,15 @@ static void print_peer_drops(
 static void print_paths(const struct report *, FILE *);
 static void print_peers(const struct report *, FILE *);
 static double number_of(const void *, const struct number_family *);
+static enum path_type path_type_of(const struct ctl_connection *);
+static void print_connection_count(
+    FILE *, uint32_t, enum path_type, const char *, unsigned);
+static void print_finding_count(FILE *, enum cause, const char *, uint32_t);
+static bool family_has_counter(const struct counter_family *, const char *);
+static bool is_better(
+    const struct ctl_connection *, const struct ctl_connection *);
+static bool same_peer_and_reason(
+    const struct ctl_drop *, const struct ctl_drop *);
 
 static const struct number_family peer_families[] = {
     {"weaved_peer_up", "gauge",
@@ -281,13 +304,27 @@ print_single(FILE *out, const char *name, const char *type, const char *help,
 	print_value(out, number);
 }
 
-/* Returns "unknown" if there is no overlay yet, as Weave does. */
-static const char *
-path_type(const struct ctl_connection *row)
+/* The type is unknown if there is no overlay yet, as in Weave. */
+static enum path_type
+path_type_of(const struct ctl_connection *row)
 {
-	return strcmp(row->overlay, "sleeve") == 0 ? "sleeve"
-	    : strcmp(row->overlay, "fastdp") == 0  ? "fastdp"
-						   : "unknown";
+	if (strcmp(row->overlay, "sleeve") == 0)
+		return TYPE_SLEEVE;
+	if (strcmp(row->overlay, "fastdp") == 0)
+		return TYPE_FASTDP;
+	return TYPE_UNKNOWN;
+}
+
+static void
+print_connection_count(FILE *out, uint32_t state, enum path_type type,
+    const char *encryption, unsigned count)
+{
+	fputs("weave_connections", out);
+	print_label(out, '{', "state", text_state(state));
+	print_label(out, ',', "type", path_types[type]);
+	print_label(out, ',', "encryption", encryption);
+	fputc('}', out);
+	print_value(out, count);
 }
 
 /*
@@ -297,31 +334,26 @@ path_type(const struct ctl_connection *row)
 static void
 print_weave_connections(const struct report *report, FILE *out)
 {
-	static const char *const types[] = {"fastdp", "sleeve", "unknown"};
-	static const char *const encryption[] = {"", "yes"};
-	unsigned counts[CTL_STATE_MAX][3][2] = {0};
+	unsigned clear[CTL_STATE_MAX][PATH_TYPES] = {0};
+	unsigned encrypted[CTL_STATE_MAX][PATH_TYPES] = {0};
 	const struct ctl_connection *row;
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
-		if (view_is_ourself(report, row))
+		if (view_is_ourself(report, row) || row->state >= CTL_STATE_MAX)
 			continue;
-		for (size_t t = 0; row->state < CTL_STATE_MAX && t < 3; t++)
-			if (strcmp(types[t], path_type(row)) == 0)
-				counts[row->state][t][row->encrypted != 0]++;
+		if (row->encrypted)
+			encrypted[row->state][path_type_of(row)]++;
+		else
+			clear[row->state][path_type_of(row)]++;
 	}
 	print_family(out, "weave_connections", "gauge",
 	    "Number of peer-to-peer connections.");
 	for (uint32_t s = 0; s < CTL_STATE_MAX; s++)
-		for (size_t t = 0; t < 3; t++)
-			for (size_t e = 0; e < 2; e++) {
-				fputs("weave_connections", out);
-				print_label(out, '{', "state", text_state(s));
-				print_label(out, ',', "type", types[t]);
-				print_label(
-				    out, ',', "encryption", encryption[e]);
-				fputc('}', out);
-				print_value(out, counts[s][t][e]);
-			}
+		for (enum path_type t = 0; t < PATH_TYPES; t++) {
+			print_connection_count(out, s, t, "", clear[s][t]);
+			print_connection_count(
+			    out, s, t, "yes", encrypted[s][t]);
+		}
 }
 
 /*
@@ -399,34 +431,45 @@ print_fast_path(const struct report *report, FILE *out)
 		fputs("weaved_fast_path_unusable 0\n", out);
 }
 
-/* "arg" holds the counters, by finding number and severity. */
+/* "arg" is an array of counts, indexed by the finding's number. */
 static void
 count_finding(void *arg, const struct finding *finding)
 {
-	uint32_t(*counts)[2] = arg;
+	struct finding_count *counts = arg;
+	size_t number =
+	    finding->number < CAUSE_MAX ? finding->number : CAUSE_OTHER;
 
-	counts[finding->number < CAUSE_MAX ? finding->number : CAUSE_OTHER]
-	      [finding->warning]++;
+	if (finding->warning)
+		counts[number].warnings++;
+	else
+		counts[number].notes++;
+}
+
+static void
+print_finding_count(
+    FILE *out, enum cause number, const char *severity, uint32_t count)
+{
+	if (count > 0)
+		fprintf(out,
+		    "weaved_findings{number=\"%u\",severity=\"%s\","
+		    "subject=\"%s\"} %u\n",
+		    number, severity, cause_subject(number), count);
 }
 
 static void
 print_findings(const struct report *report, FILE *out)
 {
-	uint32_t counts[CAUSE_MAX][2] = {0};
+	struct finding_count counts[CAUSE_MAX] = {0};
 
 	print_single(out, "weaved_warning", "gauge",
 	    "Whether the status has a warning.",
 	    findings_list(report, count_finding, counts) > 0);
 	print_family(out, "weaved_findings", "gauge",
 	    "Warnings and notes of the status, by their number.");
-	for (enum cause i = 0; i < CAUSE_MAX; i++)
-		for (size_t warning = 0; warning < 2; warning++)
-			if (counts[i][warning] > 0)
-				fprintf(out,
-				    "weaved_findings{number=\"%u\",severity=\"%s\","
-				    "subject=\"%s\"} %u\n",
-				    i, warning ? "warning" : "note",
-				    cause_subject(i), counts[i][warning]);
+	for (enum cause i = 0; i < CAUSE_MAX; i++) {
+		print_finding_count(out, i, "note", counts[i].notes);
+		print_finding_count(out, i, "warning", counts[i].warnings);
+	}
 }
 
 static void
@@ -469,6 +512,7 @@ static void
 print_policies(const struct report *report, FILE *out)
 {
 	static const char refused[] = "weaved_policies_refused_packets_total";
+	static const char *const directions[] = {"egress", "ingress"};
 	const struct ctl_netpol *row = report->rows[CTL_NETPOL].data;
 	const struct ctl_refused *counts;
 
@@ -503,12 +547,11 @@ print_policies(const struct report *report, FILE *out)
 	    "Packets that the policies of a namespace's pods refused, by "
 	    "direction.");
 	REPORT_FOREACH(counts, report, CTL_REFUSED)
-		for (size_t i = 0; i < 2; i++) {
+		for (size_t i = 0; i < COUNT(directions); i++) {
 			fputs(refused, out);
 			print_label(
 			    out, '{', "pod_namespace", counts->namespace);
-			print_label(
-			    out, ',', "direction", i ? "ingress" : "egress");
+			print_label(out, ',', "direction", directions[i]);
 			fputc('}', out);
 			print_value(out, (double)counts->packets[i]);
 		}
@@ -646,29 +689,36 @@ print_ipam(const struct report *report, FILE *out)
 	    (double)report->rows[CTL_IPAM_CONFLICT].count);
 }
 
+static bool
+family_has_counter(const struct counter_family *family, const char *name)
+{
+	if (family->label == NULL)
+		return strcmp(name, family->prefix) == 0;
+	return strncmp(name, family->prefix, strlen(family->prefix)) == 0;
+}
+
 /* Always finds a family, because the last one matches every name. */
 static const struct counter_family *
 counter_family_of(const char *name)
 {
 	const struct counter_family *found = counter_families;
 
-	for (;; found++)
-		if (found->label == NULL ? strcmp(name, found->prefix) == 0
-					 : strncmp(name, found->prefix,
-					       strlen(found->prefix)) == 0)
-			return found;
+	while (!family_has_counter(found, name))
+		found++;
+	return found;
 }
 
 static void
 print_counters(const struct report *report, FILE *out)
 {
-	const struct counter_family *metric = counter_families;
 	const struct ctl_counter *rows = report->rows[CTL_COUNTER].data;
 	size_t n = report->rows[CTL_COUNTER].count;
 
 	if (n > COUNTERS_MAX)
 		n = COUNTERS_MAX;
-	for (; metric < counter_families + COUNT(counter_families); metric++) {
+	for (size_t f = 0; f < COUNT(counter_families); f++) {
+		const struct counter_family *metric = &counter_families[f];
+
 		if (metric->name == NULL)
 			continue;
 		print_family(out, metric->name, metric->type, metric->help);
@@ -687,16 +737,25 @@ print_counters(const struct report *report, FILE *out)
 }
 
 /*
+ * Prefers the state that enum ctl_connection_state lists first, which begins
+ * with CTL_ESTABLISHED. In the same state, prefers the older connection.
+ */
+static bool
+is_better(const struct ctl_connection *a, const struct ctl_connection *b)
+{
+	if (a->state != b->state)
+		return a->state < b->state;
+	return a->age > b->age;
+}
+
+/*
  * Merges two connections to the same peer into *peer: adds up the counters, and
- * keeps all else of the better one. That is the one with the lower state number
- * or, in the same state, the older one.
+ * takes all other fields from the better connection.
  */
 static void
 peer_merge(struct ctl_connection *peer, const struct ctl_connection *row)
 {
-	bool better = row->state != peer->state ? row->state < peer->state
-						: row->age > peer->age;
-	struct ctl_connection sum = better ? *row : *peer;
+	struct ctl_connection sum = is_better(row, peer) ? *row : *peer;
 
 	sum.packets_sent = peer->packets_sent + row->packets_sent;
 	sum.packets_received = peer->packets_received + row->packets_received;
@@ -766,7 +825,7 @@ print_peer_info(const struct peers *peers, FILE *out)
 		print_label(out, ',', "address", row->address);
 		print_label(
 		    out, ',', "direction", row->outbound ? "out" : "in");
-		print_label(out, ',', "path", path_type(row));
+		print_label(out, ',', "path", path_types[path_type_of(row)]);
 		print_label(out, ',', "protocol", version);
 		print_label(
 		    out, ',', "software", row->weaved ? "weaved" : "weave");
@@ -782,6 +841,12 @@ peer_is_listed(const struct peers *peers, uint64_t name)
 	return peers->count > 0 &&
 	    bsearch(&key, peers->list, peers->count, sizeof(key),
 		compare_peers) != NULL;
+}
+
+static bool
+same_peer_and_reason(const struct ctl_drop *a, const struct ctl_drop *b)
+{
+	return a->peer == b->peer && strcmp(a->reason, b->reason) == 0;
 }
 
 /*
@@ -801,8 +866,8 @@ print_peer_drops(
 	for (size_t i = 0; i < n; i = next) {
 		uint64_t count = 0;
 
-		for (next = i; next < n && rows[next].peer == rows[i].peer &&
-		    strcmp(rows[next].reason, rows[i].reason) == 0;
+		for (next = i;
+		    next < n && same_peer_and_reason(&rows[next], &rows[i]);
 		    next++)
 			count += rows[next].count;
 		if (!peer_is_listed(peers, rows[i].peer))
@@ -835,9 +900,10 @@ print_paths(const struct report *report, FILE *out)
 	    "The path that this host's frames take to the peer.");
 	REPORT_FOREACH(path, report, CTL_PATH) {
 		if (path->cause == CAUSE_PATH_UNUSED ||
-		    path->cause == CAUSE_PATH_PROTOCOL ||
-		    n++ >= METRICS_PEERS_MAX)
+		    path->cause == CAUSE_PATH_PROTOCOL)
 			continue;
+		if (n++ >= METRICS_PEERS_MAX)
+			break;
 		fputs("weaved_peer_path", out);
 		print_peer_label(out, '{', "peer", path->peer);
 		print_label(out, ',', "nickname", path->nickname);

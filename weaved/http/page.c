@@ -27,6 +27,11 @@
 #define BEND 0.35 /* curvature of an arc, relative to its length */
 #define FONT_MAX 26.0
 #define FONT_WIDTH 0.62 /* width of a letter, relative to the font's height */
+#define LABEL_GAP 20 /* distance from a host's mark to its label */
+#define LABEL_FILL 0.9 /* part of the circle that labels may cover */
+#define RIM 0.7 /* where the rim begins, relative to the radius */
+#define CROWD 32 /* with more hosts, lines do not reach the centre */
+#define CROWD_HOLE 0.3 /* the part of each line that is then left out */
 
 /* a row below a host */
 #define WHY_ROW "<tr class=\"why\"><td><td colspan=\"7\">"
@@ -35,6 +40,12 @@ struct point {
 	double x;
 	double y;
 	double angle; /* degrees, clockwise from the right */
+};
+
+/* The size of a label, and its position relative to the host's mark. */
+struct label_layout {
+	double font, x, y;
+	const char *anchor;
 };
 
 static void put_escaped(FILE *, const char *);
@@ -59,6 +70,21 @@ static void list_failed(FILE *, const struct report *);
 static void list_pages(FILE *);
 static findings_take put_finding;
 static void put_encryption(FILE *, const struct report *);
+static bool has_few_hosts(const struct map *);
+static double angle_of(size_t, size_t);
+static void draw_group(
+    FILE *, const struct map *, const struct point *, size_t, size_t);
+static double label_font(const struct map *, const struct map_host *);
+static bool is_label_rotated(const struct map *, const struct map_host *);
+static bool is_left_of_centre(struct point);
+static struct label_layout layout_label(
+    const struct map *, const struct map_host *, struct point);
+static void draw_second_line(FILE *, const struct map_host *, double);
+
+/* The kinds of hosts, from the most healthy to the least. */
+static const enum map_reach by_health[] = {
+    MAP_SELF, MAP_DIRECT, MAP_RELAYED, MAP_GONE};
+#define REACHES (sizeof(by_health) / sizeof(by_health[0]))
 
 static const char style[] =
     ":root{color-scheme:light dark;--back:#fff;--text:#1c2430;--faint:#5b6675;"
@@ -189,31 +215,49 @@ put_path(FILE *out, const struct map *map, const struct map_host *host)
 	put_escaped(out, output_mesh_path(map, host, path));
 }
 
+static bool
+has_few_hosts(const struct map *map)
+{
+	return map->count - 1 <= FEW_HOSTS;
+}
+
 static double
 radius_of(const struct map *map)
 {
-	return map->count - 1 <= FEW_HOSTS ? RADIUS_FEW : RADIUS_MANY;
+	return has_few_hosts(map) ? RADIUS_FEW : RADIUS_MANY;
 }
 
 /*
- * Puts this host in the middle, and the others clockwise from the top. With
- * exactly two others, both go above this host, because the three would
- * otherwise be collinear.
+ * Returns the angle of host n on the circle, counting clockwise from the top.
+ * Exactly two hosts both go above this host, because the three would otherwise
+ * be collinear.
  */
+static double
+angle_of(size_t n, size_t others)
+{
+	const double top = -90, pair_spread = 50;
+
+	if (others == 2)
+		return n == 0 ? top - pair_spread : top + pair_spread;
+	return 360.0 * (double)n / (double)others + top;
+}
+
+/* Puts this host in the middle, and the others on the circle. */
 static struct point *
 layout_hosts(const struct map *map)
 {
 	struct point *points = calloc(map->count + 1, sizeof(*points));
-	size_t others = map->count - (map->self != MAP_NOBODY), n = 0;
+	size_t others = map->self == MAP_NOBODY ? map->count : map->count - 1;
+	size_t n = 0;
 
-	for (size_t i = 0; points != NULL && i < map->count; i++) {
+	if (points == NULL)
+		return NULL;
+	for (size_t i = 0; i < map->count; i++) {
 		struct point *point = &points[map->order[i]];
 
 		if (map->order[i] == map->self)
 			continue;
-		point->angle = others == 2
-		    ? 100.0 * (double)n++ - 140
-		    : 360.0 * (double)n++ / (double)others - 90;
+		point->angle = angle_of(n++, others);
 		point->x = radius_of(map) * cos(point->angle * M_PI / 180);
 		point->y = radius_of(map) * sin(point->angle * M_PI / 180);
 	}
@@ -232,7 +276,7 @@ draw_arc(FILE *out, const struct map *map, struct point from, struct point to)
 	double x = (from.x + to.x) / 2, y = (from.y + to.y) / 2;
 	double dx = (to.y - from.y) * BEND, dy = (from.x - to.x) * BEND;
 	bool points_inwards = dx * x + dy * y < -1;
-	bool near_rim = hypot(x, y) > 0.7 * radius_of(map);
+	bool near_rim = hypot(x, y) > RIM * radius_of(map);
 	double side = points_inwards == near_rim ? 1 : -1;
 
 	fprintf(out,
@@ -241,11 +285,25 @@ draw_arc(FILE *out, const struct map *map, struct point from, struct point to)
 }
 
 /*
- * Draws a line from this host to each directly connected host. A host that
- * needs a relay gets an arc to that relay. The arc continues from the relay to
- * the destination only if there is a single destination, or for this host's own
- * paths; more arcs would make all hosts look relayed.
+ * Draws an arc from a host to its relay, for the gaps from "first" to "end".
+ * Arcs continue to the destinations only if there is a single destination, or
+ * for this host's own paths; more arcs would make all hosts look relayed.
  */
+static void
+draw_group(FILE *out, const struct map *map, const struct point *points,
+    size_t first, size_t end)
+{
+	const struct map_gap *gap = &map->gaps[first];
+
+	draw_arc(out, map, points[gap->host], points[gap->relay]);
+	if (end - first != 1 && gap->host != map->self)
+		return;
+	for (size_t i = first; i < end; i++)
+		draw_arc(
+		    out, map, points[gap->relay], points[map->gaps[i].other]);
+}
+
+/* Draws a line to each directly connected host, and arcs for relayed paths. */
 static void
 draw_lines(FILE *out, const struct map *map, const struct point *points)
 {
@@ -253,7 +311,7 @@ draw_lines(FILE *out, const struct map *map, const struct point *points)
 	 * With many hosts, leave out the inner part of each line, or the lines
 	 * would form a blot at the centre.
 	 */
-	double inner = map->count > 32 ? 0.3 : 0;
+	double inner = map->count > CROWD ? CROWD_HOLE : 0;
 	size_t end, groups = 0;
 
 	fputs("<path d=\"", out);
@@ -263,15 +321,10 @@ draw_lines(FILE *out, const struct map *map, const struct point *points)
 			    points[i].x * inner, points[i].y * inner,
 			    points[i].x, points[i].y);
 	fputs("\"/>\n", out);
-	for (size_t i = 0; i < map->ngaps && groups++ < GROUPS_MAX; i = end) {
-		const struct map_gap *gap = &map->gaps[i];
-
+	for (size_t i = 0; i < map->ngaps && groups < GROUPS_MAX; i = end) {
 		end = map_group_end(map, i);
-		draw_arc(out, map, points[gap->host], points[gap->relay]);
-		for (size_t n = i;
-		    n < end && (end - i == 1 || gap->host == map->self); n++)
-			draw_arc(out, map, points[gap->relay],
-			    points[map->gaps[n].other]);
+		draw_group(out, map, points, i, end);
+		groups++;
 	}
 }
 
@@ -297,56 +350,97 @@ draw_mark(FILE *out, const struct map_host *host)
 	}
 }
 
+/* With many hosts, the font shrinks so that all labels fit on the circle. */
+static double
+label_font(const struct map *map, const struct map_host *host)
+{
+	double circumference = 2 * M_PI * radius_of(map), font;
+
+	if (has_few_hosts(map) || host->reach == MAP_SELF)
+		return FONT_MAX;
+	font = circumference / (double)(map->count - 1) * LABEL_FILL;
+	return font > FONT_MAX ? FONT_MAX : font;
+}
+
+static bool
+is_label_rotated(const struct map *map, const struct map_host *host)
+{
+	return !has_few_hosts(map) && host->reach != MAP_SELF;
+}
+
+static bool
+is_left_of_centre(struct point at)
+{
+	return at.x < -1;
+}
+
+/* Puts the label on that side of the mark which faces away from the centre. */
+static struct label_layout
+layout_label(
+    const struct map *map, const struct map_host *host, struct point at)
+{
+	/* y of the baseline, for a label beside, above or below its mark */
+	const double beside = 8, above = -50, below = 46;
+	const bool on_vertical_axis = fabs(at.x) < 1;
+	struct label_layout layout = {.font = label_font(map, host),
+	    .x = LABEL_GAP,
+	    .y = beside,
+	    .anchor = "start"};
+
+	if (is_left_of_centre(at)) {
+		layout.anchor = "end";
+		layout.x = -LABEL_GAP;
+	}
+	if (is_label_rotated(map, host))
+		layout.y = layout.font / 3; /* centres the letters */
+	else if (on_vertical_axis) {
+		layout.anchor = "middle";
+		layout.x = 0;
+		layout.y = at.y < 0 ? above : below;
+	}
+	return layout;
+}
+
+/* Draws a label's second line: the round-trip time, or the kind of path. */
+static void
+draw_second_line(FILE *out, const struct map_host *host, double x)
+{
+	char delay[TEXT_DELAY_MAX];
+
+	fprintf(out, "<tspan class=\"more\" x=\"%.0f\" dy=\"1.2em\">", x);
+	if (host->reach == MAP_DIRECT)
+		fputs(text_delay(host->rtt, delay), out);
+	else if (host->path != NULL && host->reach == MAP_RELAYED &&
+	    host->path->kind != CTL_PATH_READABLE)
+		fputs(output_path_word(host->path->kind), out);
+	else
+		fputs(reach_class(host), out);
+	fputs("</tspan>", out);
+}
+
 /*
- * Draws a host's name beside its mark. With few hosts, a second line shows the
- * round-trip time or the kind of path. With many, the font shrinks so that all
- * labels fit on the circle, and each is rotated to point outwards.
+ * Draws a host's name beside its mark. With few hosts, the label has a second
+ * line. With many, the label is rotated to point outwards.
  */
 static void
 draw_label(FILE *out, const struct map *map, const struct map_host *host,
     struct point at)
 {
-	size_t others = map->count - 1;
-	double font = 2 * M_PI * radius_of(map) / (double)others * 0.9, x = 20,
-	       y = 8;
-	bool left = at.x < -1, few = others <= FEW_HOSTS;
-	const char *anchor = left ? "end" : "start";
-	char delay[TEXT_DELAY_MAX];
+	const struct label_layout layout = layout_label(map, host, at);
+	const double room = EDGE - radius_of(map) - LABEL_GAP;
 
-	if (few || font > FONT_MAX)
-		font = FONT_MAX;
-	/* On the vertical axis, centre the label above or below the mark. */
-	if (fabs(at.x) < 1 && (few || host->reach == MAP_SELF)) {
-		anchor = "middle";
-		x = 0;
-		y = at.y < 0 ? -50 : 46;
-	}
-	if (host->reach == MAP_SELF)
-		font = FONT_MAX;
-	else if (!few)
-		y = font / 3;
 	fprintf(out,
 	    "<text font-size=\"%.0f\" text-anchor=\"%s\" x=\"%.0f\" "
 	    "y=\"%.0f\"",
-	    font, anchor, left ? -x : x, y);
-	if (!few && host->reach != MAP_SELF)
+	    layout.font, layout.anchor, layout.x, layout.y);
+	if (is_label_rotated(map, host))
 		fprintf(out, " transform=\"rotate(%.1f)\"",
-		    at.angle + (left ? 180 : 0));
+		    at.angle + (is_left_of_centre(at) ? 180 : 0));
 	fputc('>', out);
-	put_truncated(out, host->label,
-	    (size_t)((EDGE - radius_of(map) - 20) / (font * FONT_WIDTH)));
-	if (few && host->reach != MAP_SELF) {
-		fprintf(out, "<tspan class=\"more\" x=\"%.0f\" dy=\"1.2em\">",
-		    left ? -x : x);
-		if (host->reach == MAP_DIRECT)
-			fputs(text_delay(host->rtt, delay), out);
-		else if (host->path != NULL && host->reach == MAP_RELAYED &&
-		    host->path->kind != CTL_PATH_READABLE)
-			fputs(output_path_word(host->path->kind), out);
-		else
-			fputs(reach_class(host), out);
-		fputs("</tspan>", out);
-	}
+	put_truncated(
+	    out, host->label, (size_t)(room / (layout.font * FONT_WIDTH)));
+	if (has_few_hosts(map) && host->reach != MAP_SELF)
+		draw_second_line(out, host, layout.x);
 	fputs("</text>", out);
 }
 
@@ -374,10 +468,10 @@ draw_map(FILE *out, const struct map *map)
 {
 	struct point *points = layout_hosts(map);
 	bool many = map->count > FEW_HOSTS + 1;
-	/*
-	 * With three hosts or fewer, the view box omits most of the lower half.
-	 */
-	int height = many ? 1000 : 680;
+	int full_height = many ? 1000 : 680;
+	int above_centre = full_height / 2;
+	/* With three hosts or fewer, only our own label is below the centre. */
+	int height = map->count <= 3 ? above_centre + 70 : full_height;
 
 	if (points == NULL)
 		return;
@@ -385,12 +479,11 @@ draw_map(FILE *out, const struct map *map)
 	    "<svg viewBox=\"-500 -%d 1000 %d\"%s role=\"img\" "
 	    "aria-label=\"The hosts and their connections, as in the "
 	    "tables\">\n",
-	    height / 2, map->count <= 3 ? height / 2 + 70 : height,
-	    many ? " class=\"many\"" : "");
+	    above_centre, height, many ? " class=\"many\"" : "");
 	draw_lines(out, map, points);
-	for (int reach = MAP_SELF; reach <= MAP_GONE; reach++)
+	for (size_t r = 0; r < REACHES; r++)
 		for (size_t i = 0; i < map->count; i++)
-			if (map->hosts[i].reach == (enum map_reach)reach)
+			if (map->hosts[i].reach == by_health[r])
 				draw_host(out, map, &map->hosts[i], points[i]);
 	fputs("</svg>\n", out);
 	free(points);
@@ -425,7 +518,7 @@ list_relayed(FILE *out, const struct map *map)
 	fputs("<h2>Not connected directly</h2>\n<table id=\"relayed\">"
 	      "<tr><th>Host<th>Other hosts<th>Relayed by\n",
 	    out);
-	for (; i < map->ngaps && groups++ < GROUPS_MAX; i = end) {
+	for (; i < map->ngaps && groups < GROUPS_MAX; i = end, groups++) {
 		end = map_group_end(map, i);
 		fputs("<tr><td>", out);
 		put_escaped(out, map->hosts[map->gaps[i].host].label);
@@ -484,10 +577,9 @@ list_hosts(FILE *out, const struct map *map)
 	    "<h2>Hosts</h2>\n<table id=\"hosts\"><tr><th>Host<th>Connection"
 	    "<th>Address<th title=\"addresses in use, with those of the host itself\">Pods<th>Round trip<th>Loss<th>Sent<th>Received\n",
 	    out);
-	for (int reach = MAP_GONE; reach >= MAP_SELF; reach--)
+	for (size_t r = REACHES; r > 0; r--)
 		for (size_t i = 0; i < map->count; i++)
-			if (map->hosts[map->order[i]].reach ==
-			    (enum map_reach)reach)
+			if (map->hosts[map->order[i]].reach == by_health[r - 1])
 				list_host(out, map, &map->hosts[map->order[i]]);
 	fputs("</table>\n", out);
 }
@@ -499,7 +591,10 @@ list_failed(FILE *out, const struct report *report)
 	size_t n = 0;
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
-		if (!output_mesh_failed(report, row) || n++ >= FAILED_MAX)
+		if (!output_mesh_failed(report, row))
+			continue;
+		n++;
+		if (n > FAILED_MAX)
 			continue;
 		if (n == 1)
 			fputs("<h2>Failed connections</h2>\n"
@@ -544,7 +639,7 @@ put_finding(void *out, const struct finding *finding)
 
 /*
  * Prints how many of this host's connections are encrypted, and with which
- * ciphers. It cannot know that of other hosts' connections.
+ * ciphers. This host knows nothing about the ciphers of other hosts.
  */
 static void
 put_encryption(FILE *out, const struct report *report)
