@@ -36,7 +36,6 @@ struct setting {
 static const struct setting variables[] = {
     {"CONN_LIMIT", SETTING_VALUE, "connection-limit"},
     {"EXPECT_NPC", SETTING_YESNO, "expect-npc"},
-    {"HAIRPIN_MODE", SETTING_YESNO, "hairpin"},
     {"IPALLOC_INIT", SETTING_VALUE, "ipalloc-init"},
     {"IPALLOC_RANGE", SETTING_VALUE, "ipalloc-range"},
     {"KUBE_PEERS", SETTING_VALUE, "peers"},
@@ -49,6 +48,7 @@ static const struct setting variables[] = {
     {"AWSVPC", SETTING_IGNORED, NULL},
     {"CHECKPOINT_DISABLE", SETTING_IGNORED, NULL},
     {"DB_PREFIX", SETTING_IGNORED, NULL},
+    {"HAIRPIN_MODE", SETTING_IGNORED, NULL},
     {"HOST_ROOT", SETTING_IGNORED, NULL},
     {"INIT_CONTAINER", SETTING_IGNORED, NULL},
     {"IPTABLES_BACKEND", SETTING_IGNORED, NULL},
