@@ -40,6 +40,7 @@
  */
 
 #include <sys/endian.h>
+#include <sys/param.h>
 
 #include <sodium.h>
 #include <string.h>
@@ -59,7 +60,14 @@
  */
 #define KEPT_MAX 16
 #define SENT_MAX 4
-#define RELAY_MS 60000 /* see may_relay() */
+#define RELAY_MS 60000 /* see take_relay_token() */
+
+/* Where an eviction comes from; see evict_names(). */
+enum origin {
+	LED_HERE, /* this host leads it */
+	LED_BY_PEER, /* a peer leads it now */
+	MISSED /* it was over before this host learned of it */
+};
 
 _Static_assert(
     EVICT_NAMES + CTL_EVICT_MAX * PEERNAME_LEN <= SESSION_PASSWORD_MAX &&
@@ -98,19 +106,32 @@ static struct {
 static struct chosen *find_chosen(const struct session *);
 static void send_as(
     struct session *, const struct session_body *, enum evict_step);
+static const uint8_t *signer_of(const struct session_body *);
+static const struct marks *marks_of(const struct session_body *);
+static struct keyring *version3_keyring(void);
 static bool is_signed(const struct session_body *);
 static struct session_body stored_eviction(size_t);
+static size_t read_evictions(FILE *);
 static bool is_stored(const struct session_body *);
 static void store_eviction(const struct session_body *);
-static bool evict_names(const struct session_body *, bool, bool);
+static bool evict_names(const struct session_body *, enum origin);
 static void flood(const struct session_body *, enum evict_step);
-static void obey(const struct session_body *, bool);
+static void obey(const struct session_body *, enum origin);
 static bool warn_of_other_password(void);
 static bool give_up_others(size_t, const struct marks *);
-static bool may_relay(void);
+static bool take_relay_token(void);
+static void record_missed(const struct session_body *);
+static bool revoked_has_grace(void);
 static bool catch_up(const struct session_body *, size_t);
+static size_t slot_proved_by(const struct session *);
+static void note_confirmation(
+    const struct session *, const struct session_body *);
+static bool may_obey(const struct session *, const struct session_body *);
+static void yield_and_confirm(struct session *, const struct session_body *);
 static enum cause check_request(const struct ctl_evict *);
+static bool host_stays(const struct ctl_evict *, size_t);
 static bool choose_hosts(const struct ctl_evict *);
+static void make_eviction(const struct ctl_evict *, struct session_body *);
 static void lead(evutil_socket_t, short, void *);
 
 /* Returns NULL unless the peer has proved a key that the operator chose. */
@@ -135,6 +156,25 @@ send_as(
 	rotation_driver_send(to, &copy);
 }
 
+/* The text of EVICT is carried in the field "password"; see eviction.h. */
+static const uint8_t *
+signer_of(const struct session_body *body)
+{
+	return body->password;
+}
+
+static const struct marks *
+marks_of(const struct session_body *body)
+{
+	return (const void *)(body->password + EVICT_MARKS);
+}
+
+static struct keyring *
+version3_keyring(void)
+{
+	return passwords_keyring(passwords_kind_of_v3());
+}
+
 void
 eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN])
 {
@@ -154,7 +194,7 @@ is_signed(const struct session_body *body)
 		return false;
 	eviction_hash(body, hash);
 	return crypto_sign_verify_detached(body->password + EVICT_SIGNATURE,
-		   hash, sizeof(hash), body->password) == 0;
+		   hash, sizeof(hash), signer_of(body)) == 0;
 }
 
 static struct session_body
@@ -167,16 +207,17 @@ stored_eviction(size_t index)
 	return body;
 }
 
-void
-eviction_start(void)
+/* Reads the validly signed entries into eviction.kept; returns their number. */
+static size_t
+read_evictions(FILE *file)
 {
-	FILE *file = state_open_evictions(parent.state);
-	struct session_body body;
 	size_t n = 0;
 
-	for (size_t i = 0; file != NULL && i < KEPT_MAX &&
-	    fread(&eviction.kept[n], sizeof(struct kept), 1, file) == 1;
-	    i++) {
+	for (size_t i = 0; i < KEPT_MAX; i++) {
+		struct session_body body;
+
+		if (fread(&eviction.kept[n], sizeof(struct kept), 1, file) != 1)
+			break;
 		body = stored_eviction(n);
 		if (is_signed(&body))
 			n++;
@@ -184,9 +225,20 @@ eviction_start(void)
 			log_warn(
 			    "ignored a damaged one of the saved evictions");
 	}
-	memset(eviction.kept + n, 0, (KEPT_MAX - n) * sizeof(struct kept));
-	if (file != NULL)
+	return n;
+}
+
+void
+eviction_start(void)
+{
+	FILE *file = state_open_evictions(parent.state);
+	size_t n = 0;
+
+	if (file != NULL) {
+		n = read_evictions(file);
 		fclose(file);
+	}
+	memset(eviction.kept + n, 0, (KEPT_MAX - n) * sizeof(struct kept));
 }
 
 static bool
@@ -218,12 +270,12 @@ store_eviction(const struct session_body *body)
 
 /*
  * Evicts the peers that the message names. Returns true if one of them had a
- * pinned key. With "own", we lead the eviction, and also record unknown peers.
- * With "late", skips connected peers, because they have been given the new
- * password since the eviction.
+ * pinned key. Only the leader also records unknown peers. After a missed
+ * eviction, connected peers are skipped, because they have been given the new
+ * password since.
  */
 static bool
-evict_names(const struct session_body *body, bool own, bool late)
+evict_names(const struct session_body *body, enum origin origin)
 {
 	char text[PEERNAME_STRLEN];
 	bool changed = false;
@@ -231,9 +283,10 @@ evict_names(const struct session_body *body, bool own, bool late)
 	for (size_t at = EVICT_NAMES; at < body->len; at += PEERNAME_LEN) {
 		uint64_t name = peername_get(body->password + at);
 
-		if (!(late &&
-			sessions_of_peer(parent.sessions, name) != NULL) &&
-		    known_hosts_evict(name, own)) {
+		if (origin == MISSED &&
+		    sessions_of_peer(parent.sessions, name) != NULL)
+			continue;
+		if (known_hosts_evict(name, origin == LED_HERE)) {
 			log_warn("%s is evicted", peername_format(name, text));
 			changed = true;
 		}
@@ -257,12 +310,11 @@ flood(const struct session_body *body, enum evict_step step)
  * leader's shortcuts to other hosts.
  */
 static void
-obey(const struct session_body *body, bool own)
+obey(const struct session_body *body, enum origin origin)
 {
-	bool changed =
-	    known_hosts_mark((const void *)(body->password + EVICT_MARKS));
+	bool changed = known_hosts_mark(marks_of(body));
 
-	changed |= evict_names(body, own, false);
+	changed |= evict_names(body, origin);
 	store_eviction(body);
 	if (!changed)
 		return;
@@ -300,8 +352,7 @@ warn_of_other_password(void)
 static bool
 give_up_others(size_t slot, const struct marks *marks)
 {
-	enum ctl_rotation_step step =
-	    keyring_step(passwords_keyring(passwords_kind_of_v3()));
+	enum ctl_rotation_step step = keyring_step(version3_keyring());
 
 	if (slot == 1)
 		return step == CTL_ROTATION_STAGED &&
@@ -321,7 +372,7 @@ give_up_others(size_t slot, const struct marks *marks)
  * RELAY_MS.
  */
 static bool
-may_relay(void)
+take_relay_token(void)
 {
 	static uint64_t until, count;
 
@@ -330,6 +381,31 @@ may_relay(void)
 		count = 0;
 	}
 	return count++ < SENT_MAX;
+}
+
+/* Applies, stores and forwards an EVICT_OVER that is new to this host. */
+static void
+record_missed(const struct session_body *body)
+{
+	const uint8_t *signer = signer_of(body);
+	/* After a restore from backup, we may have missed our own eviction. */
+	const bool signed_here =
+	    memcmp(signer, kx3_host_key(parent.kx3), KX3_KEY_LEN) == 0;
+	bool changed = false;
+
+	if (parent.conf->set.mesh_rotation &&
+	    (signed_here || known_hosts_pinned(signer)))
+		changed = evict_names(body, MISSED);
+	store_eviction(body);
+	if (changed || take_relay_token())
+		flood(body, EVICT_OVER);
+}
+
+/* Returns true while the sessions of a revoked password may still go on. */
+static bool
+revoked_has_grace(void)
+{
+	return keyring_next_expiry(version3_keyring()) != KEYRING_NEVER;
 }
 
 /*
@@ -343,11 +419,9 @@ may_relay(void)
 static bool
 catch_up(const struct session_body *body, size_t slot)
 {
-	const struct marks *marks =
-	    (const void *)(body->password + EVICT_MARKS);
+	const struct marks *marks = marks_of(body);
 	const bool is_new = !is_stored(body);
 	const bool obeyed = !is_new && known_hosts_pinned_only();
-	bool changed;
 
 	if (!is_new && !known_hosts_accept_any(marks))
 		return true;
@@ -357,75 +431,87 @@ catch_up(const struct session_body *body, size_t slot)
 		known_hosts_sweep();
 		return false;
 	}
-	/*
-	 * keyring_next_expiry() shows that a revoked password has a grace
-	 * period.
-	 */
-	if (!obeyed &&
-	    keyring_next_expiry(passwords_keyring(passwords_kind_of_v3())) !=
-		KEYRING_NEVER) {
+	if (!obeyed && revoked_has_grace()) {
 		log_warn("this host has missed an eviction, so it ends all "
 			 "connections that have proved an earlier password");
 		warn_of_other_password();
 		known_hosts_end_revoked();
 	}
-	if (!is_new)
-		return true;
-	/*
-	 * After a restore from backup, even an eviction that we led is new to
-	 * us.
-	 */
-	changed = parent.conf->set.mesh_rotation &&
-	    (known_hosts_pinned(body->password) ||
-		memcmp(body->password, kx3_host_key(parent.kx3), KX3_KEY_LEN) ==
-		    0) &&
-	    evict_names(body, false, true);
-	store_eviction(body);
-	if (changed || may_relay())
-		flood(body, EVICT_OVER);
+	if (is_new)
+		record_missed(body);
 	return true;
 }
 
-/*
- * Follows the rules at the top of this file. The leader also notes EVICT_DONE.
- */
-void
-eviction_receive(struct session *from, const struct session_body *body)
+/* Returns the slot of our keyring whose password the peer has proved. */
+static size_t
+slot_proved_by(const struct session *session)
 {
-	const uint8_t *signer = body->password;
-	const struct marks *marks =
-	    (const void *)(body->password + EVICT_MARKS);
-	/* 0 if the sender proved the password that we dial with, else 1 */
-	size_t slot = from->keys.serial !=
-	    keyring_slot(passwords_keyring(passwords_kind_of_v3()), 0).serial;
-	struct chosen *chosen = find_chosen(from);
-	char name[ROTATION_NAME_MAX];
-	struct reason why;
+	return session->keys.serial ==
+		keyring_slot(version3_keyring(), 0).serial
+	    ? 0
+	    : 1;
+}
 
-	if (chosen != NULL && body->step == EVICT_DONE &&
+/* Records that a chosen host has obeyed the eviction that we lead. */
+static void
+note_confirmation(const struct session *from, const struct session_body *body)
+{
+	struct chosen *chosen = find_chosen(from);
+
+	if (chosen != NULL &&
 	    memcmp(body->password, eviction.own.password,
 		sizeof(body->password)) == 0)
 		chosen->done = true;
+}
+
+static bool
+may_obey(const struct session *from, const struct session_body *body)
+{
+	return parent.conf->set.mesh_rotation && known_hosts_proved(from) &&
+	    known_hosts_pinned(signer_of(body)) &&
+	    known_hosts_accept_any(marks_of(body));
+}
+
+static void
+yield_and_confirm(struct session *leader, const struct session_body *body)
+{
+	char name[ROTATION_NAME_MAX];
+	struct reason why;
+
+	members_describe(leader->peer, name);
+	reason_set_detail(&why, CAUSE_EVICT_OTHER, "%s", name);
+	rotation_driver_yield(leader->peer, &why);
+	if (warn_of_other_password())
+		return;
+	/* Do not confirm while our passwords change: one may be unmarked. */
+	if (!passwords_changing())
+		send_as(leader, body, EVICT_DONE);
+}
+
+/* Follows the rules at the top of this file. */
+void
+eviction_receive(struct session *from, const struct session_body *body)
+{
+	const uint8_t *signer = signer_of(body);
+	const size_t slot = slot_proved_by(from);
+
+	if (body->step == EVICT_DONE)
+		note_confirmation(from, body);
 	if (parent.conf->set.kubernetes || !known_hosts_may_lead(signer) ||
 	    !is_signed(body))
 		return;
 	if (body->step == EVICT_OVER && !passwords_changing() &&
-	    !known_hosts_is_stolen(slot, marks) && catch_up(body, slot))
+	    !known_hosts_is_stolen(slot, marks_of(body))) {
+		if (catch_up(body, slot))
+			return;
+	}
+	if (!may_obey(from, body))
 		return;
-	if (!parent.conf->set.mesh_rotation || !known_hosts_proved(from) ||
-	    !known_hosts_pinned(signer) || !known_hosts_accept_any(marks))
-		return;
-	obey(body, false);
-	/* The sender's session is wiped if the message has evicted it. */
-	if (body->step != EVICT_LEADING ||
-	    memcmp(from->key, signer, KX3_KEY_LEN) != 0)
-		return;
-	members_describe(from->peer, name);
-	reason_set_detail(&why, CAUSE_EVICT_OTHER, "%s", name);
-	rotation_driver_yield(from->peer, &why);
-	/* Do not confirm while our passwords change: one may be unmarked. */
-	if (!warn_of_other_password() && !passwords_changing())
-		send_as(from, body, EVICT_DONE);
+	obey(body, LED_BY_PEER);
+	/* If obey() has evicted the sender, from->key is wiped and differs. */
+	if (body->step == EVICT_LEADING &&
+	    memcmp(from->key, signer, KX3_KEY_LEN) == 0)
+		yield_and_confirm(from, body);
 }
 
 void
@@ -448,7 +534,7 @@ eviction_leading(void)
 }
 
 bool
-eviction_prepares(void)
+eviction_ends_old_rotation(void)
 {
 	return eviction.phase == ABORTING || eviction.phase == FINISHING;
 }
@@ -469,7 +555,8 @@ eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX])
 		bool up = session != NULL &&
 		    memcmp(session->key, chosen->key, KX3_KEY_LEN) == 0;
 
-		chosen->awaited |= up;
+		if (up)
+			chosen->awaited = true;
 		if (chosen->awaited)
 			peers[n++] = (struct rotation_peer){chosen->name, up};
 	}
@@ -502,9 +589,10 @@ eviction_may_receive(
 {
 	const struct chosen *chosen = find_chosen(from);
 
-	return !eviction_leading() ||
-	    (chosen != NULL &&
-		(chosen->done || body->kind != ROTATE_MESH_STATE));
+	if (!eviction_leading())
+		return true;
+	return chosen != NULL &&
+	    (chosen->done || body->kind != ROTATE_MESH_STATE);
 }
 
 bool
@@ -512,7 +600,7 @@ eviction_advance(enum cause cause)
 {
 	if (eviction.phase == ABORTING && cause == CAUSE_MESH_NO_ABORT)
 		eviction.phase = FINISHING;
-	else if (eviction_prepares() &&
+	else if (eviction_ends_old_rotation() &&
 	    (cause == CAUSE_NONE || cause == CAUSE_MESH_ALL_FINISHED))
 		eviction.phase = ROTATING;
 	else {
@@ -529,11 +617,11 @@ lead(evutil_socket_t fd, short what, void *arg)
 {
 	if (passwords_changing())
 		event_after(eviction.timer, BUSY_MS);
-	else
-		rotation_driver_lead(eviction.phase == ABORTING
-			? CTL_ROTATE_ABORT
-			: CTL_ROTATE_FINISH,
-		    eviction.phase == ROTATING);
+	else if (eviction.phase == ABORTING)
+		rotation_driver_lead(CTL_ROTATE_ABORT, false);
+	else /* Only ROTATING generates a password. */
+		rotation_driver_lead(
+		    CTL_ROTATE_FINISH, eviction.phase == ROTATING);
 }
 
 /* Returns why this host cannot lead the eviction, or CAUSE_NONE. */
@@ -562,10 +650,25 @@ check_request(const struct ctl_evict *request)
 }
 
 /*
- * Lists the hosts that stay: those that the operator chose and does not evict,
- * if their key was pinned before the operator saw the list. Returns false if
- * there are too many.
+ * Returns true if the operator chose the host in this slot of known_hosts_at()
+ * and does not evict it. Its key must have been pinned before the operator saw
+ * the list.
  */
+static bool
+host_stays(const struct ctl_evict *request, size_t slot)
+{
+	const struct ctl_host *host = known_hosts_at(slot);
+
+	if (isclr(request->chosen, slot) || !known_hosts_has_pin(host) ||
+	    host->serial > request->serial)
+		return false;
+	for (size_t i = 0; i < request->count; i++)
+		if (request->names[i] == host->name)
+			return false;
+	return true;
+}
+
+/* Lists the hosts that stay. Returns false if there are too many. */
 static bool
 choose_hosts(const struct ctl_evict *request)
 {
@@ -573,57 +676,62 @@ choose_hosts(const struct ctl_evict *request)
 
 	for (size_t slot = 0; slot < CTL_HOSTS_MAX; slot++) {
 		const struct ctl_host *host = known_hosts_at(slot);
-		/* "chosen" has a bit for each slot of known_hosts_at(). */
-		bool wanted = (request->chosen[slot / 8] >> slot % 8 & 1) &&
-		    host->state >= CTL_HOST_UNSEEN && /* it has a pin */
-		    host->serial <= request->serial;
 
-		for (size_t i = 0; i < request->count; i++)
-			wanted &= request->names[i] != host->name;
-		if (!wanted)
+		if (!host_stays(request, slot))
 			continue;
 		if (n == ROTATION_PEERS_MAX)
 			return false;
-		eviction.chosen[n] = (struct chosen){
-		    host->name, .awaited = host->state < CTL_HOST_OTHER};
+		eviction.chosen[n] = (struct chosen){.name = host->name,
+		    .awaited = !known_hosts_is_mismatch(host->state)};
 		memcpy(eviction.chosen[n++].key, host->key, KX3_KEY_LEN);
 	}
 	eviction.nchosen = n;
 	return true;
 }
 
+/* Writes and signs an EVICT that marks all our passwords as stolen. */
+static void
+make_eviction(const struct ctl_evict *request, struct session_body *body)
+{
+	uint8_t *text = body->password;
+	uint8_t hash[KX3_KEY_LEN];
+
+	*body = (struct session_body){
+	    .kind = ROTATE_MESH_EVICT, .len = EVICT_NAMES};
+	memcpy(text, kx3_host_key(parent.kx3), KX3_KEY_LEN);
+	for (size_t i = 0; i < KX3_SLOTS_MAX; i++)
+		kx3_mark(parent.kx3, i, text + EVICT_MARKS + i * KX3_MARK_LEN);
+	for (size_t i = 0; i < request->count; i++) {
+		peername_put(request->names[i], text + body->len);
+		body->len += PEERNAME_LEN;
+	}
+	eviction_hash(body, hash);
+	kx3_sign(parent.kx3, hash, text + EVICT_SIGNATURE);
+}
+
 void
 eviction_handle(void *arg, struct imsg *imsg)
 {
 	const struct ctl_evict *request = imsg->data;
-	struct session_body *own = &eviction.own;
-	uint8_t hash[KX3_KEY_LEN];
 	struct reason why;
+	bool can_lead;
 
 	reason_set(&why, check_request(request));
-	if (why.cause == CAUSE_NONE &&
-	    keyring_may_generate(
-		passwords_keyring(passwords_kind_of_v3()), &why) &&
-	    request->count > 0 && !choose_hosts(request))
-		reason_set(&why, CAUSE_EVICT_MANY);
+	can_lead = why.cause == CAUSE_NONE &&
+	    keyring_may_generate(version3_keyring(), &why);
 	/* A request without names only asks whether we could evict. */
-	if (why.cause != CAUSE_NONE || request->count == 0) {
+	if (!can_lead || request->count == 0) {
 		parent_answer_id(imsg->hdr.id, &why);
 		return;
 	}
-	*own = (struct session_body){
-	    .kind = ROTATE_MESH_EVICT, .len = EVICT_NAMES};
-	memcpy(own->password, kx3_host_key(parent.kx3), KX3_KEY_LEN);
-	for (size_t i = 0; i < KX3_SLOTS_MAX; i++)
-		kx3_mark(parent.kx3, i,
-		    own->password + EVICT_MARKS + i * KX3_MARK_LEN);
-	for (size_t i = 0; i < request->count; i++, own->len += PEERNAME_LEN)
-		peername_put(request->names[i], own->password + own->len);
-	eviction_hash(own, hash);
-	kx3_sign(parent.kx3, hash, own->password + EVICT_SIGNATURE);
+	if (!choose_hosts(request)) {
+		parent_answer_id(imsg->hdr.id, REASON(EVICT_MANY));
+		return;
+	}
+	make_eviction(request, &eviction.own);
 	rotation_driver_take_over(imsg->hdr.id);
 	eviction.phase = ABORTING;
-	obey(own, true);
+	obey(&eviction.own, LED_HERE);
 	if (eviction.timer == NULL)
 		eviction.timer = timer_new(parent.base, lead, NULL);
 	lead(-1, 0, NULL);

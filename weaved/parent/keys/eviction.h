@@ -41,7 +41,7 @@ void eviction_on_connect(struct session *session);
 /* Returns true while this host leads an eviction. */
 bool eviction_leading(void);
 /* Returns true while the eviction is still ending an earlier rotation. */
-bool eviction_prepares(void);
+bool eviction_ends_old_rotation(void);
 /* Lists the hosts that the eviction's rotations have to reach. */
 size_t eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX]);
 /* These two return false if an eviction forbids this message of a rotation. */

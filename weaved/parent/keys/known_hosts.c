@@ -1,6 +1,6 @@
 /*
  * A host's "pin" is the first key that it has proved. Each known host has one
- * of these states (CTL_HOST_*), and comparisons rely on their order:
+ * of these states (CTL_HOST_*):
  *
  *    state     pin   meaning
  *    OWN       no    0; in hosts.all, a free entry
@@ -41,6 +41,12 @@
 #define STOLEN_GRACE 15000
 #define CLOCK_MS 10000 /* time between two checks of the clock, ms */
 #define CLOCK_STEP 3 /* smaller clock changes may be rounding, s */
+/*
+ * The upper half of a pin's serial identifies the run of the daemon. The lower
+ * half counts the pins of that run, and is 0 for a pin loaded from the file.
+ */
+#define SERIAL_RUN_SHIFT 32
+#define SERIAL_COUNT_MASK UINT32_MAX
 #define EARLIEST 1735689600 /* 2025-01-01; weaved pinned no key before that */
 
 static struct {
@@ -58,12 +64,15 @@ static struct {
 } hosts;
 static const uint8_t no_key[KX3_KEY_LEN];
 
-static bool has_pin(const struct ctl_host *);
 static struct ctl_host *find_host(uint64_t);
 static void announce_eviction(const struct ctl_host *, bool);
+static struct ctl_host *oldest_replaceable(void);
 static struct ctl_host *add_host(uint64_t);
+static void remove_gone(size_t);
 static void add_gone(const struct ctl_host *);
 static bool load_own_key(bool *);
+static void print_host(FILE *, const struct ctl_host *);
+static void print_file(FILE *);
 static void follow_clock(void);
 static void on_clock(evutil_socket_t, short, void *);
 static void pin(struct ctl_host *, const uint8_t *);
@@ -73,16 +82,35 @@ static void end_grace(evutil_socket_t, short, void *);
 static void begin_grace(void);
 static void refuse_revoked(void);
 static bool unhex(void *, size_t, const char *);
+static bool parse_key(const char *, struct ctl_host *);
+static bool load_line(const char *, size_t *);
 static void update_key_warning(const struct ctl_host *);
+static enum ctl_host_state state_shown_by(const struct session *);
+static bool must_prove_pin(const struct session *);
+static void pin_first_key(struct ctl_host *, const uint8_t *);
+static void update_state(
+    struct ctl_host *, const struct session *, enum ctl_host_state);
+static void keep_first_nickname(struct ctl_host *, const char *);
+static void refuse_version2(void);
 static void refuse_session(struct session *);
 static bool has_mark(const struct marks *, const uint8_t *);
 static void forget_host(uint64_t, struct reason *);
+static void list_own_host(struct pipe *, uint32_t);
+static void list_page(struct pipe *, uint32_t, uint64_t);
+static void list_gone(struct pipe *, uint32_t);
 
-/* All states from CTL_HOST_UNSEEN on have a pinned key. */
-static bool
-has_pin(const struct ctl_host *host)
+bool
+known_hosts_is_mismatch(enum ctl_host_state state)
 {
-	return host != NULL && host->state >= CTL_HOST_UNSEEN;
+	return state == CTL_HOST_OTHER || state == CTL_HOST_NONE;
+}
+
+bool
+known_hosts_has_pin(const struct ctl_host *host)
+{
+	return host != NULL &&
+	    (host->state == CTL_HOST_UNSEEN || host->state == CTL_HOST_SAME ||
+		known_hosts_is_mismatch(host->state));
 }
 
 /* Finds the host with this peer ID, or a free slot if "name" is 0. */
@@ -117,27 +145,47 @@ known_hosts_announce(void)
 }
 
 /*
- * Adds a host. If the table is full, replaces the oldest host that is not a
- * member. With strict-keys it never replaces a host that has a pinned key,
- * because any member can fill the table. Returns NULL if no entry can be
- * replaced.
+ * Returns the oldest host that is not a member, or NULL. With strict-keys it
+ * skips hosts that have a pin, because any member can fill the table.
  */
+static struct ctl_host *
+oldest_replaceable(void)
+{
+	struct ctl_host *oldest = NULL;
+
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
+		struct ctl_host *host = &hosts.all[i];
+
+		if (parent.conf->set.strict_keys && known_hosts_has_pin(host))
+			continue;
+		if ((oldest == NULL || host->since < oldest->since) &&
+		    !members_has(host->name))
+			oldest = host;
+	}
+	return oldest;
+}
+
+/* Returns NULL if the table is full and no entry can be replaced. */
 static struct ctl_host *
 add_host(uint64_t name)
 {
 	struct ctl_host *entry = find_host(0);
-	bool full = entry == NULL;
 
-	for (size_t i = 0; full && i < CTL_HOSTS_MAX; i++)
-		if ((entry == NULL || hosts.all[i].since < entry->since) &&
-		    !(parent.conf->set.strict_keys && has_pin(&hosts.all[i])) &&
-		    !members_has(hosts.all[i].name))
-			entry = &hosts.all[i];
+	if (entry == NULL)
+		entry = oldest_replaceable();
 	if (entry == NULL)
 		return NULL;
 	announce_eviction(entry, false);
 	*entry = (struct ctl_host){.name = name};
 	return entry;
+}
+
+static void
+remove_gone(size_t index)
+{
+	hosts.ngone--;
+	memmove(hosts.gone + index, hosts.gone + index + 1,
+	    (hosts.ngone - index) * sizeof(hosts.gone[0]));
 }
 
 /*
@@ -155,11 +203,10 @@ add_gone(const struct ctl_host *host)
 	memcpy(entry.nickname, host->nickname, sizeof(entry.nickname));
 	while (i < hosts.ngone && hosts.gone[i].name != entry.name)
 		i++;
-	if (i == CTL_HOSTS_PAGE)
-		i = 0;
 	if (i < hosts.ngone)
-		memmove(hosts.gone + i, hosts.gone + i + 1,
-		    (--hosts.ngone - i) * sizeof(entry));
+		remove_gone(i);
+	else if (hosts.ngone == CTL_HOSTS_PAGE)
+		remove_gone(0);
 	hosts.gone[hosts.ngone++] = entry;
 }
 
@@ -172,8 +219,8 @@ add_gone(const struct ctl_host *host)
 static void
 follow_clock(void)
 {
-	time_t now = time(NULL),
-	       booted = now - (time_t)(prev_password_now() / 1000);
+	time_t now = time(NULL);
+	time_t booted = now - (time_t)(prev_password_now() / 1000);
 	time_t step = booted - hosts.booted;
 
 	if (step > -CLOCK_STEP && step < CLOCK_STEP)
@@ -184,11 +231,7 @@ follow_clock(void)
 
 		if (host->name == 0)
 			continue;
-		/*
-		 * The lower half of a serial is 0 for a pin loaded from the
-		 * file.
-		 */
-		if ((uint32_t)host->serial != 0)
+		if ((host->serial & SERIAL_COUNT_MASK) != 0) /* of this run */
 			host->since += step;
 		else if (host->since < EARLIEST && now >= EARLIEST)
 			host->since = now;
@@ -286,7 +329,7 @@ void
 known_hosts_end_revoked(void)
 {
 	refuse_revoked();
-	refuse_session(NULL);
+	refuse_version2();
 	begin_grace();
 }
 
@@ -297,58 +340,75 @@ unhex(void *bytes, size_t len, const char *text)
 	    sodium_hex2bin(bytes, len, text, 2 * len, NULL, NULL, NULL) == 0;
 }
 
+/* Sets state and key from the field KEY. Returns false if it is invalid. */
+static bool
+parse_key(const char *text, struct ctl_host *host)
+{
+	if (strcmp(text, "none") == 0)
+		host->state = CTL_HOST_KEYLESS;
+	else if (strcmp(text, "evicted") == 0)
+		host->state = CTL_HOST_EVICTED;
+	else if (unhex(host->key, KX3_KEY_LEN, text) &&
+	    !sodium_is_zero(host->key, KX3_KEY_LEN))
+		host->state = CTL_HOST_UNSEEN;
+	else
+		return false;
+	return true;
+}
+
+/*
+ * Loads one line of the file; *nhosts counts the used entries of hosts.all.
+ * Returns false if the line is damaged or does not fit.
+ */
+static bool
+load_line(const char *line, size_t *nhosts)
+{
+	struct ctl_host host = {.serial = hosts.serial};
+	char name[32], key[80];
+	struct marks stolen;
+	long long since;
+	int fields = sscanf(line, "%31s %79s %18lld %47[!-~]", name, key,
+	    &since, host.nickname);
+
+	if (fields == 2 && strcmp(name, "stolen") == 0 &&
+	    unhex(&stolen, sizeof(stolen), key)) {
+		hosts.stolen = stolen;
+		return true;
+	}
+	if (sscanf(line, "gone %31s %47[!-~]", name, host.nickname) == 2 &&
+	    peername_parse(name, &host.name)) {
+		add_gone(&host);
+		return true;
+	}
+	/* The line describes a peer. Its fourth field is optional. */
+	if (fields < 3 || !parse_key(key, &host) ||
+	    !peername_parse(name, &host.name))
+		return false;
+	if (*nhosts == CTL_HOSTS_MAX || find_host(host.name) != NULL)
+		return false;
+	host.since = since;
+	hosts.all[(*nhosts)++] = host;
+	return true;
+}
+
 void
 known_hosts_read(FILE *file)
 {
-	char line[256], name[32], key[80];
-	struct marks stolen = {0};
-	long long since;
+	char line[256];
+	size_t nhosts = 0;
 
 	/* Clear only used slots, so that untouched pages stay unallocated. */
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
 		if (hosts.all[i].name != 0)
 			hosts.all[i] = (struct ctl_host){0};
 	hosts.ngone = 0;
-	hosts.stolen = stolen;
-	hosts.booted =
-	    -CLOCK_STEP; /* so that follow_clock() checks the dates */
-	/* The upper half of each serial identifies this run of the daemon. */
-	hosts.serial = (uint64_t)randombytes_random() << 32;
-	for (size_t n = 0; file != NULL && fgets(line, sizeof(line), file);) {
-		struct ctl_host host = {.serial = hosts.serial};
-		int fields = sscanf(line, "%31s %79s %18lld %47[!-~]", name,
-		    key, &since, host.nickname);
-
-		if (fields == 2 && strcmp(name, "stolen") == 0 &&
-		    unhex(&stolen, sizeof(stolen), key)) {
-			hosts.stolen = stolen;
-			continue;
-		}
-		if (sscanf(line, "gone %31s %47[!-~]", name, host.nickname) ==
-			2 &&
-		    peername_parse(name, &host.name)) {
-			add_gone(&host);
-			continue;
-		}
-		if (fields >= 3 && strcmp(key, "none") == 0)
-			host.state = CTL_HOST_KEYLESS;
-		else if (fields >= 3 && strcmp(key, "evicted") == 0)
-			host.state = CTL_HOST_EVICTED;
-		else if (fields >= 3 && unhex(host.key, KX3_KEY_LEN, key) &&
-		    !sodium_is_zero(host.key, KX3_KEY_LEN))
-			host.state = CTL_HOST_UNSEEN;
-		/*
-		 * The state is still CTL_HOST_OWN (0) if the key was invalid.
-		 */
-		if (host.state == CTL_HOST_OWN || n == CTL_HOSTS_MAX ||
-		    !peername_parse(name, &host.name) ||
-		    find_host(host.name) != NULL)
+	hosts.stolen = (struct marks){0};
+	/* An impossible time makes the next follow_clock() check all dates. */
+	hosts.booted = -CLOCK_STEP;
+	hosts.serial = (uint64_t)randombytes_random() << SERIAL_RUN_SHIFT;
+	while (file != NULL && fgets(line, sizeof(line), file) != NULL)
+		if (!load_line(line, &nhosts))
 			log_warn("ignored a damaged line among the saved keys");
-		else {
-			host.since = since;
-			hosts.all[n++] = host;
-		}
-	}
 }
 
 /*
@@ -406,13 +466,46 @@ known_hosts_start(void)
 	finding_set(&new_key, &warning);
 }
 
+static void
+print_host(FILE *out, const struct ctl_host *host)
+{
+	char name[PEERNAME_STRLEN], hex[2 * KX3_KEY_LEN + 1];
+	const char *key = "none";
+
+	if (known_hosts_has_pin(host))
+		key = sodium_bin2hex(hex, sizeof(hex), host->key, KX3_KEY_LEN);
+	else if (host->state == CTL_HOST_EVICTED)
+		key = "evicted";
+	fprintf(out, "%s %s %lld %s\n", peername_format(host->name, name), key,
+	    (long long)host->since, host->nickname);
+}
+
+static void
+print_file(FILE *out)
+{
+	char name[PEERNAME_STRLEN], hex[2 * sizeof(hosts.stolen) + 1];
+
+	if (known_hosts_pinned_only())
+		fprintf(out, "stolen %s\n",
+		    sodium_bin2hex(hex, sizeof(hex),
+			(const uint8_t *)&hosts.stolen, sizeof(hosts.stolen)));
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (hosts.all[i].name != 0)
+			print_host(out, &hosts.all[i]);
+	for (size_t i = 0; i < hosts.ngone; i++)
+		fprintf(out, "gone %s %s\n",
+		    peername_format(hosts.gone[i].name, name),
+		    hosts.gone[i].nickname);
+}
+
 bool
 known_hosts_save(void)
 {
 	static struct log_problem problem;
-	char *text = NULL, name[PEERNAME_STRLEN], hex[2 * KX3_KEY_LEN + 1];
+	char *text = NULL;
 	size_t len = 0;
 	FILE *out;
+	bool saved;
 	int error;
 
 	follow_clock();
@@ -420,38 +513,19 @@ known_hosts_save(void)
 		return true;
 	if ((out = open_memstream(&text, &len)) == NULL)
 		return false;
-	if (known_hosts_pinned_only())
-		fprintf(out, "stolen %s\n",
-		    sodium_bin2hex(hex, sizeof(hex),
-			(const uint8_t *)&hosts.stolen, sizeof(hosts.stolen)));
-	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
-		const struct ctl_host *host = &hosts.all[i];
-
-		if (host->name == 0)
-			continue;
-		sodium_bin2hex(hex, sizeof(hex), host->key, KX3_KEY_LEN);
-		fprintf(out, "%s %s %lld %s\n",
-		    peername_format(host->name, name),
-		    has_pin(host)                         ? hex
-			: host->state == CTL_HOST_EVICTED ? "evicted"
-							  : "none",
-		    (long long)host->since, host->nickname);
-	}
-	for (size_t i = 0; i < hosts.ngone; i++)
-		fprintf(out, "gone %s %s\n",
-		    peername_format(hosts.gone[i].name, name),
-		    hosts.gone[i].nickname);
-	hosts.changed = fclose(out) == EOF ||
-	    state_save_hosts(parent.state, text, len) == -1;
+	print_file(out);
+	saved = fclose(out) != EOF &&
+	    state_save_hosts(parent.state, text, len) != -1;
 	error = errno;
 	free(text);
-	if (hosts.changed)
+	hosts.changed = !saved;
+	if (saved)
+		log_solved(&problem);
+	else
 		log_problem(&problem, "cannot save the keys of the peers: %s",
 		    strerror(error));
-	else
-		log_solved(&problem);
 	errno = error;
-	return !hosts.changed;
+	return saved;
 }
 
 const struct ctl_host *
@@ -463,13 +537,12 @@ known_hosts_at(size_t slot)
 bool
 known_hosts_serial_valid(uint64_t serial)
 {
-	return serial >> 32 == hosts.serial >> 32;
+	return serial >> SERIAL_RUN_SHIFT == hosts.serial >> SERIAL_RUN_SHIFT;
 }
 
 /*
- * Updates the warning about a changed or missing host key, which the states
- * from CTL_HOST_OTHER on mean. It names "host" if that is affected, otherwise
- * any other affected host.
+ * Updates the warning about a changed or missing host key. The warning names
+ * "host" if that host is affected, otherwise any other affected host.
  */
 static void
 update_key_warning(const struct ctl_host *host)
@@ -479,10 +552,10 @@ update_key_warning(const struct ctl_host *host)
 	struct reason warning = {0};
 
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (host->state < CTL_HOST_OTHER)
+		if (!known_hosts_is_mismatch(host->state))
 			host = &hosts.all[i];
 	peername_format(host->name, name);
-	if (host->state >= CTL_HOST_OTHER)
+	if (known_hosts_is_mismatch(host->state))
 		reason_set_detail(&warning, CAUSE_KEY_CHANGED, "%s(%s)\t%s\t%s",
 		    name, host->nickname,
 		    host->state == CTL_HOST_OTHER ? "another key" : "no key",
@@ -495,8 +568,69 @@ known_hosts_proved(const struct session *session)
 {
 	const struct ctl_host *host = find_host(session->peer);
 
-	return has_pin(host) &&
+	return known_hosts_has_pin(host) &&
 	    memcmp(host->key, session->key, KX3_KEY_LEN) == 0;
+}
+
+/* Returns the state that this session would give a host that has a pin. */
+static enum ctl_host_state
+state_shown_by(const struct session *session)
+{
+	if (known_hosts_proved(session))
+		return CTL_HOST_SAME;
+	return sodium_is_zero(session->key, KX3_KEY_LEN) ? CTL_HOST_NONE
+							 : CTL_HOST_OTHER;
+}
+
+/*
+ * The grace period counts, too, because a handshake with a stolen password can
+ * complete after the password's mark was removed.
+ */
+static bool
+must_prove_pin(const struct session *session)
+{
+	return known_hosts_pinned_only() ||
+	    (hosts.in_grace && !passwords_accepts(session->keys.serial));
+}
+
+/* Trust on first use. A keyless host that stays keyless keeps its entry. */
+static void
+pin_first_key(struct ctl_host *host, const uint8_t *key)
+{
+	if (host->state == CTL_HOST_KEYLESS && sodium_is_zero(key, KX3_KEY_LEN))
+		return;
+	host->nickname[0] = '\0';
+	pin(host, key);
+}
+
+/* An impostor changes nothing while the real host is connected. */
+static void
+update_state(struct ctl_host *host, const struct session *session,
+    enum ctl_host_state shown)
+{
+	if (shown == host->state)
+		return;
+	if (!session->up &&
+	    sessions_of_peer(parent.sessions, host->name) != NULL)
+		return;
+	host->state = shown;
+	update_key_warning(host);
+}
+
+/* Replaces characters that the file cannot hold by "?". */
+static void
+keep_first_nickname(struct ctl_host *host, const char *nickname)
+{
+	size_t len;
+
+	if (nickname == NULL || *nickname == '\0' || *host->nickname != '\0')
+		return;
+	len = strnlen(nickname, CTL_HOST_NICKNAME_MAX - 1);
+	for (size_t i = 0; i < len; i++)
+		host->nickname[i] =
+		    nickname[i] > ' ' && nickname[i] <= '~' ? nickname[i] : '?';
+	host->nickname[len] = '\0';
+	save_soon();
 }
 
 /*
@@ -513,67 +647,45 @@ known_hosts_proved(const struct session *session)
 bool
 known_hosts_admit(const struct session *session, const char *nickname)
 {
-	bool keyless = sodium_is_zero(session->key, KX3_KEY_LEN);
-	bool strict = parent.conf->set.strict_keys;
+	const bool strict = parent.conf->set.strict_keys;
+	const enum ctl_host_state shown = state_shown_by(session);
 	struct ctl_host *host = find_host(session->peer);
-	enum ctl_host_state state = keyless ? CTL_HOST_NONE : CTL_HOST_OTHER;
 
-	if (known_hosts_proved(session))
-		state = CTL_HOST_SAME;
-	/*
-	 * A handshake with a stolen password can complete after the password's
-	 * mark was removed.
-	 */
-	if (state != CTL_HOST_SAME &&
-	    (known_hosts_pinned_only() ||
-		(hosts.in_grace && !passwords_accepts(session->keys.serial))))
+	if (shown != CTL_HOST_SAME && must_prove_pin(session))
 		return false;
-	if (session->peer == 0 ||
-	    (host == NULL && (host = add_host(session->peer)) == NULL))
+	if (session->peer == 0)
 		return !strict;
-	/* Trust on first use: pin the key that the peer shows. */
-	if (!has_pin(host)) {
-		if (!keyless || host->state != CTL_HOST_KEYLESS) {
-			host->nickname[0] = '\0';
-			pin(host, session->key);
-		}
-		state = host->state;
-	}
-	/* An impostor changes nothing while the real host is connected. */
-	if (state != host->state &&
-	    (session->up ||
-		sessions_of_peer(parent.sessions, host->name) == NULL)) {
-		host->state = state;
-		update_key_warning(host);
-	}
-	if (state >= CTL_HOST_OTHER)
+	if (host == NULL)
+		host = add_host(session->peer);
+	if (host == NULL)
 		return !strict;
-	/* Keep the first nickname, made safe for the file. */
-	if (nickname == NULL || *nickname == '\0' || *host->nickname != '\0')
-		return true;
-	for (size_t i = 0; i + 1 < CTL_HOST_NICKNAME_MAX && nickname[i] != 0;
-	    i++) {
-		host->nickname[i] =
-		    nickname[i] > ' ' && nickname[i] <= '~' ? nickname[i] : '?';
-		host->nickname[i + 1] = '\0';
-	}
-	save_soon();
+	if (known_hosts_has_pin(host)) {
+		update_state(host, session, shown);
+		if (known_hosts_is_mismatch(shown))
+			return !strict;
+	} else
+		pin_first_key(host, session->key);
+	keep_first_nickname(host, nickname);
 	return true;
 }
 
-/*
- * Ends a session. NULL stands for all connections of version 2, which prove no
- * key.
- */
+/* Ends all connections of version 2, which prove no key. */
+static void
+refuse_version2(void)
+{
+	const struct imsg_session no_session = {0};
+
+	spawn_send(parent.procs[PROC_ENGINE], IMSG_SESSION_REFUSED, 0, -1,
+	    &no_session, sizeof(no_session));
+}
+
 static void
 refuse_session(struct session *session)
 {
-	const struct imsg_session message = {session == NULL ? 0 : session->id};
+	const struct imsg_session message = {session->id};
 
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_SESSION_REFUSED, 0, -1,
 	    &message, sizeof(message));
-	if (session == NULL)
-		return;
 	session->up = false;
 	rotation_driver_peer_changed(session);
 	session_end(session);
@@ -588,14 +700,14 @@ known_hosts_sweep(void)
 		if (!known_hosts_admit(session, NULL))
 			refuse_session(session);
 	if (known_hosts_pinned_only() && parent.engine_started)
-		refuse_session(NULL);
+		refuse_version2();
 }
 
 bool
 known_hosts_pinned(const uint8_t key[KX3_KEY_LEN])
 {
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (has_pin(&hosts.all[i]) &&
+		if (known_hosts_has_pin(&hosts.all[i]) &&
 		    memcmp(hosts.all[i].key, key, KX3_KEY_LEN) == 0)
 			return true;
 	return false;
@@ -635,7 +747,7 @@ known_hosts_left(const struct session *session)
 	 * connected and escape it.
 	 */
 	if (host == NULL || known_hosts_pinned_only() ||
-	    (has_pin(host) && !known_hosts_proved(session)))
+	    (known_hosts_has_pin(host) && !known_hosts_proved(session)))
 		return;
 	add_gone(host);
 	*host = (struct ctl_host){0};
@@ -647,10 +759,13 @@ bool
 known_hosts_evict(uint64_t name, bool record)
 {
 	struct ctl_host *host = find_host(name);
-	bool had = has_pin(host);
+	bool had_pin = known_hosts_has_pin(host);
 
-	if (name == 0 || (host != NULL && host->state == CTL_HOST_EVICTED) ||
-	    (host == NULL && (!record || (host = add_host(name)) == NULL)))
+	if (name == 0)
+		return false;
+	if (host == NULL && record)
+		host = add_host(name);
+	if (host == NULL || host->state == CTL_HOST_EVICTED)
 		return false;
 	pin(host, no_key);
 	host->state = CTL_HOST_EVICTED;
@@ -659,7 +774,7 @@ known_hosts_evict(uint64_t name, bool record)
 	/* Later rotations must not wait for this peer. */
 	members_left(name);
 	members_peer_up(name, false);
-	return had;
+	return had_pin;
 }
 
 static bool
@@ -702,20 +817,26 @@ known_hosts_mark(const struct marks *marks)
 	uint8_t mark[KX3_MARK_LEN];
 	bool changed = false;
 
-	for (size_t i = 0; i < KX3_SLOTS_MAX; i++)
-		if (kx3_mark(parent.kx3, i, mark) &&
-		    (has_mark(marks, mark) || has_mark(&hosts.stolen, mark))) {
-			changed |= !has_mark(&hosts.stolen, mark);
-			memcpy(stolen.of[i], mark, sizeof(mark));
-		}
+	for (size_t i = 0; i < KX3_SLOTS_MAX; i++) {
+		bool was_marked;
+
+		if (!kx3_mark(parent.kx3, i, mark))
+			continue;
+		was_marked = has_mark(&hosts.stolen, mark);
+		if (!was_marked && !has_mark(marks, mark))
+			continue;
+		memcpy(stolen.of[i], mark, sizeof(mark));
+		if (!was_marked)
+			changed = true;
+	}
 	hosts.stolen = stolen;
-	hosts.changed |= changed;
+	if (changed)
+		hosts.changed = true;
 	finding_set(&unfinished,
 	    known_hosts_pinned_only() ? REASON(PASSWORD_STOLEN) : REASON(NONE));
 	return changed;
 }
 
-/* Returns true while one of our passwords is marked as stolen. */
 bool
 known_hosts_pinned_only(void)
 {
@@ -784,17 +905,51 @@ known_hosts_remove(uint64_t name, bool verified)
 {
 	const struct settings *set = &parent.conf->set;
 	const struct ctl_host *host = find_host(name);
+	const bool peers_may_remove_keys =
+	    !set->strict_keys && set->mesh_rotation && set->nleaders == 0;
 	struct reason why = {0};
 
 	if (name == 0 || host == NULL || host->state == CTL_HOST_EVICTED)
 		return 0;
 	if (sessions_of_peer(parent.sessions, name) != NULL)
 		return CTL_REMOVAL_ALIVE;
-	if (!verified || set->strict_keys || !set->mesh_rotation ||
-	    set->nleaders > 0 || known_hosts_pinned_only())
+	if (!verified || !peers_may_remove_keys || known_hosts_pinned_only())
 		return CTL_REMOVAL_KEY;
 	forget_host(name, &why);
 	return why.cause == CAUSE_NONE ? 0 : CTL_REMOVAL_UNSAVED;
+}
+
+static void
+list_own_host(struct pipe *pipe, uint32_t id)
+{
+	struct ctl_host row = {.name = parent.name, .serial = hosts.serial};
+
+	memcpy(row.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
+	strlcpy(row.nickname, parent.conf->set.nickname, sizeof(row.nickname));
+	pipe_row(pipe, id, CTL_HOST, &row, sizeof(row));
+}
+
+static void
+list_page(struct pipe *pipe, uint32_t id, uint64_t from)
+{
+	if (from == 0)
+		list_own_host(pipe, id);
+	for (uint64_t i = from; i < CTL_HOSTS_MAX && i < from + CTL_HOSTS_PAGE;
+	    i++) {
+		struct ctl_host row = hosts.all[i];
+
+		row.slot = (uint32_t)i;
+		if (row.name != 0)
+			pipe_row(pipe, id, CTL_HOST, &row, sizeof(row));
+	}
+}
+
+static void
+list_gone(struct pipe *pipe, uint32_t id)
+{
+	for (size_t i = 0; i < hosts.ngone; i++)
+		pipe_row(
+		    pipe, id, CTL_HOST, &hosts.gone[i], sizeof(hosts.gone[i]));
 }
 
 /*
@@ -805,30 +960,16 @@ void
 known_hosts_handle(void *control, struct imsg *imsg)
 {
 	const struct ctl_hosts *request = imsg->data;
-	struct ctl_host row = {.name = parent.name, .serial = hosts.serial};
 	struct pipe *pipe = spawn_pipe(control);
 	struct reason why = {0};
 
 	follow_clock();
-	memcpy(row.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
-	strlcpy(row.nickname, parent.conf->set.nickname, sizeof(row.nickname));
 	if (request->forget != 0) {
 		forget_host(request->forget, &why);
 		parent_send_conf(); /* makes the engine dial immediately */
-	} else if (request->from == 0)
-		pipe_row(pipe, imsg->hdr.id, CTL_HOST, &row, sizeof(row));
-	for (uint64_t i = request->from; request->forget == 0 &&
-	    i < CTL_HOSTS_MAX && i < request->from + CTL_HOSTS_PAGE;
-	    i++) {
-		row = hosts.all[i];
-		row.slot = (uint32_t)i;
-		if (row.name != 0)
-			pipe_row(
-			    pipe, imsg->hdr.id, CTL_HOST, &row, sizeof(row));
-	}
-	for (size_t i = 0; request->from == CTL_HOSTS_MAX && i < hosts.ngone;
-	    i++)
-		pipe_row(
-		    pipe, imsg->hdr.id, CTL_HOST, &hosts.gone[i], sizeof(row));
+	} else
+		list_page(pipe, imsg->hdr.id, request->from);
+	if (request->from == CTL_HOSTS_MAX)
+		list_gone(pipe, imsg->hdr.id);
 	parent_answer_id(imsg->hdr.id, &why);
 }

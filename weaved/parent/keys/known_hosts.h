@@ -28,6 +28,10 @@ bool known_hosts_save(void);
 void known_hosts_announce(void);
 /* Returns the host in this slot. Its "name" is 0 if the slot is free. */
 const struct ctl_host *known_hosts_at(size_t slot);
+/* Returns true if the host has a pinned key. "host" may be NULL. */
+bool known_hosts_has_pin(const struct ctl_host *host);
+/* Returns true for the states in which a peer did not prove its pinned key. */
+bool known_hosts_is_mismatch(enum ctl_host_state state);
 /*
  * Returns false if this serial (struct ctl_host) is from an earlier run of the
  * daemon.
@@ -81,6 +85,10 @@ bool known_hosts_is_stolen(size_t slot, const struct marks *marks);
  * ours.
  */
 bool known_hosts_mark(const struct marks *marks);
+/*
+ * Returns true while one of our passwords is marked as stolen, so that only
+ * peers with their pinned key may connect.
+ */
 bool known_hosts_pinned_only(void);
 /* Call this when the accepted passwords have changed. */
 void known_hosts_passwords_changed(void);

@@ -23,11 +23,15 @@
  * save updates the times when the peers were last connected
  */
 #define SAVE_EVERY_MS 3600000
-/*
- * Length of an entry in the message MISSING: the peer ID, and two bytes with
- * the minutes since that peer was last connected.
- */
-#define MISSING_LEN (PEERNAME_LEN + 2)
+/* The engine gives shortcuts addresses in 100::/16; these are the 16 bits. */
+#define SHORTCUT_PREFIX 0x0100
+#define MINUTE_SECONDS 60
+
+/* An entry in the message MISSING. */
+struct missing_entry {
+	uint8_t peer[PEERNAME_LEN];
+	uint8_t minutes[2]; /* since the peer was last connected; big-endian */
+};
 
 /*
  * A peer that we know because the engine reported it, because we had a session
@@ -72,6 +76,8 @@ static bool is_remembered(const struct known *, time_t);
 static void save_known(bool);
 static void on_save_timer(evutil_socket_t, short, void *);
 static void save_soon(void);
+static uint16_t minutes_absent(const struct known *, time_t);
+static void merge_missing(const struct missing_entry *);
 
 void
 members_start(void)
@@ -197,8 +203,8 @@ members_handle_part(void *arg, struct imsg *imsg)
 		 * Weave routers take no part in rotations, because they cannot
 		 * change their password without a restart.
 		 */
-		known->listed = message->peers[i].version != 2 && !known->left;
 		known->is_weave_net = message->peers[i].version == 2;
+		known->listed = !known->is_weave_net && !known->left;
 		strlcpy(known->nickname, message->peers[i].nickname,
 		    sizeof(known->nickname));
 	}
@@ -254,14 +260,11 @@ members_left(uint64_t name)
 		save_known(false);
 }
 
-/*
- * Recognises a shortcut by its address, which the engine takes from 100::/16.
- */
 void
 members_on_connect(struct session *session)
 {
 	known_find_or_add(session->peer)->via_shortcut =
-	    be16dec(session->addr.bytes) == 0x0100;
+	    be16dec(session->addr.bytes) == SHORTCUT_PREFIX;
 	members_send(session);
 }
 
@@ -269,6 +272,14 @@ members_on_connect(struct session *session)
  * Ages are rounded up, so that peers cannot keep an entry alive by echoing it
  * to each other.
  */
+static uint16_t
+minutes_absent(const struct known *known, time_t now)
+{
+	if (known->last_peer_time >= now)
+		return 1;
+	return (uint16_t)((now - known->last_peer_time) / MINUTE_SECONDS + 1);
+}
+
 void
 members_send(struct session *to)
 {
@@ -278,46 +289,49 @@ members_send(struct session *to)
 	for (size_t i = 0;
 	    i < members.nknown && body.len < sizeof(body.password); i++) {
 		const struct known *known = &members.known[i];
-		uint8_t *entry = body.password + body.len;
+		struct missing_entry *entry =
+		    (void *)(body.password + body.len);
 
 		if (known->up || known->via_shortcut ||
 		    known->name == to->peer || !is_remembered(known, now))
 			continue;
-		peername_put(known->name, entry);
-		be16enc(entry + PEERNAME_LEN,
-		    known->last_peer_time < now
-			? (uint16_t)((now - known->last_peer_time) / 60 + 1)
-			: 1);
-		body.len += MISSING_LEN;
+		peername_put(known->name, entry->peer);
+		be16enc(entry->minutes, minutes_absent(known, now));
+		body.len += sizeof(*entry);
 	}
 	if (body.len > 0)
 		rotation_driver_send(to, &body);
 }
 
-/*
- * Merges a peer's MISSING message. It never evicts one of our entries, and
- * never restores a host that has left.
- */
+/* Never restores a host that has left or was evicted. */
+static void
+merge_missing(const struct missing_entry *entry)
+{
+	const uint64_t name = peername_get(entry->peer);
+	const time_t age = MINUTE_SECONDS * (time_t)be16dec(entry->minutes);
+	struct known *known;
+
+	if (name == 0 || name == parent.name || age >= REMEMBER_SECONDS)
+		return;
+	known = known_find_or_add(name);
+	if (known->left_until_return ||
+	    known->last_peer_time >= time(NULL) - age)
+		return;
+	if (!known_hosts_record(name))
+		return;
+	known->last_peer_time = time(NULL) - age;
+	save_soon();
+}
+
+/* Stops when our list is full, so that a peer displaces none of our entries. */
 void
 members_recv(const struct session_body *missing)
 {
-	for (size_t at = 0; at + MISSING_LEN <= missing->len &&
-	    members.nknown < ROTATION_PEERS_MAX;
-	    at += MISSING_LEN) {
-		uint64_t name = peername_get(missing->password + at);
-		time_t age =
-		    60 * (time_t)be16dec(missing->password + at + PEERNAME_LEN);
-		struct known *known;
+	const struct missing_entry *entries = (const void *)missing->password;
+	const size_t n = missing->len / sizeof(*entries);
 
-		if (name == 0 || name == parent.name ||
-		    age >= REMEMBER_SECONDS ||
-		    (known = known_find_or_add(name))->left_until_return ||
-		    known->last_peer_time >= time(NULL) - age ||
-		    !known_hosts_record(name))
-			continue;
-		known->last_peer_time = time(NULL) - age;
-		save_soon();
-	}
+	for (size_t i = 0; i < n && members.nknown < ROTATION_PEERS_MAX; i++)
+		merge_missing(&entries[i]);
 }
 
 bool

@@ -28,16 +28,15 @@
 #include "weaved/parent/password/previous.h"
 #include "weaved/parent/password/placeholder.h"
 
+#define HOUR_MS 3600000
+
 static struct {
 	/* NULL if that password is not needed */
 	struct keyring *keyring[PASSWORD_KINDS];
 	/* saves passwords for the next daemon, or NULL if none are saved */
 	struct prev_password_file *previous[PASSWORD_KINDS];
-	/*
-	 * Serial of the latest password in slot 0 that a peer is known to have,
-	 * too, or 0. Unlike in passwords_accepts(), the peer has accepted it.
-	 */
-	uint32_t accepted[PASSWORD_KINDS];
+	/* serial of the latest password in slot 0 that a peer has, too, or 0 */
+	uint32_t peer_accepted[PASSWORD_KINDS];
 	/*
 	 * when this daemon stops accepting the old password that the previous
 	 * daemon left, ms of CLOCK_BOOTTIME
@@ -64,10 +63,17 @@ static struct {
 
 static bool needs_common(const struct conf *);
 static bool needs_hardened(const struct conf *);
+static void explain_no_password(const struct conf *, char[CONF_ERROR_MAX]);
+static bool refuse_placeholder(const struct passwords_read *, size_t,
+    const struct password *, struct reason *);
 static struct keyring *version3_keyring(void);
 static uint64_t written_at(const struct password_source *);
 static void load_keyring(struct passwords_read *, enum password_kind);
 static void save_for_restart(enum password_kind);
+static bool reload_copies(struct keyring *[PASSWORD_KINDS],
+    struct passwords_read *, const struct conf *, struct reason *,
+    struct reason *);
+static bool take_over_copies(struct keyring *[PASSWORD_KINDS]);
 static void add_to_history(const struct keyring *);
 static void apply(void);
 static void on_applied(void);
@@ -95,28 +101,38 @@ needs_hardened(const struct conf *conf)
 	    conf->set.protocol != CONF_PROTOCOL_WEAVE;
 }
 
+static void
+explain_no_password(const struct conf *conf, char error[CONF_ERROR_MAX])
+{
+	const char *commands = "run weavectl init or weavectl join, or ";
+	const char *variable = "set WEAVE_PASSWORD";
+
+	if (conf->set.kubernetes) {
+		commands = "";
+		variable =
+		    "create the Secret that the manifest names for WEAVE_PASSWORD";
+	}
+	snprintf(error, CONF_ERROR_MAX,
+	    "no password: %swrite one to %s (mode 0600), %s, or "
+	    "set encryption: none",
+	    commands, PASSWORD_PATH, variable);
+}
+
 bool
 passwords_read(const struct conf *conf, struct passwords_read *read,
     char error[CONF_ERROR_MAX])
 {
 	struct password_source *source = &read->source[PASSWORD_HARDENED];
-	const char *variable = conf->set.kubernetes
-	    ? "create the Secret that the manifest names for WEAVE_PASSWORD"
-	    : "set WEAVE_PASSWORD";
 
 	memset(read, 0, sizeof(*read));
-	if (needs_common(conf) &&
-	    (read->password[PASSWORD_COMMON] = password_load(
-		 conf, &read->source[PASSWORD_COMMON], error)) == NULL) {
-		if (error[0] == '\0')
-			snprintf(error, CONF_ERROR_MAX,
-			    "no password: %swrite one to %s (mode 0600), %s, or "
-			    "set encryption: none",
-			    conf->set.kubernetes
-				? ""
-				: "run weavectl init or weavectl join, or ",
-			    PASSWORD_PATH, variable);
-		return false;
+	if (needs_common(conf)) {
+		read->password[PASSWORD_COMMON] =
+		    password_load(conf, &read->source[PASSWORD_COMMON], error);
+		if (read->password[PASSWORD_COMMON] == NULL) {
+			if (error[0] == '\0')
+				explain_no_password(conf, error);
+			return false;
+		}
 	}
 	if (!needs_hardened(conf))
 		return true;
@@ -151,7 +167,7 @@ check_password(const struct password *password,
  * well-known placeholder and would replace a secret one.
  */
 static bool
-is_placeholder_downgrade(const struct passwords_read *read, size_t kind,
+refuse_placeholder(const struct passwords_read *read, size_t kind,
     const struct password *previous, struct reason *warning)
 {
 	const char *advice = password_is_placeholder(read->password[kind]);
@@ -246,7 +262,7 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 	last = entries[0].password != NULL ? entries[0].password
 					   : entries[1].password;
 	/* Go on with the last password instead of a placeholder. */
-	if (is_placeholder_downgrade(read, kind, last, &passwords.not_used))
+	if (refuse_placeholder(read, kind, last, &passwords.not_used))
 		**password = *last;
 	passwords.keyring[kind] = keyring_new(&read->source[kind], *password);
 	if (passwords.keyring[kind] == NULL)
@@ -254,13 +270,13 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 	old = prev_password_choose(entries, *password, prev_password_now(),
 	    &passwords.old_until[kind], &peer_accepted);
 	if (peer_accepted)
-		passwords.accepted[kind] =
+		passwords.peer_accepted[kind] =
 		    keyring_slot(passwords.keyring[kind], 0).serial;
 	if (old != NULL && keyring_accept_old(passwords.keyring[kind], old))
 		log_info("password changed: the old one is still accepted, "
 			 "until all peers have the new one, for at most %u "
 			 "h",
-		    (unsigned)(passwords_old_left(kind) / 3600000 + 1));
+		    (unsigned)(passwords_old_left(kind) / HOUR_MS + 1));
 	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
 		password_free(entries[i].password);
 }
@@ -280,7 +296,7 @@ save_for_restart(enum password_kind kind)
 
 	if (keyring == NULL || passwords.previous[kind] == NULL)
 		return;
-	if (passwords.accepted[kind] == keyring_slot(keyring, 0).serial)
+	if (passwords.peer_accepted[kind] == keyring_slot(keyring, 0).serial)
 		entries[0].password = password_copy(
 		    keyring_slot(passwords.keyring[kind], 0).password);
 	if ((old = keyring_old_held(keyring)) != NULL) {
@@ -297,9 +313,9 @@ void
 passwords_mark_accepted(uint32_t serial)
 {
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
-		if (serial != 0 && serial != passwords.accepted[i] &&
+		if (serial != 0 && serial != passwords.peer_accepted[i] &&
 		    serial == keyring_slot(passwords.keyring[i], 0).serial) {
-			passwords.accepted[i] = serial;
+			passwords.peer_accepted[i] = serial;
 			save_for_restart(i);
 		}
 }
@@ -321,50 +337,78 @@ passwords_start(struct passwords_read *read)
 	apply();
 }
 
+/*
+ * Fills next[] with reloaded copies of the keyrings. An entry stays NULL if its
+ * keyring is to remain as it is. Returns false on the first failure.
+ */
+static bool
+reload_copies(struct keyring *next[PASSWORD_KINDS], struct passwords_read *read,
+    const struct conf *conf, struct reason *not_used, struct reason *why)
+{
+	bool automatic = conf->set.password_reload == CONF_PASSWORD_ROTATE;
+
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
+		struct keyring *keyring = passwords.keyring[i];
+
+		if (keyring == NULL ||
+		    refuse_placeholder(
+			read, i, keyring_slot(keyring, 0).password, not_used))
+			continue;
+		if ((next[i] = keyring_copy(keyring, why)) == NULL)
+			return false;
+		if (!keyring_reload(next[i], &read->source[i],
+			read->password[i], automatic, proc_now(), why))
+			return false;
+	}
+	return true;
+}
+
+/* Replaces the keyrings by their copies. Returns true if any has changed. */
+static bool
+take_over_copies(struct keyring *next[PASSWORD_KINDS])
+{
+	bool changed = false;
+
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
+		if (next[i] == NULL)
+			continue;
+		if (keyring_found_finished(passwords.keyring[i], next[i]))
+			rotation_driver_finishing(i);
+		if (keyring_take_over(&passwords.keyring[i], next[i]))
+			changed = true;
+	}
+	return changed;
+}
+
 /* Reloads copies of the keyrings, and uses them only if all succeed. */
 bool
 passwords_reload(
     struct passwords_read *read, const struct conf *conf, struct reason *why)
 {
-	bool automatic = conf->set.password_reload == CONF_PASSWORD_ROTATE;
 	struct keyring *next[PASSWORD_KINDS] = {NULL};
-	bool done = true, changed = false;
 	struct reason not_used = {0};
+	bool changed;
 
 	if (rotation_driver_waits()) {
 		reason_set(why, CAUSE_ROTATION_RUNNING);
-		done = false;
+		passwords_free_read(read);
+		return false;
 	}
-	for (size_t i = 0; done && i < PASSWORD_KINDS; i++) {
-		if (passwords.keyring[i] == NULL ||
-		    is_placeholder_downgrade(read, i,
-			keyring_slot(passwords.keyring[i], 0).password,
-			&not_used))
-			continue;
-		next[i] = keyring_copy(passwords.keyring[i], why);
-		done = next[i] != NULL &&
-		    keyring_reload(next[i], &read->source[i], read->password[i],
-			automatic, proc_now(), why);
-	}
-	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		if (!done || next[i] == NULL) {
+	if (!reload_copies(next, read, conf, &not_used, why)) {
+		for (size_t i = 0; i < PASSWORD_KINDS; i++)
 			keyring_free(next[i]);
-			continue;
-		}
-		if (keyring_found_finished(passwords.keyring[i], next[i]))
-			rotation_driver_finishing((enum password_kind)i);
-		if (keyring_take_over(&passwords.keyring[i], next[i]))
-			changed = true;
+		passwords_free_read(read);
+		return false;
 	}
+	changed = take_over_copies(next);
 	passwords_free_read(read);
-	if (done &&
-	    memcmp(&not_used, &passwords.not_used, sizeof(not_used)) != 0) {
+	if (memcmp(&not_used, &passwords.not_used, sizeof(not_used)) != 0) {
 		passwords.not_used = not_used;
 		parent_passwords_changed();
 	}
 	if (changed)
 		apply();
-	return done;
+	return true;
 }
 
 void
@@ -433,10 +477,9 @@ written_at(const struct password_source *source)
 {
 	struct stat st;
 
-	return source->origin == PASSWORD_FILE &&
-		stat(source->path, &st) == 0 && st.st_mtime > 0
-	    ? (uint64_t)st.st_mtime
-	    : 0;
+	if (source->origin != PASSWORD_FILE || stat(source->path, &st) != 0)
+		return 0;
+	return st.st_mtime > 0 ? (uint64_t)st.st_mtime : 0;
 }
 
 void
@@ -569,14 +612,18 @@ expire(evutil_socket_t fd, short what, void *arg)
 {
 	struct imsg_password_gone message;
 
-	for (size_t i = 0; i < PASSWORD_KINDS; i++)
-		while (passwords.keyring[i] != NULL &&
-		    (message.serial = keyring_expire(
-			 passwords.keyring[i], proc_now())) != 0)
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
+		struct keyring *keyring = passwords.keyring[i];
+
+		if (keyring == NULL)
+			continue;
+		while (
+		    (message.serial = keyring_expire(keyring, proc_now())) != 0)
 			if (parent.engine_started)
 				spawn_send(parent.procs[PROC_ENGINE],
 				    IMSG_PASSWORD_GONE, 0, -1, &message,
 				    sizeof(message));
+	}
 	watch_expiry();
 }
 

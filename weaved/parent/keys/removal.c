@@ -151,10 +151,12 @@ removal_handle(void *arg, struct imsg *imsg)
 {
 	struct imsg_removal *message = imsg->data;
 	struct notice *notice = find_or_add(message->peer, message->id);
+	bool needs_seal;
 
-	if (notice == NULL ||
-	    (!notice->verified && !is_plain() &&
-		proc_now() < notice->since + SEALED_WAIT))
+	if (notice == NULL)
+		return;
+	needs_seal = !notice->verified && !is_plain();
+	if (needs_seal && proc_now() < notice->since + SEALED_WAIT)
 		return;
 	if (!notice->done)
 		notice->left = obey(message, notice->verified);

@@ -61,8 +61,13 @@ static struct {
 static bool reauth_if_revoked(const struct session *);
 static enum password_kind kind_of(bool);
 static bool is_leader_command(uint8_t);
+static void receive_rotation(
+    struct session *, const struct session_body *, enum password_kind);
+static enum cause check_mesh_request(const struct ctl_rotate *);
 static bool password_from_request(
     const struct ctl_rotate *, bool, struct password **, struct reason *);
+static void run_local_request(
+    uint32_t, const struct ctl_rotate *, const struct password *, bool);
 static void op_send(void *, uint64_t, const struct session_body *);
 static enum ctl_rotation_step op_step(void *);
 static const uint8_t *op_password(void *, size_t, size_t *);
@@ -139,8 +144,9 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 	struct session *session = sessions_of_peer(parent.sessions, peer);
 	struct session_body copy;
 
-	if (session == NULL || !eviction_prepare_send(session, body) ||
-	    (body->kind == ROTATE_MESH_STAGE && reauth_if_revoked(session)))
+	if (session == NULL || !eviction_prepare_send(session, body))
+		return;
+	if (body->kind == ROTATE_MESH_STAGE && reauth_if_revoked(session))
 		return;
 	copy = *body;
 	if (KIND(arg) == PASSWORD_HARDENED)
@@ -191,11 +197,14 @@ op_change(
 	struct reason why;
 	bool done;
 
-	if (action == CTL_ROTATE_STAGE && len == 0)
-		return false;
-	done = (action != CTL_ROTATE_STAGE ||
-		   (password = new_password(bytes, len, &why)) != NULL) &&
-	    passwords_change(KIND(arg), action, password, false, &why);
+	if (action == CTL_ROTATE_STAGE) {
+		if (len == 0)
+			return false;
+		password = new_password(bytes, len, &why);
+		done = password != NULL &&
+		    passwords_change(KIND(arg), action, password, false, &why);
+	} else
+		done = passwords_change(KIND(arg), action, NULL, false, &why);
 	password_free(password);
 	if (!done)
 		log_warn(LOG_PREFIX "%s", reason_text(&why, text));
@@ -226,7 +235,7 @@ op_progress(const struct ctl_rotation_node *node)
 		log_debug(LOG_PREFIX "%s: %s",
 		    peername_format(node->peer, name),
 		    rotation_step_text((enum ctl_rotation_step)node->step));
-	if (driver.mesh_request != 0 && !eviction_prepares())
+	if (driver.mesh_request != 0 && !eviction_ends_old_rotation())
 		pipe_row(spawn_pipe(parent.procs[PROC_CONTROL]),
 		    driver.mesh_request, CTL_ROTATION_NODE, node,
 		    sizeof(*node));
@@ -382,8 +391,8 @@ all_have_new(enum password_kind kind)
 
 /*
  * Gives up each old password of the previous daemon whose time is over. While
- * one is left, regularly asks the engine for its list of peers, because it is
- * also given up when all of them have the new password.
+ * one is left, regularly asks the engine for its list of peers, because an old
+ * password is also given up when all peers have the new one.
  */
 static void
 expire_old_passwords(evutil_socket_t fd, short what, void *arg)
@@ -414,12 +423,13 @@ update_view(void)
 {
 	struct rotation *rotation = driver.rotation[driver.mesh_kind];
 	struct rotation_peer peers[ROTATION_PEERS_MAX];
+	size_t n;
 
-	if (!driver.awaits_peers && rotation_leading(rotation))
-		rotation_view(rotation, peers,
-		    eviction_leading() ? eviction_view(peers)
-				       : members_list(peers, false),
-		    proc_now());
+	if (driver.awaits_peers || !rotation_leading(rotation))
+		return;
+	n = eviction_leading() ? eviction_view(peers)
+			       : members_list(peers, false);
+	rotation_view(rotation, peers, n, proc_now());
 }
 
 void
@@ -466,11 +476,38 @@ kind_of(bool hardened)
 	return hardened ? PASSWORD_HARDENED : PASSWORD_COMMON;
 }
 
-/* The types of message that only a rotation's leader sends come first. */
+/* Returns true for the types of message that only a rotation's leader sends. */
 static bool
 is_leader_command(uint8_t type)
 {
+	/* These types come first in enum rotation_kind. */
 	return type <= ROTATE_MESH_RELEASE;
+}
+
+/* Handles a message of the rotation of this kind of password. */
+static void
+receive_rotation(struct session *from, const struct session_body *body,
+    enum password_kind kind)
+{
+	bool revoked;
+
+	if (is_leader_command(body->kind) && !known_hosts_may_lead(from->key)) {
+		struct session_body refusal = {
+		    .kind = ROTATE_MESH_REFUSE, .step = ROTATE_MESH_DISABLED};
+
+		if (kind == PASSWORD_HARDENED)
+			refusal.kind |= HARDENED_BIT;
+		rotation_driver_send(from, &refusal);
+		return;
+	}
+	if (!eviction_may_receive(from, body))
+		return;
+	/* The leader must know our absent hosts before it has our state. */
+	if (body->kind == ROTATE_MESH_ASK)
+		members_send(from);
+	revoked = reauth_if_revoked(from);
+	rotation_receive(
+	    driver.rotation[kind], from->peer, revoked, body, proc_now());
 }
 
 /*
@@ -480,40 +517,31 @@ is_leader_command(uint8_t type)
 void
 rotation_driver_receive(struct session *from, struct session_body *body)
 {
-	struct rotation *rotation =
-	    driver.rotation[kind_of(body->kind & HARDENED_BIT)];
-	const struct session_body refusal = {
-	    .kind = ROTATE_MESH_REFUSE | (body->kind & HARDENED_BIT),
-	    .step = ROTATE_MESH_DISABLED};
+	const enum password_kind kind = kind_of(body->kind & HARDENED_BIT);
 
 	body->kind &= (uint8_t)~HARDENED_BIT;
-	if (body->kind == ROTATE_MESH_LEAVE) {
+	switch (body->kind) {
+	case ROTATE_MESH_LEAVE:
 		members_left(from->peer);
 		known_hosts_left(from);
 		spawn_send(parent.procs[PROC_ENGINE], IMSG_LEFT, 0, -1,
 		    &from->peer, sizeof(from->peer));
-	} else if (body->kind == ROTATE_MESH_EVICT) {
+		break;
+	case ROTATE_MESH_EVICT:
 		if (!reauth_if_revoked(from))
 			eviction_receive(from, body);
-	} else if (body->kind == ROTATE_MESH_REMOVED) {
+		break;
+	case ROTATE_MESH_REMOVED:
 		if (!reauth_if_revoked(from))
 			removal_receive(from, body);
-	} else if (body->kind == ROTATE_MESH_MISSING) {
+		break;
+	case ROTATE_MESH_MISSING:
 		if (!reauth_if_revoked(from))
 			members_recv(body);
 		update_view();
-	} else if (is_leader_command(body->kind) &&
-	    !known_hosts_may_lead(from->key))
-		rotation_driver_send(from, &refusal);
-	else if (eviction_may_receive(from, body)) {
-		/*
-		 * Send our list of absent hosts first; the leader must know
-		 * them before it has our state.
-		 */
-		if (body->kind == ROTATE_MESH_ASK)
-			members_send(from);
-		rotation_receive(rotation, from->peer, reauth_if_revoked(from),
-		    body, proc_now());
+		break;
+	default:
+		receive_rotation(from, body, kind);
 	}
 }
 
@@ -528,6 +556,21 @@ rotation_driver_leave(void)
 		rotation_driver_send(session, &body);
 	if (engine != NULL)
 		pipe_flush(engine);
+}
+
+/* Returns why this host cannot lead the mesh now, or CAUSE_NONE. */
+static enum cause
+check_mesh_request(const struct ctl_rotate *message)
+{
+	if (parent.conf->set.protocol == CONF_PROTOCOL_WEAVE)
+		return CAUSE_MESH_VERSION;
+	if (rotation_leading(driver.rotation[driver.mesh_kind]) ||
+	    eviction_leading())
+		return CAUSE_MESH_LEADING;
+	if (known_hosts_pinned_only() && message->action != CTL_ROTATE_STATUS &&
+	    message->action != CTL_ROTATE_ABORT)
+		return CAUSE_EVICT_UNFINISHED;
+	return CAUSE_NONE;
 }
 
 /* Returns why the request is refused now, or CAUSE_NONE. */
@@ -547,17 +590,7 @@ check_request(const struct ctl_rotate *message)
 	if (passwords_keyring(kind_of(message->hardened)) == NULL)
 		return message->hardened ? CAUSE_NO_HARDENED
 					 : CAUSE_ONLY_HARDENED;
-	if (message->mesh && parent.conf->set.protocol == CONF_PROTOCOL_WEAVE)
-		return CAUSE_MESH_VERSION;
-	if (message->mesh &&
-	    (rotation_leading(driver.rotation[driver.mesh_kind]) ||
-		eviction_leading()))
-		return CAUSE_MESH_LEADING;
-	if (message->mesh && known_hosts_pinned_only() &&
-	    message->action != CTL_ROTATE_STATUS &&
-	    message->action != CTL_ROTATE_ABORT)
-		return CAUSE_EVICT_UNFINISHED;
-	return CAUSE_NONE;
+	return message->mesh ? check_mesh_request(message) : CAUSE_NONE;
 }
 
 /*
@@ -572,13 +605,15 @@ lead(uint32_t request, const struct ctl_rotate *message,
 	enum ctl_rotate_action goal = message->action == CTL_ROTATE_RUN
 	    ? CTL_ROTATE_FINISH
 	    : (enum ctl_rotate_action)message->action;
+	const uint8_t *bytes =
+	    password == NULL ? NULL : (const uint8_t *)password->bytes;
+	size_t len = password == NULL ? 0 : password->len;
 
-	if ((message->generate &&
-		!keyring_may_generate(passwords_keyring(kind), why)) ||
-	    !rotation_lead(driver.rotation[kind], goal,
-		password == NULL ? NULL : (const uint8_t *)password->bytes,
-		password == NULL ? 0 : password->len, message->force,
-		proc_now(), why))
+	if (message->generate &&
+	    !keyring_may_generate(passwords_keyring(kind), why))
+		return false;
+	if (!rotation_lead(driver.rotation[kind], goal, bytes, len,
+		message->force, proc_now(), why))
 		return false;
 	driver.mesh_kind = kind;
 	driver.mesh_request = request;
@@ -598,11 +633,13 @@ static bool
 is_moot_finish(const struct ctl_rotate *message)
 {
 	const struct settings *set = &parent.conf->set;
+	const struct keyring *keyring =
+	    passwords_keyring(kind_of(message->hardened));
+	const bool automatic =
+	    set->kubernetes || set->password_reload == CONF_PASSWORD_ROTATE;
 
-	return message->action == CTL_ROTATE_FINISH &&
-	    (set->kubernetes || set->password_reload == CONF_PASSWORD_ROTATE) &&
-	    keyring_step(passwords_keyring(message->hardened)) ==
-	    CTL_ROTATION_BEFORE &&
+	return message->action == CTL_ROTATE_FINISH && automatic &&
+	    keyring_step(keyring) == CTL_ROTATION_BEFORE &&
 	    !passwords_changing();
 }
 
@@ -626,15 +663,22 @@ rotation_driver_take_over(uint32_t request)
 void
 rotation_driver_lead(enum ctl_rotate_action goal, bool generate)
 {
-	/* The request that the operator would send: action and "hardened". */
+	const enum password_kind kind = passwords_kind_of_v3();
+	/* the request that the operator would send */
 	const struct ctl_rotate message = {
-	    goal, (uint8_t)passwords_kind_of_v3()};
+	    .action = goal, .hardened = kind == PASSWORD_HARDENED};
 	struct password *password = NULL;
 	struct reason why;
+	bool started;
 
-	if ((generate && (password = new_password(NULL, 0, &why)) == NULL) ||
-	    !lead(driver.mesh_request, &message, password, &why))
-		op_ended((void *)(uintptr_t)message.hardened, &why, "");
+	if (generate) {
+		password = new_password(NULL, 0, &why);
+		started = password != NULL &&
+		    lead(driver.mesh_request, &message, password, &why);
+	} else
+		started = lead(driver.mesh_request, &message, NULL, &why);
+	if (!started)
+		op_ended((void *)(uintptr_t)kind, &why, "");
 	password_free(password);
 }
 
@@ -657,6 +701,30 @@ password_from_request(const struct ctl_rotate *message, bool generate,
 	return *password != NULL;
 }
 
+/* Runs a request for this host alone. */
+static void
+run_local_request(uint32_t id, const struct ctl_rotate *message,
+    const struct password *password, bool generated)
+{
+	enum password_kind kind = kind_of(message->hardened);
+	struct reason why = {0};
+
+	if (message->action == CTL_ROTATE_STATUS || is_moot_finish(message)) {
+		for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
+			if (passwords_keyring(i) != NULL)
+				passwords_answer_row(id, i);
+		parent_answer_id(id, REASON(NONE));
+		return;
+	}
+	if (!change_here(kind, message->action, password, generated, &why)) {
+		parent_answer_id(id, &why);
+		return;
+	}
+	/* rotation_driver_applied() answers. */
+	driver.local_request = id;
+	driver.local_kind = kind;
+}
+
 /*
  * Handles the operator's request. A refusal and this host's status are answered
  * immediately, all else when the change is in use or the mesh's rotation has
@@ -666,7 +734,6 @@ void
 rotation_driver_handle(void *arg, struct imsg *imsg)
 {
 	const struct ctl_rotate *message = imsg->data;
-	enum password_kind kind = kind_of(message->hardened);
 	bool stage = message->action == CTL_ROTATE_STAGE;
 	/* On this host alone, "stage" without a password generates one. */
 	bool generate =
@@ -684,18 +751,8 @@ rotation_driver_handle(void *arg, struct imsg *imsg)
 	if (message->mesh) {
 		if (!lead(id, message, password, &why))
 			parent_answer_id(id, &why);
-	} else if (message->action == CTL_ROTATE_STATUS ||
-	    is_moot_finish(message)) {
-		for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
-			if (passwords_keyring(i) != NULL)
-				passwords_answer_row(id, i);
-		parent_answer_id(id, REASON(NONE));
-	} else if (change_here(
-		       kind, message->action, password, generate, &why)) {
-		driver.local_request = id;
-		driver.local_kind = kind;
 	} else
-		parent_answer_id(id, &why);
+		run_local_request(id, message, password, generate);
 	password_free(password);
 }
 

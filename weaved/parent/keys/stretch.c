@@ -42,7 +42,7 @@ static void forget_ahead(void);
 static struct stretched stretch(
     const struct password_slot *, const struct stretched *);
 static void stretched_free(struct stretched *);
-static bool compute_some(uint32_t);
+static struct kdf *next_unfinished(void);
 static void take_results(void);
 static void run_slice(evutil_socket_t, short, void *);
 
@@ -160,8 +160,11 @@ stretch_passwords(
 			stretched_free(&before[i]);
 	stretcher.done = done;
 	if (parent.base == NULL) {
-		while (!compute_some(UINT32_MAX))
-			;
+		struct kdf *kdf;
+
+		/* At the start there is no event loop, so finish right here. */
+		while ((kdf = next_unfinished()) != NULL)
+			kdf_run(kdf, UINT32_MAX);
 		take_results();
 		return;
 	}
@@ -170,20 +173,17 @@ stretch_passwords(
 	event_after(stretcher.slice, 0);
 }
 
-/*
- * Continues to compute the first unfinished key, by up to this many rounds of
- * PBKDF2. Returns true if all keys were ready already.
- */
-static bool
-compute_some(uint32_t rounds)
+/* Returns the first key that is not complete yet, or NULL. */
+static struct kdf *
+next_unfinished(void)
 {
-	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
-		if (stretcher.stretched[i].key.kdf != NULL &&
-		    kdf_result(stretcher.stretched[i].key.kdf) == NULL) {
-			kdf_run(stretcher.stretched[i].key.kdf, rounds);
-			return false;
-		}
-	return true;
+	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
+		struct kdf *kdf = stretcher.stretched[i].key.kdf;
+
+		if (kdf != NULL && kdf_result(kdf) == NULL)
+			return kdf;
+	}
+	return NULL;
 }
 
 /* Saves the finished keys, and gives them to the key exchange. */
@@ -207,7 +207,10 @@ take_results(void)
 static void
 run_slice(evutil_socket_t fd, short what, void *arg)
 {
-	if (!compute_some(KDF_SLICE)) {
+	struct kdf *kdf = next_unfinished();
+
+	if (kdf != NULL) {
+		kdf_run(kdf, KDF_SLICE);
 		stretcher.worked = true;
 		event_after(stretcher.slice, 0);
 		return;
