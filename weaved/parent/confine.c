@@ -160,10 +160,14 @@ confine_parent(const struct conf *conf, const char *const *passwords)
 	seccomp = limit_calls();
 	if (files && landlock > 0)
 		snprintf(detail, sizeof(detail), ", landlock %d", landlock);
-	snprintf(text, sizeof(text), "root, six capabilities%s%s%s%s%s", detail,
-	    seccomp ? ", seccomp" : "",
-	    files && seccomp ? "" : "; missing:", files ? "" : " landlock",
-	    seccomp ? "" : " seccomp");
+	snprintf(text, sizeof(text), "root, six capabilities%s%s", detail,
+	    seccomp ? ", seccomp" : "");
+	if (!files || !seccomp)
+		strlcat(text, "; missing:", sizeof(text));
+	if (!files)
+		strlcat(text, " landlock", sizeof(text));
+	if (!seccomp)
+		strlcat(text, " seccomp", sizeof(text));
 	return (files && seccomp) ||
 	    (enum sandbox_policy)conf->set.sandbox == SANDBOX_BEST_EFFORT;
 }

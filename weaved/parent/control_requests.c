@@ -45,10 +45,12 @@ parent_save_targets(const struct target *changed, bool added)
 
 	if (added == changed->added)
 		return true;
-	TAILQ_FOREACH(target, &parent.targets, entry)
-		if ((target == changed ? added : target->added) &&
-		    n < CONF_PEERS_MAX)
+	TAILQ_FOREACH(target, &parent.targets, entry) {
+		bool will_be_added = target == changed ? added : target->added;
+
+		if (will_be_added && n < CONF_PEERS_MAX)
 			texts[n++] = target->text;
+	}
 	return state_save_targets(parent.state, texts, n) == 0;
 }
 
@@ -85,8 +87,11 @@ parent_handle_connect(void *arg, struct imsg *imsg)
 		parent_answer(imsg, &why);
 		return;
 	}
-	known = (target = targets_find(&parent.targets, text)) != NULL;
-	if (!known && (target = targets_add(&parent.targets, text)) == NULL) {
+	target = targets_find(&parent.targets, text);
+	known = target != NULL;
+	if (!known)
+		target = targets_add(&parent.targets, text);
+	if (target == NULL) {
 		parent_answer(imsg, REASON(TARGETS));
 		return;
 	}

@@ -19,8 +19,11 @@
 #include <errno.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
+#include <netinet/ip.h>
+#include <netinet/ip6.h>
 #include <netinet/tcp.h>
 #include <netinet/udp.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -68,17 +71,26 @@
  * large enough that the engine closes a silent connection first.
  */
 #define TCP_GIVE_UP 120000
+/* TCP_NOTSENT_LOWAT: limit on a connection's unsent data, bytes */
+#define TCP_UNSENT_MAX (128 * 1024)
 /* size of a UDP socket's buffer for each direction, bytes */
 #define UDP_BUFFER (8 * 1024 * 1024)
 /* The lanes' source ports begin above Linux's ephemeral port range. */
 #define LANE_PORT_FIRST 61000
+#define DISCARD_PORT 9 /* RFC 863 */
+/* The first byte of an IPv6 header is at least this, that of IPv4 less. */
+#define IPV6_FIRST_BYTE 0x60
 
+static bool descriptors_set_option(int, int, int, int);
 static int descriptors_socket(struct endpoint, int);
 static int descriptors_bind(int, struct endpoint);
 static int descriptors_open_dns_socket(struct endpoint, int);
 static int descriptors_open_tcp(struct endpoint, char *);
 static int descriptors_bind_udp(int, struct endpoint, char *);
 static int descriptors_await_udp(struct endpoint, char *);
+static bool descriptors_drop_input(int);
+static bool descriptors_setup_udp4(int, int, bool);
+static bool descriptors_setup_udp6(int, int, bool);
 static int descriptors_unbound_udp(struct endpoint, int, bool, char *);
 static int descriptors_open_mesh_udp(struct endpoint, int, char *);
 static int descriptors_open_source_port(
@@ -87,6 +99,7 @@ static int descriptors_open_lanes(
     struct descriptors *, struct endpoint, bool, char *);
 static int descriptors_steer(int, uint16_t, uint32_t);
 static void descriptors_offload_udp(struct descriptors *, const struct conf *);
+static bool descriptors_family_exists(struct endpoint);
 
 int
 descriptors_fail(char *error, const char *what, const char *name)
@@ -96,17 +109,22 @@ descriptors_fail(char *error, const char *what, const char *name)
 	return -1;
 }
 
+static bool
+descriptors_set_option(int fd, int level, int name, int value)
+{
+	return setsockopt(fd, level, name, &value, sizeof(value)) == 0;
+}
+
 void
 descriptors_setup_stream(int fd)
 {
-	int on = 1, segment = TCP_SEGMENT;
+	int on = 1, segment = TCP_SEGMENT, unsent = TCP_UNSENT_MAX;
 	int retry = TCP_RTO_LIMIT, give_up = TCP_GIVE_UP;
 
 	/* Send small gossip messages at once. */
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	/* Keep frames of the TCP fallback from queueing up in the kernel. */
-	setsockopt(
-	    fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){128 << 10}, sizeof(int));
+	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
 	/* This limits the size of the segments that both ends send. */
 	setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &segment, sizeof(segment));
 	setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, &retry, sizeof(retry));
@@ -220,21 +238,20 @@ descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
 }
 
 /*
- * Returns a bound socket for the DNS server, or -1 with errno. "tcp" is 1 or 0,
- * and also the value of SO_REUSEADDR: for UDP that option would let another
- * program bind the same port.
+ * Returns a bound socket for the DNS server, or -1 with errno. Only TCP gets
+ * SO_REUSEADDR, because for UDP it would let another program bind the port.
  */
 static int
-descriptors_open_dns_socket(struct endpoint at, int tcp)
+descriptors_open_dns_socket(struct endpoint at, int type)
 {
-	int fd = descriptors_socket(at, tcp ? SOCK_STREAM : SOCK_DGRAM), error;
-	const int on = 1;
+	const bool tcp = type == SOCK_STREAM;
+	int fd = descriptors_socket(at, type), error;
 
 	if (fd == -1)
 		return -1;
-	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &tcp, sizeof(tcp)) == 0 &&
-	    setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) == 0 &&
-	    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == 0 &&
+	if (descriptors_set_option(fd, SOL_SOCKET, SO_REUSEADDR, tcp) &&
+	    descriptors_set_option(fd, IPPROTO_IP, IP_FREEBIND, 1) &&
+	    descriptors_set_option(fd, IPPROTO_IP, IP_PKTINFO, 1) &&
 	    descriptors_bind(fd, at) == 0 &&
 	    (!tcp || listen(fd, LISTEN_BACKLOG) == 0))
 		return fd;
@@ -247,11 +264,13 @@ descriptors_open_dns_socket(struct endpoint at, int tcp)
 void
 descriptors_open_dns(struct descriptors *fds, struct endpoint at)
 {
-	fds->dns_tcp = -1;
-	fds->dns_udp = at.port == 0 ? -1 : descriptors_open_dns_socket(at, 0);
+	fds->dns_udp = fds->dns_tcp = -1;
+	if (at.port == 0)
+		return;
+	fds->dns_udp = descriptors_open_dns_socket(at, SOCK_DGRAM);
 	if (fds->dns_udp != -1)
-		fds->dns_tcp = descriptors_open_dns_socket(at, 1);
-	if (at.port == 0 || fds->dns_tcp != -1)
+		fds->dns_tcp = descriptors_open_dns_socket(at, SOCK_STREAM);
+	if (fds->dns_tcp != -1)
 		return;
 	fds->dns_error = errno;
 	if (fds->dns_udp != -1)
@@ -263,7 +282,7 @@ int
 descriptors_open_loopback(void)
 {
 	const struct sockaddr_in to = {
-	    AF_INET, htons(9), {htonl(INADDR_LOOPBACK)}};
+	    AF_INET, htons(DISCARD_PORT), {htonl(INADDR_LOOPBACK)}};
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
 	if (fd == -1 ||
@@ -296,15 +315,20 @@ static int
 descriptors_steer(int fd, uint16_t port, uint32_t lanes)
 {
 	const uint32_t ip = (uint32_t)SKF_NET_OFF;
+	/* offsets of the last byte of the source address */
+	const uint32_t last4 = offsetof(struct ip, ip_dst) - 1;
+	const uint32_t last6 = offsetof(struct ip6_hdr, ip6_dst) - 1;
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip),
-	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x60, 3, 0), /* IPv6? */
-	    /* IPv4, then IPv6: X = header length, A = last byte of source */
+	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, IPV6_FIRST_BYTE, 3, 0),
+	    /* IPv4: X = header length, A = last byte of the source address */
 	    BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ip),
-	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + 15),
+	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + last4),
 	    BPF_STMT(BPF_JMP | BPF_JA, 2),
-	    BPF_STMT(BPF_LDX | BPF_IMM, 40),
-	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + 23),
+	    /* IPv6: the same */
+	    BPF_STMT(BPF_LDX | BPF_IMM, sizeof(struct ip6_hdr)),
+	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + last6),
+	    /* Return ((source port - port) % CTL_LANES_MAX + A) % lanes. */
 	    BPF_STMT(BPF_ST, 0),
 	    BPF_STMT(BPF_LD | BPF_H | BPF_IND, ip), /* source port */
 	    BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, port),
@@ -361,6 +385,36 @@ descriptors_await_udp(struct endpoint at, char *error)
 	return 0;
 }
 
+static bool
+descriptors_drop_input(int fd)
+{
+	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+	struct sock_fprog program = {1, &drop};
+
+	return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program,
+		   sizeof(program)) == 0;
+}
+
+static bool
+descriptors_setup_udp4(int fd, int discover, bool errors)
+{
+	return descriptors_set_option(
+		   fd, IPPROTO_IP, IP_MTU_DISCOVER, discover) &&
+	    descriptors_set_option(fd, IPPROTO_IP, IP_PKTINFO, 1) &&
+	    descriptors_set_option(fd, IPPROTO_IP, IP_RECVTOS, 1) &&
+	    descriptors_set_option(fd, IPPROTO_IP, IP_RECVERR, errors);
+}
+
+static bool
+descriptors_setup_udp6(int fd, int discover, bool errors)
+{
+	return descriptors_set_option(
+		   fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, discover) &&
+	    descriptors_set_option(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, 1) &&
+	    descriptors_set_option(fd, IPPROTO_IPV6, IPV6_RECVTCLASS, 1) &&
+	    descriptors_set_option(fd, IPPROTO_IPV6, IPV6_RECVERR, errors);
+}
+
 /*
  * Makes a UDP socket with the engine's options. "discover" is the value of
  * IP_MTU_DISCOVER, and is the same for IPv6. A dual-stack socket needs both the
@@ -372,37 +426,25 @@ static int
 descriptors_unbound_udp(
     struct endpoint at, int discover, bool send_only, char *error)
 {
-	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
-	struct sock_fprog drop_all = {1, &drop};
-	int buffer = UDP_BUFFER, fd, on = 1, errors = !send_only;
+	const bool errors = !send_only;
+	int fd = descriptors_socket(at, SOCK_DGRAM);
+	bool ok = true;
 
-	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
-	if ((send_only &&
-		setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &drop_all,
-		    sizeof(drop_all)) == -1) ||
-	    setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover,
-		sizeof(discover)) == -1 ||
-	    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == -1 ||
-	    setsockopt(fd, IPPROTO_IP, IP_RECVTOS, &on, sizeof(on)) == -1 ||
-	    setsockopt(fd, IPPROTO_IP, IP_RECVERR, &errors, sizeof(errors)) ==
-		-1 ||
-	    (!ipaddr_is_ipv4(at.addr) &&
-		(setsockopt(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, &discover,
-		     sizeof(discover)) == -1 ||
-		    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on,
-			sizeof(on)) == -1 ||
-		    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVTCLASS, &on,
-			sizeof(on)) == -1 ||
-		    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVERR, &errors,
-			sizeof(errors)) == -1))) {
+	if (send_only)
+		ok = descriptors_drop_input(fd);
+	if (ok)
+		ok = descriptors_setup_udp4(fd, discover, errors);
+	if (ok && !ipaddr_is_ipv4(at.addr))
+		ok = descriptors_setup_udp6(fd, discover, errors);
+	if (!ok) {
 		close(fd);
 		return descriptors_fail(
 		    error, "UDP", "cannot set the socket's options");
 	}
-	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer, sizeof(buffer));
-	setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer, sizeof(buffer));
+	descriptors_set_option(fd, SOL_SOCKET, SO_RCVBUFFORCE, UDP_BUFFER);
+	descriptors_set_option(fd, SOL_SOCKET, SO_SNDBUFFORCE, UDP_BUFFER);
 	return fd;
 }
 
@@ -428,6 +470,8 @@ static int
 descriptors_open_source_port(
     int fds[LANE_FDS], struct endpoint at, int discover, char *error)
 {
+	const uint32_t first_port = LANE_PORT_FIRST +
+	    (uint16_t)(at.port - LANE_PORT_FIRST) % CTL_LANES_MAX;
 	int df = descriptors_unbound_udp(at, discover, true, error);
 	int nodf = descriptors_unbound_udp(at, IP_PMTUDISC_DONT, true, error);
 	union sockaddr_ip name;
@@ -438,9 +482,8 @@ descriptors_open_source_port(
 	fds[LANE_OWN_NODF] = nodf;
 	if (df == -1 || nodf == -1)
 		return -1;
-	for (uint32_t port = LANE_PORT_FIRST +
-		(uint16_t)(at.port - LANE_PORT_FIRST) % CTL_LANES_MAX;
-	    port <= UINT16_MAX; port += CTL_LANES_MAX) {
+	for (uint32_t port = first_port; port <= UINT16_MAX;
+	    port += CTL_LANES_MAX) {
 		at.port = (uint16_t)port;
 		len = sockaddr_put(at, &name);
 		if (bind(df, &name.sa, len) == -1)
@@ -474,10 +517,11 @@ descriptors_open_lanes(
 		int *lane = fds->lanes[i];
 
 		lane[LANE_DF] = descriptors_open_mesh_udp(at, discover, error);
-		if (lane[LANE_DF] == -1 ||
-		    (i > 0 &&
-			descriptors_open_source_port(
-			    lane, own, discover, error) == -1))
+		if (lane[LANE_DF] == -1)
+			return -1;
+		if (i > 0 &&
+		    descriptors_open_source_port(lane, own, discover, error) ==
+			-1)
 			return -1;
 	}
 	if (descriptors_steer(fds->lanes[0][LANE_DF], at.port, fds->nlanes) ==
@@ -522,6 +566,18 @@ descriptors_offload_udp(struct descriptors *fds, const struct conf *conf)
 	}
 }
 
+/* Returns false if the kernel lacks the address family, such as IPv6. */
+static bool
+descriptors_family_exists(struct endpoint at)
+{
+	int fd = descriptors_socket(at, SOCK_STREAM);
+
+	if (fd == -1)
+		return false;
+	close(fd);
+	return true;
+}
+
 /*
  * Opens the TCP socket first and without SO_REUSEPORT, so that this fails if
  * another weaved is running. "listen: auto" includes IPv6 only with a password,
@@ -533,15 +589,11 @@ descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX])
 {
 	struct endpoint at = {conf->set.listen.addr, conf->set.port};
-	int fd = -1;
 
-	/* Use IPv4 alone without a password, or if the kernel has no IPv6. */
 	if (conf->set.listen.automatic &&
 	    (conf->set.encryption == CONF_ENCRYPTION_NONE ||
-		(fd = descriptors_socket(at, SOCK_STREAM)) == -1))
+		!descriptors_family_exists(at)))
 		at.addr = ipaddr_from_ipv4(0);
-	if (fd != -1)
-		close(fd);
 	fds->listen = at.addr;
 	if ((fds->tcp = descriptors_open_tcp(at, error)) == -1 ||
 	    descriptors_await_udp(at, error) == -1 ||

@@ -129,12 +129,14 @@ descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
 
 	snprintf(fds->tap_name, sizeof(fds->tap_name), "%.11s-tap",
 	    conf->set.bridge);
-	for (uint32_t i = 0; i < fds->nlanes; i++)
-		if ((fds->lanes[i][LANE_TAP] =
-			    descriptors_open_queue(fds->tap_name,
-				flags | (several && i == 0 ? IFF_TUN_EXCL : 0),
-				error)) == -1)
+	for (uint32_t i = 0; i < fds->nlanes; i++) {
+		int exclusive = several && i == 0 ? IFF_TUN_EXCL : 0;
+
+		fds->lanes[i][LANE_TAP] = descriptors_open_queue(
+		    fds->tap_name, flags | exclusive, error);
+		if (fds->lanes[i][LANE_TAP] == -1)
 			return -1;
+	}
 	descriptors_offload_tap(fds, conf);
 	descriptors_set_txqlen(fds->tap_name);
 	if (!several)

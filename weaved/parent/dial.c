@@ -11,6 +11,11 @@
 #include "weaved/parent/descriptors.h"
 #include "weaved/parent/dial.h"
 
+#define WINDOW_MS 1000 /* the time to which DIAL_PER_S applies */
+
+/* Timeout of a dial while other addresses of the peer wait: 1.5 s. */
+static const struct timeval brief_timeout = {1, 500000};
+
 struct dial {
 	LIST_ENTRY(dial) entry;
 	struct connector *connector;
@@ -32,10 +37,11 @@ struct connector {
 };
 
 static int dial_connect(const struct connector *, const struct imsg_dial *);
-static bool dial_within_limits(struct connector *, uint64_t);
+static bool dial_count_attempt(struct connector *, uint64_t);
 static void dial_finished(evutil_socket_t, short, void *);
 static void dial_free(struct dial *);
 static void dial_fail(struct connector *, uint32_t, int);
+static bool dial_family_fits(struct ipaddr, struct ipaddr);
 
 struct connector *
 dial_new(
@@ -53,10 +59,11 @@ dial_new(
 	return connector;
 }
 
+/* Counts an attempt, and returns false if it exceeds a limit. */
 static bool
-dial_within_limits(struct connector *connector, uint64_t now)
+dial_count_attempt(struct connector *connector, uint64_t now)
 {
-	if (now - connector->window >= 1000) {
+	if (now - connector->window >= WINDOW_MS) {
 		connector->window = now;
 		connector->starts = 0;
 	}
@@ -68,6 +75,14 @@ static void
 dial_fail(struct connector *connector, uint32_t id, int error)
 {
 	connector->done(connector->arg, id, -1, error, (struct endpoint){0});
+}
+
+/* The source :: serves both address families, any other only its own. */
+static bool
+dial_family_fits(struct ipaddr source, struct ipaddr to)
+{
+	return ipaddr_equal(source, (struct ipaddr){0}) ||
+	    ipaddr_is_ipv4(source) == ipaddr_is_ipv4(to);
 }
 
 /* Returns a socket that is connecting, or -1 with errno. */
@@ -83,9 +98,7 @@ dial_connect(const struct connector *connector, const struct imsg_dial *request)
 	socklen_t len = sockaddr_put(request->to, &name);
 	int fd, prefer_public = IPV6_PREFER_SRC_PUBLIC;
 
-	if (ipaddr_is_ipv4(connector->source) !=
-		ipaddr_is_ipv4(request->to.addr) &&
-	    !ipaddr_equal(connector->source, (struct ipaddr){0})) {
+	if (!dial_family_fits(connector->source, request->to.addr)) {
 		errno = EAFNOSUPPORT;
 		return -1;
 	}
@@ -117,7 +130,7 @@ dial_start(struct connector *connector, const struct imsg_dial *request,
     bool given, uint64_t now)
 {
 	const struct timeval timeout = request->brief
-	    ? (struct timeval){1, 500000}
+	    ? brief_timeout
 	    : (struct timeval){DIAL_TIMEOUT_S, 0};
 	uint32_t id = request->dial;
 	struct dial *dial;
@@ -127,7 +140,7 @@ dial_start(struct connector *connector, const struct imsg_dial *request,
 		dial_fail(connector, id, EPERM);
 		return;
 	}
-	if (!dial_within_limits(connector, now)) {
+	if (!dial_count_attempt(connector, now)) {
 		dial_fail(connector, id, EAGAIN);
 		return;
 	}
@@ -139,10 +152,11 @@ dial_start(struct connector *connector, const struct imsg_dial *request,
 	dial->id = id;
 	LIST_INSERT_HEAD(&connector->dials, dial, entry);
 	connector->ndials++;
-	if ((dial->fd = dial_connect(connector, request)) == -1 ||
-	    (dial->event = event_new(connector->base, dial->fd, EV_WRITE,
-		 dial_finished, dial)) == NULL ||
-	    event_add(dial->event, &timeout) == -1) {
+	dial->fd = dial_connect(connector, request);
+	if (dial->fd != -1)
+		dial->event = event_new(
+		    connector->base, dial->fd, EV_WRITE, dial_finished, dial);
+	if (dial->event == NULL || event_add(dial->event, &timeout) == -1) {
 		int error = errno;
 
 		dial_free(dial);

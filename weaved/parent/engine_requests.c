@@ -112,6 +112,7 @@ parent_handle_neighbour(void *arg, struct imsg *imsg)
 	const struct imsg_neighbour *message = imsg->data;
 	const struct endpoint at = message->at;
 	struct endpoint *list = parent.neighbours;
+	bool listed;
 	size_t i;
 
 	if (message->up)
@@ -119,17 +120,19 @@ parent_handle_neighbour(void *arg, struct imsg *imsg)
 	for (i = 0; i < parent.nneighbours; i++)
 		if (endpoint_equal(list[i], at))
 			break;
-	if (i == parent.nneighbours) {
-		if (message->up && i < NEIGHBOURS_MAX)
-			list[parent.nneighbours++] = at;
-	} else if (message->up) {
+	listed = i < parent.nneighbours;
+	if (message->up && listed) {
 		/*
 		 * A neighbour is reported again if it has traffic, so dial it
 		 * first.
 		 */
 		memmove(list + 1, list, i * sizeof(*list));
 		list[0] = at;
-	} else
+	} else if (message->up && parent.nneighbours < NEIGHBOURS_MAX) {
+		list[parent.nneighbours++] = at;
+	} else if (!message->up && listed) {
+		parent.nneighbours--;
 		memmove(list + i, list + i + 1,
-		    (--parent.nneighbours - i) * sizeof(*list));
+		    (parent.nneighbours - i) * sizeof(*list));
+	}
 }

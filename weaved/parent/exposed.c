@@ -56,6 +56,9 @@ static void list_put(const struct ctl_expose *);
 static void expose_assigned(void);
 static void hide_old(void);
 static void hide_lost(void);
+static void apply_request(const struct netcfg_request *);
+static void log_own_request(
+    const struct netcfg_request *, const struct reason *);
 static struct subnet subnet_of(const struct ctl_expose *);
 
 /* Loads the saved addresses, and adds that of the key "expose". */
@@ -332,42 +335,60 @@ exposed_configured(void)
 	exposed_notify_kube();
 }
 
+/* Records what netcfg has done. Hiding the address 0 hides all addresses. */
+static void
+apply_request(const struct netcfg_request *request)
+{
+	const uint32_t addr = request->address.addr;
+	const bool by_operator = request->id != 0;
+
+	if (request->type == IMSG_EXPOSE) {
+		list_put(&request->address);
+		return;
+	}
+	list_remove(addr);
+	if (addr == 0 || addr == host.assigned.addr) {
+		host.assigned.addr = 0;
+		host.assigned_hidden = by_operator;
+	}
+}
+
+static void
+log_own_request(const struct netcfg_request *request, const struct reason *why)
+{
+	char text[CAUSE_TEXT_MAX];
+
+	if (why->cause != CAUSE_NONE)
+		log_error("cannot change the address by which this host "
+			  "reaches pods: %s",
+		    reason_text(why, text));
+	else if (request->type == IMSG_HIDE)
+		log_info("removed address %s of this host, because it no "
+			 "longer owns it",
+		    ipv4_format(request->address.addr, text));
+	else
+		log_info("this host uses the address %s to reach pods",
+		    ipv4_format(request->address.addr, text));
+}
+
 /*
  * Handles netcfg's answer to a request to add or remove an address. The
- * request's id is 0 if the parent itself made it, and not the operator. Hiding
- * the address 0 hides all addresses.
+ * request's id is 0 if the parent itself made it, and not the operator.
  */
 void
 exposed_answered(const struct netcfg_request *request, struct reason *why)
 {
-	uint32_t addr = request->address.addr;
 	bool done = why->cause == CAUSE_NONE;
-	char text[CAUSE_TEXT_MAX];
 
-	if (done && request->type == IMSG_EXPOSE)
-		list_put(&request->address);
-	else if (done) {
-		list_remove(addr);
-		if (addr == 0 || addr == host.assigned.addr) {
-			host.assigned.addr = 0;
-			host.assigned_hidden = request->id != 0;
-		}
-	}
+	if (done)
+		apply_request(request);
 	parent_watch_host(host.current.n > 0);
 	if (!list_save() && done)
 		reason_set(why, CAUSE_NOT_SAVED);
 	if (request->id != 0)
 		parent_answer_id(request->id, why);
-	else if (why->cause != CAUSE_NONE)
-		log_error("cannot change the address by which this host "
-			  "reaches pods: %s",
-		    reason_text(why, text));
 	else
-		log_info(request->type == IMSG_HIDE
-			? "removed address %s of this host, because it no "
-			  "longer owns it"
-			: "this host uses the address %s to reach pods",
-		    ipv4_format(addr, text));
+		log_own_request(request, why);
 	if (done)
 		hide_old();
 	exposed_notify_kube();

@@ -21,36 +21,33 @@ static struct {
 
 static const char *const keys[HTTP_ENDPOINTS] = {"metrics", "status"};
 
-static bool http_is_open(struct endpoint, int *);
+static int http_find(struct endpoint);
 static void http_discard(size_t);
 static bool http_share_port(uint16_t, int);
+static bool http_is_kept(int);
 
 /*
- * If we already have a socket with this address, stores it in *fd and returns
- * true. It may be the other endpoint's socket, because a reload can swap the
- * addresses of "metrics" and "status".
+ * Returns the socket in use that has this address, or -1. It may be the other
+ * endpoint's socket, because a reload can swap the addresses of "metrics" and
+ * "status".
  */
-static bool
-http_is_open(struct endpoint address, int *fd)
+static int
+http_find(struct endpoint address)
 {
 	for (size_t i = 0; i < HTTP_ENDPOINTS; i++)
 		if (http.now[i].address.port != 0 &&
-		    endpoint_equal(http.now[i].address, address)) {
-			*fd = http.now[i].fd;
-			return true;
-		}
-	return false;
+		    endpoint_equal(http.now[i].address, address))
+			return http.now[i].fd;
+	return -1;
 }
 
 /* Closes the unused sockets among the first "count" in http.next. */
 static void
 http_discard(size_t count)
 {
-	int fd;
-
 	for (size_t i = 0; i < count; i++)
 		if (http.next[i].address.port != 0 &&
-		    !http_is_open(http.next[i].address, &fd))
+		    http_find(http.next[i].address) == -1)
 			close(http.next[i].fd);
 }
 
@@ -82,12 +79,16 @@ http_sockets_prepare(const struct conf *conf, char error[CONF_ERROR_MAX])
 	    [HTTP_STATUS] = conf->set.status};
 
 	for (size_t i = 0; i < HTTP_ENDPOINTS; i++) {
+		bool shared;
+
 		http.next[i] = (struct http_socket){wanted[i], -1};
-		if (wanted[i].port == 0 ||
-		    http_is_open(wanted[i], &http.next[i].fd))
+		if (wanted[i].port == 0)
 			continue;
-		http.next[i].fd = descriptors_open_http(wanted[i],
-		    http_share_port(wanted[i].port, 1), keys[i], error);
+		if ((http.next[i].fd = http_find(wanted[i])) != -1)
+			continue;
+		shared = http_share_port(wanted[i].port, 1);
+		http.next[i].fd =
+		    descriptors_open_http(wanted[i], shared, keys[i], error);
 		http_share_port(wanted[i].port, 0);
 		if (http.next[i].fd == -1) {
 			http_discard(i);
@@ -103,20 +104,27 @@ http_sockets_abandon(void)
 	http_discard(HTTP_ENDPOINTS);
 }
 
+/* Returns true if the new configuration uses this socket, too. */
+static bool
+http_is_kept(int fd)
+{
+	for (size_t i = 0; i < HTTP_ENDPOINTS; i++)
+		if (http.next[i].fd == fd)
+			return true;
+	return false;
+}
+
 bool
 http_sockets_commit(void)
 {
 	bool changed = false;
 
 	for (size_t i = 0; i < HTTP_ENDPOINTS; i++) {
-		bool kept = http.now[i].address.port == 0;
-
-		for (size_t j = 0; j < HTTP_ENDPOINTS; j++)
-			kept = kept || http.next[j].fd == http.now[i].fd;
-		if (!kept)
+		if (http.now[i].address.port != 0 &&
+		    !http_is_kept(http.now[i].fd))
 			close(http.now[i].fd);
-		changed = changed ||
-		    !endpoint_equal(http.now[i].address, http.next[i].address);
+		if (!endpoint_equal(http.now[i].address, http.next[i].address))
+			changed = true;
 	}
 	memcpy(http.now, http.next, sizeof(http.now));
 	return changed;

@@ -27,7 +27,7 @@ static struct {
 	 */
 	unsigned pending;
 	/* the engine's ids of the current and the next request, or 0 */
-	uint32_t number, next;
+	uint32_t id, next_id;
 	struct imsg_in_use *list;
 	size_t n;
 } request;
@@ -54,8 +54,8 @@ ask(void)
 	if (spawn_pipe(netcfg) == NULL)
 		return;
 	request.pending++;
-	request.number = request.next;
-	request.next = 0;
+	request.id = request.next_id;
+	request.next_id = 0;
 	spawn_send(netcfg, IMSG_NETCFG_SCAN, 0, -1, &scan, sizeof(scan));
 }
 
@@ -63,7 +63,7 @@ void
 in_use_query(void)
 {
 	request.wanted = true;
-	request.next = 0;
+	request.next_id = 0;
 	ask();
 }
 
@@ -76,7 +76,7 @@ void
 parent_handle_ipam_scan(void *arg, struct imsg *imsg)
 {
 	if (imsg->hdr.id != 0)
-		request.next = imsg->hdr.id;
+		request.next_id = imsg->hdr.id;
 	if (request.pending == 0)
 		ask();
 }
@@ -102,7 +102,7 @@ in_use_netcfg_ready(void)
 {
 	if (request.wanted && request.pending == 0)
 		in_use_query();
-	else if (request.next != 0 && request.pending == 0)
+	else if (request.next_id != 0 && request.pending == 0)
 		ask();
 }
 
@@ -141,17 +141,20 @@ parent_handle_netcfg_scanned(void *arg, struct imsg *imsg)
 		return;
 	}
 	request.quiet = true;
-	if (--request.pending == 0 && request.wanted) {
+	request.pending--;
+	if (request.pending > 0) {
+		clear(); /* A later answer will replace this one. */
+		return;
+	}
+	if (request.wanted) {
 		request.wanted = false;
 		parent_activate_engine();
-	} else if (request.pending == 0 && message->complete &&
-	    parent.engine_started) {
+	} else if (message->complete && parent.engine_started) {
 		in_use_send(engine);
-		spawn_send(
-		    engine, IMSG_IN_USE_END, request.number, -1, NULL, 0);
+		spawn_send(engine, IMSG_IN_USE_END, request.id, -1, NULL, 0);
 	}
 	clear();
-	if (request.pending == 0 && request.next != 0)
+	if (request.pending == 0 && request.next_id != 0)
 		ask();
 }
 

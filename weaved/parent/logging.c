@@ -42,7 +42,7 @@ static struct {
 
 static void write_line(struct writer_job *);
 static void free_line(struct writer_job *);
-static bool has_room(void);
+static bool await_room(void);
 static void put_line(enum log_level, const char *);
 static void report_dropped(void);
 static void take_line(void *, enum log_level, const char *);
@@ -81,11 +81,15 @@ free_line(struct writer_job *job)
  * daemon that is starting, have no writer thread, so they poll standard error.
  */
 static bool
-has_room(void)
+await_room(void)
 {
-	if (logging.writer == NULL)
-		return poll(&(struct pollfd){STDERR_FILENO, POLLOUT}, 1,
-			   logging.dropped > 0 ? 0 : WAIT_MS) != 0;
+	if (logging.writer == NULL) {
+		struct pollfd out = {STDERR_FILENO, POLLOUT};
+		/* Do not wait again while lines are being dropped. */
+		int timeout = logging.dropped > 0 ? 0 : WAIT_MS;
+
+		return poll(&out, 1, timeout) != 0;
+	}
 	writer_reap(logging.writer);
 	return logging.queued < QUEUE_MAX;
 }
@@ -134,7 +138,7 @@ take_line(void *arg, enum log_level level, const char *text)
 {
 	const int error = errno;
 
-	if (has_room()) {
+	if (await_room()) {
 		report_dropped();
 		put_line(level, text);
 	} else

@@ -15,12 +15,16 @@
 /* Identifies the hardware or the virtual machine. Only root can read it. */
 #define PRODUCT_UUID "/sys/class/dmi/id/product_uuid"
 #define UUID_LEN 36
+/* bits in the first byte of a MAC address */
+#define MAC_MULTICAST 0x01
+#define MAC_LOCAL 0x02
 
 static bool name_is_saved;
 
 static bool read_machine(uint8_t[STATE_MACHINE_LEN]);
 static bool is_copied(void);
 static uint64_t make_name(void);
+static uint64_t pick_name(uint64_t, bool);
 
 /*
  * Hashes the machine's UUID, in lower case: older kernels print it in upper
@@ -66,7 +70,7 @@ make_name(void)
 	uint8_t bytes[PEERNAME_LEN];
 
 	randombytes_buf(bytes, sizeof(bytes));
-	bytes[0] = (uint8_t)((bytes[0] & ~1) | 2);
+	bytes[0] = (uint8_t)((bytes[0] & ~MAC_MULTICAST) | MAC_LOCAL);
 	return peername_get(bytes);
 }
 
@@ -106,25 +110,35 @@ parent_save_name(void)
 		    PRODUCT_UUID);
 }
 
+/*
+ * Returns the first of these that exists: the setting "name", the saved peer
+ * ID, the bridge's MAC address, a random ID. A copied machine must not use the
+ * saved ID, even if its bridge has that address.
+ */
+static uint64_t
+pick_name(uint64_t saved, bool copied)
+{
+	uint64_t bridge;
+
+	if (parent.conf->set.name != PEERNAME_UNKNOWN)
+		return parent.conf->set.name;
+	if (saved != PEERNAME_UNKNOWN && !copied)
+		return saved;
+	bridge = descriptors_bridge_mac(parent.conf->set.bridge);
+	if (bridge == PEERNAME_UNKNOWN || (copied && bridge == saved))
+		return make_name();
+	return bridge;
+}
+
 bool
 parent_choose_name(char error[CONF_ERROR_MAX])
 {
-	uint64_t saved = state_load_name(parent.state), bridge;
+	const uint64_t saved = state_load_name(parent.state);
+	const bool copied = parent.conf->set.name == PEERNAME_UNKNOWN &&
+	    saved != PEERNAME_UNKNOWN && is_copied();
 	char text[PEERNAME_STRLEN];
-	bool copied;
 
-	parent.name = parent.conf->set.name;
-	copied = parent.name == PEERNAME_UNKNOWN && saved != PEERNAME_UNKNOWN &&
-	    is_copied();
-	if (parent.name == PEERNAME_UNKNOWN && !copied)
-		parent.name = saved;
-	if (parent.name == PEERNAME_UNKNOWN) {
-		bridge = descriptors_bridge_mac(parent.conf->set.bridge);
-		parent.name =
-		    copied && bridge == saved ? PEERNAME_UNKNOWN : bridge;
-	}
-	if (parent.name == PEERNAME_UNKNOWN)
-		parent.name = make_name();
+	parent.name = pick_name(saved, copied);
 	if (copied)
 		log_warn("%s has changed, so this machine is a copy of %s",
 		    PRODUCT_UUID, peername_format(saved, text));

@@ -1,3 +1,4 @@
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -79,7 +80,9 @@ struct spawn {
 static void spawn_exec(enum proc_id, int) __attribute__((noreturn));
 static void spawn_pipe_ended(void *, enum pipe_end);
 static void spawn_restart(evutil_socket_t, short, void *);
+static uint32_t spawn_tick_limit(const struct spawn *);
 static void spawn_ping(evutil_socket_t, short, void *);
+static bool spawn_in_crash_loop(const struct spawn *);
 static void spawn_schedule_restart(struct spawn *);
 static void spawn_set_file_limit(void);
 static bool spawn_may_log(struct spawn *);
@@ -355,6 +358,20 @@ spawn_describe(const struct spawn *spawn, struct ctl_process *row)
 	    sizeof(row->sandbox));
 }
 
+/* The resolver gets more time to answer, unless a signal has stopped it. */
+static uint32_t
+spawn_tick_limit(const struct spawn *spawn)
+{
+	siginfo_t stopped = {0};
+
+	if (spawn->proc != PROC_RESOLVER)
+		return SPAWN_SILENT_TICKS;
+	if (waitid(P_PID, (id_t)spawn->pid, &stopped,
+		WSTOPPED | WNOHANG | WNOWAIT) != 0)
+		return SPAWN_SILENT_TICKS;
+	return stopped.si_pid == 0 ? SPAWN_LOOKUP_TICKS : SPAWN_SILENT_TICKS;
+}
+
 /*
  * Sends a ping if the last one was answered, and notices a silent child. That
  * child is not killed, because somebody may be debugging it.
@@ -363,18 +380,11 @@ static void
 spawn_ping(evutil_socket_t fd, short what, void *arg)
 {
 	struct spawn *spawn = arg;
-	uint32_t limit = SPAWN_SILENT_TICKS;
-	siginfo_t stopped = {0};
 
-	if (spawn->ticks++ == 0)
+	if (spawn->ticks == 0)
 		spawn_send(spawn, IMSG_PING, 0, -1, NULL, 0);
-	/* The resolver gets more time, unless a signal has stopped it. */
-	if (spawn->proc == PROC_RESOLVER &&
-	    waitid(P_PID, (id_t)spawn->pid, &stopped,
-		WSTOPPED | WNOHANG | WNOWAIT) == 0 &&
-	    stopped.si_pid == 0)
-		limit = SPAWN_LOOKUP_TICKS;
-	if (spawn->silent || spawn->ticks < limit)
+	spawn->ticks++;
+	if (spawn->ticks < spawn_tick_limit(spawn) || spawn->silent)
 		return;
 	spawn->silent = true;
 	log_error("the %s process does not answer", proc_name(spawn->proc));
@@ -396,17 +406,22 @@ spawn_handle_ping(void *arg, struct imsg *imsg)
  * A crash loop is over once the child has run much longer than its previous
  * instance.
  */
+static bool
+spawn_in_crash_loop(const struct spawn *spawn)
+{
+	const uint64_t long_enough = 2 * spawn->lived + SPAWN_STEADY_MS;
+
+	if (spawn->deaths < SPAWN_DEATHS)
+		return false;
+	return spawn->pid == 0 || proc_now() - spawn->started < long_enough;
+}
+
 enum cause
 spawn_fault(const struct spawn *spawn)
 {
 	if (spawn->silent)
 		return CAUSE_PROCESS_SILENT;
-	if (spawn->deaths >= SPAWN_DEATHS &&
-	    (spawn->pid == 0 ||
-		proc_now() - spawn->started <
-		    2 * spawn->lived + SPAWN_STEADY_MS))
-		return CAUSE_PROCESS_DYING;
-	return CAUSE_NONE;
+	return spawn_in_crash_loop(spawn) ? CAUSE_PROCESS_DYING : CAUSE_NONE;
 }
 
 /*
@@ -416,14 +431,14 @@ spawn_fault(const struct spawn *spawn)
 static bool
 spawn_may_log(struct spawn *spawn)
 {
-	uint64_t second = proc_now() / 1000,
-		 refill = second - spawn->log_second;
+	const uint64_t second = proc_now() / 1000;
+	const uint64_t rate = log_get_level() == LOGLEVEL_DEBUG
+	    ? SPAWN_LOG_RATE_DEBUG
+	    : SPAWN_LOG_RATE;
+	const uint64_t leaked = (second - spawn->log_second) * rate;
 
-	refill *= log_get_level() == LOGLEVEL_DEBUG ? SPAWN_LOG_RATE_DEBUG
-						    : SPAWN_LOG_RATE;
 	spawn->log_second = second;
-	spawn->log_lines -=
-	    refill < spawn->log_lines ? refill : spawn->log_lines;
+	spawn->log_lines -= MIN(leaked, spawn->log_lines);
 	if (spawn->log_lines == SPAWN_LOG_BURST) {
 		spawn->log_lost++;
 		return false;

@@ -52,6 +52,9 @@ static void check_forwarding(struct reason *);
 static bool forwards_ipv6(void);
 static void enable_bridge_nf(void);
 static void detect_legacy(void);
+static void warn_if_read_only(void);
+static void warn_if_not_forwarding(void);
+static void warn_of_firewall(void);
 static void poll_cb(evutil_socket_t, short, void *);
 
 /*
@@ -92,8 +95,9 @@ switch_on(const char *path)
 }
 
 /*
- * The bridge's own setting decides. Writing the global one sets it, but only if
- * the global one changes.
+ * Only the bridge's own setting decides whether it forwards. A change of the
+ * global setting also sets the bridge's, so recommend the global one unless it
+ * is on already.
  */
 static void
 check_forwarding(struct reason *why)
@@ -175,15 +179,56 @@ detect_legacy(void)
 		spawn_send(netcfg, IMSG_NETCFG_LEGACY, 0, fd, NULL, 0);
 }
 
+static void
+warn_if_read_only(void)
+{
+	static struct finding_slot slot;
+	struct reason warning = {0};
+
+	if (state_is_read_only(parent.state))
+		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
+		    parent.conf->state_directory);
+	finding_set(&slot, &warning);
+}
+
+/* Only a host with an address on the bridge needs to forward packets. */
+static void
+warn_if_not_forwarding(void)
+{
+	static struct finding_slot ipv4, ipv6;
+	const struct ip6map *ip6map = &parent.conf->set.ip6map;
+	const bool needs_ipv4 = sysctls.exposed && !ip6map->only;
+	const bool needs_ipv6 = sysctls.exposed && ip6map->prefix.family != 0;
+	struct reason warning = {0};
+
+	if (needs_ipv4)
+		check_forwarding(&warning);
+	finding_set(&ipv4, &warning);
+	finding_set(&ipv6,
+	    needs_ipv6 && !forwards_ipv6() ? REASON(NO_FORWARDING6)
+					   : REASON(NONE));
+}
+
+/* Warns if the firewall misses the pods' packets, or drops them. */
+static void
+warn_of_firewall(void)
+{
+	static struct finding_slot not_bridged, drop;
+	struct reason warning = {0};
+	bool sees_pods;
+
+	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
+		reason_set_detail(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
+	finding_set(&not_bridged, &warning);
+	sees_pods = sysctls.exposed || is_on(BRIDGED, false);
+	finding_set(&drop, sees_pods ? &sysctls.drop : REASON(NONE));
+}
+
 /* Reads the settings again, and updates the warnings about them. */
 static void
 poll_cb(evutil_socket_t fd, short what, void *arg)
 {
-	static struct finding_slot read_only, forwarding, forwarding6,
-	    not_bridged, drop;
-	const struct ip6map *ip6map = &parent.conf->set.ip6map;
 	const struct timeval later = {POLL_S, 0};
-	struct reason warning = {0};
 
 	evtimer_add(sysctls.timer, &later);
 	enable_bridge_nf();
@@ -193,25 +238,9 @@ poll_cb(evutil_socket_t fd, short what, void *arg)
 	/* The disk may have been full at the first start. */
 	parent_save_name();
 	known_hosts_retry_key();
-	if (state_is_read_only(parent.state))
-		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
-		    parent.conf->state_directory);
-	finding_set(&read_only, &warning);
-	reason_set(&warning, CAUSE_NONE);
-	if (sysctls.exposed && !ip6map->only)
-		check_forwarding(&warning);
-	finding_set(&forwarding, &warning);
-	finding_set(&forwarding6,
-	    sysctls.exposed && ip6map->prefix.family != 0 && !forwards_ipv6()
-		? REASON(NO_FORWARDING6)
-		: REASON(NONE));
-	reason_set(&warning, CAUSE_NONE);
-	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
-		reason_set_detail(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
-	finding_set(&not_bridged, &warning);
-	finding_set(&drop,
-	    sysctls.exposed || is_on(BRIDGED, false) ? &sysctls.drop
-						     : REASON(NONE));
+	warn_if_read_only();
+	warn_if_not_forwarding();
+	warn_of_firewall();
 }
 
 void
