@@ -17,16 +17,18 @@ static struct {
 	bool loaded;
 	bool saving; /* the parent has not answered yet */
 	bool failed;
-	/* what the last save had */
+	/* the book's "changes" and the hash of "peers" at the last save */
 	uint64_t changes;
 	char peers_hash[sizeof(engine.parent_conf.peers_hash)];
 	uint64_t due; /* earliest time of the next save */
 	struct log_problem problem;
 } file;
 
+static bool is_saved(const struct addrbook *);
 static const char *cause_of(
     const struct addrbook_entry *, char[CAUSE_TEXT_MAX]);
 static void show_absent(const struct addrbook_entry *);
+static const struct addrbook_entry *find_refusing(const struct addrbook *);
 static void explain_alone(const struct addrbook *, struct reason *);
 
 void
@@ -59,6 +61,13 @@ engine_addrbook_saved(const char *error)
 	engine_tick();
 }
 
+static bool
+is_saved(const struct addrbook *book)
+{
+	return !file.failed && file.changes == book->changes &&
+	    strcmp(file.peers_hash, engine.parent_conf.peers_hash) == 0;
+}
+
 uint64_t
 engine_addrbook_tick(uint64_t now)
 {
@@ -68,9 +77,7 @@ engine_addrbook_tick(uint64_t now)
 	size_t len;
 	FILE *out;
 
-	if (!file.loaded || file.saving ||
-	    (!file.failed && file.changes == book->changes &&
-		strcmp(file.peers_hash, peers_hash) == 0))
+	if (!file.loaded || file.saving || is_saved(book))
 		return UINT64_MAX;
 	if (now < file.due)
 		return file.due;
@@ -143,20 +150,27 @@ engine_addrbook_show(uint32_t parts)
 	}
 }
 
+/* Returns the first host that refuses our password, or NULL. */
+static const struct addrbook_entry *
+find_refusing(const struct addrbook *book)
+{
+	for (size_t i = 0; i < book->count; i++)
+		if (book->entries[i].answered &&
+		    cause_topic(book->entries[i].cause) == TOPIC_PASSWORD)
+			return &book->entries[i];
+	return NULL;
+}
+
 /* Names a host that refuses our password, or else the latest host. */
 static void
 explain_alone(const struct addrbook *book, struct reason *why)
 {
 	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN], text[CAUSE_TEXT_MAX];
-	const struct addrbook_entry *entry = &book->entries[0];
-	bool refused = false;
+	const struct addrbook_entry *entry = find_refusing(book);
+	const bool refused = entry != NULL;
 
-	for (size_t i = 0; i < book->count && !refused; i++) {
-		refused = book->entries[i].answered &&
-		    cause_topic(book->entries[i].cause) == TOPIC_PASSWORD;
-		if (refused)
-			entry = &book->entries[i];
-	}
+	if (!refused)
+		entry = &book->entries[0];
 	peername_format(entry->peer, name);
 	endpoint_format(entry->at, at);
 	cause_of(entry, text);

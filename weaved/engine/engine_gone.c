@@ -16,12 +16,22 @@
 
 struct gone_host {
 	struct ctl_departed row;
-	uint64_t left; /* when it announced that it leaves, ms, or 0 */
-	uint64_t present; /* when it was last in the mesh with pods, or 0 */
+	uint64_t left_at; /* when it announced that it leaves, ms, or 0 */
+	uint64_t seen_at; /* when it was last in the mesh with pods, or 0 */
 };
 
 static struct gone_host *gone_hosts;
 static size_t ngone_hosts;
+
+static bool has_departed(const struct gone_host *);
+static struct gone_host *find_or_add(uint64_t);
+static void record_address(void *, uint32_t, const void *, size_t);
+
+static bool
+has_departed(const struct gone_host *host)
+{
+	return host->row.evicted || host->left_at != 0;
+}
 
 /*
  * Returns the peer's entry, and adds one if needed. In a full table it replaces
@@ -37,7 +47,7 @@ find_or_add(uint64_t peer)
 			return &gone_hosts[i];
 	host = ARRAY_APPEND(gone_hosts, ngone_hosts, MESH_PEERS_MAX);
 	for (size_t i = 0; host == NULL && i < ngone_hosts; i++)
-		if (gone_hosts[i].row.evicted || gone_hosts[i].left != 0)
+		if (has_departed(&gone_hosts[i]))
 			host = &gone_hosts[i];
 	if (host == NULL)
 		return NULL;
@@ -67,7 +77,7 @@ engine_gone_evicted(void *arg, struct imsg *imsg)
 
 	if (host != NULL) {
 		host->row.evicted = message->evicted;
-		host->present = 0;
+		host->seen_at = 0;
 		mesh_show(engine.mesh, CTL_SHOW_CONNECTIONS, record_address,
 		    &host->row, proc_now());
 	}
@@ -83,7 +93,7 @@ engine_gone_left(void *arg, struct imsg *imsg)
 	struct gone_host *host = find_or_add(peer);
 
 	if (host != NULL)
-		host->left = proc_now();
+		host->left_at = proc_now();
 	engine_addrbook_drop(peer);
 	engine_tick();
 }
@@ -93,7 +103,7 @@ engine_gone_on_removal(uint64_t peer)
 {
 	for (size_t i = 0; i < ngone_hosts; i++)
 		if (gone_hosts[i].row.peer == peer)
-			gone_hosts[i].present = 0;
+			gone_hosts[i].seen_at = 0;
 	mesh_forget_refusals(engine_mesh(), peer);
 	engine_addrbook_drop(peer);
 }
@@ -104,7 +114,7 @@ engine_gone_record_pod(uint64_t peer)
 	struct gone_host *host = find_or_add(peer);
 
 	if (host != NULL)
-		host->present = proc_now();
+		host->seen_at = proc_now();
 }
 
 void
@@ -113,20 +123,23 @@ engine_gone_findings(uint64_t now)
 	static struct finding_slot missing;
 	char name[PEERNAME_STRLEN];
 	struct reason why;
+	size_t nmissing = 0;
 
-	for (size_t i = ngone_hosts, n = 0; i-- > 0;) {
+	/* Go backwards, because the last entry replaces a removed one. */
+	for (size_t i = ngone_hosts; i-- > 0;) {
 		struct gone_host *host = &gone_hosts[i];
 		bool known = mesh_peer_known(engine.mesh, host->row.peer);
 
-		if (known && now > host->left + LEAVING_MS)
-			host->left = 0;
-		if (host->row.evicted || host->left != 0)
+		if (known && now > host->left_at + LEAVING_MS)
+			host->left_at = 0;
+		if (has_departed(host))
 			continue;
-		if (host->present == 0 || now > host->present + MISSED_MS)
+		if (host->seen_at == 0 || now > host->seen_at + MISSED_MS)
 			*host = gone_hosts[--ngone_hosts];
 		else if (known)
-			host->present = now;
-		else if (n++ < MISSED_MAX) {
+			host->seen_at = now;
+		else if (nmissing < MISSED_MAX) {
+			nmissing++;
 			reason_set_detail(&why, CAUSE_PODS_UNREACHABLE,
 			    "%s(%s)", peername_format(host->row.peer, name),
 			    host->row.nickname);
@@ -139,9 +152,10 @@ engine_gone_findings(uint64_t now)
 void
 engine_gone_show(uint32_t parts)
 {
-	for (size_t i = 0; (parts & CTL_SHOW_CONNECTIONS) && i < ngone_hosts;
-	    i++)
-		if (gone_hosts[i].row.evicted || gone_hosts[i].left != 0)
+	if ((parts & CTL_SHOW_CONNECTIONS) == 0)
+		return;
+	for (size_t i = 0; i < ngone_hosts; i++)
+		if (has_departed(&gone_hosts[i]))
 			engine_emit(NULL, CTL_DEPARTED, &gone_hosts[i].row,
 			    sizeof(gone_hosts[i].row));
 }

@@ -19,6 +19,7 @@
 
 #include <netinet/in.h>
 #include <net/ethernet.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "common/ratelimit.h"
@@ -62,9 +63,12 @@ static struct {
 static bool peer_wants(void *, uint64_t);
 static bool is_path_uncertain(uint64_t, uint64_t, struct ipaddr);
 static uint64_t uid_of(uint64_t);
-static uint32_t query_source(void);
+static uint32_t next_query_source(void);
 static snoop_query send_query;
 static void announce(uint64_t);
+static uint64_t tick_snooping(uint64_t);
+static void follow_routes(uint64_t, uint64_t);
+static void announce_if_due(uint64_t);
 static void show_row(uint64_t, enum ctl_snooping, struct ipaddr);
 static void show_peer(void *, uint64_t, const char *, uint32_t);
 
@@ -85,7 +89,8 @@ engine_multicast_snoop(const struct frame *frame, uint64_t now)
 		return true;
 	/* Hypervisors announce a migrated guest by RARP. */
 	if (local &&
-	    be16dec(frame->data + FRAME_ETHERNET - 2) == ETHERTYPE_REVARP)
+	    be16dec(frame->data + offsetof(struct ether_header, ether_type)) ==
+		ETHERTYPE_REVARP)
 		snoop_probe(snoop, now);
 	pass = snoop_frame(snoop, frame, local, now);
 	/* This may be a worker, and the main thread runs the tick. */
@@ -140,12 +145,13 @@ engine_multicast_wanted(const struct frame *frame, bool relays)
 {
 	struct ipaddr group;
 
-	if (!igmp_data_group(frame, &group) ||
-	    peer_wants(&group, frame->last) ||
-	    (relays && is_path_uncertain(frame->first, frame->last, group)) ||
-	    (relays &&
-		mesh_any_behind(engine.mesh, frame->first, frame->last,
-		    peer_wants, &group)))
+	if (!igmp_data_group(frame, &group) || peer_wants(&group, frame->last))
+		return true;
+	if (relays && is_path_uncertain(frame->first, frame->last, group))
+		return true;
+	if (relays &&
+	    mesh_any_behind(
+		engine.mesh, frame->first, frame->last, peer_wants, &group))
 		return true;
 	state.pruned++;
 	return false;
@@ -177,28 +183,31 @@ engine_multicast_handle_probe(void *arg, struct imsg *imsg)
 }
 
 /*
- * Returns one of the pods' last two ordinary addresses, which firewalls admit
- * and which lose the election to a real querier. The two alternate, because a
- * pod ignores a query from its own address.
+ * Returns the source address for an IPv4 query: one of the last two host
+ * addresses of the pods' subnet. Firewalls admit these, and a real querier wins
+ * the election against them. The two alternate, because a pod ignores a query
+ * from its own address.
  */
 static uint32_t
-query_source(void)
+next_query_source(void)
 {
 	const struct settings *set = &engine.parent_conf.set;
 	const struct subnet pods = set->ipalloc_subnet.len != 0
 	    ? set->ipalloc_subnet
 	    : set->ipalloc_range;
+	uint32_t broadcast, last;
 
 	if (pods.len == 0)
 		return DUMMY_ADDRESS;
-	return (pods.addr | (uint32_t)(UINT64_C(0xffffffff) >> pods.len)) - 1 -
-	    state.queries++ % 2;
+	broadcast = pods.addr | (uint32_t)(UINT64_C(0xffffffff) >> pods.len);
+	last = broadcast - 1;
+	return state.queries++ % 2 == 0 ? last : last - 1;
 }
 
 /*
- * A snooping switch takes no query from 0.0.0.0 for a querier's (RFC 4541,
- * 2.1.1). But a pod with rp_filter takes only that one if it has no route to
- * the other source. So IPv4 needs both.
+ * IPv4 needs two queries. A snooping switch does not regard the sender of a
+ * query from 0.0.0.0 as a querier (RFC 4541, 2.1.1). But a pod with rp_filter
+ * drops a query from any other source to which it has no route.
  */
 static void
 send_query(bool ipv6, uint32_t delay, uint64_t now)
@@ -212,7 +221,7 @@ send_query(bool ipv6, uint32_t delay, uint64_t now)
 		return;
 	}
 	overlay_inject(engine.overlay, data,
-	    igmp_query_ipv4(data, mac, query_source(), delay), now);
+	    igmp_query_ipv4(data, mac, next_query_source(), delay), now);
 	overlay_inject(engine.overlay, data,
 	    igmp_query_ipv4(data, mac, INADDR_ANY, delay), now);
 }
@@ -226,25 +235,24 @@ announce(uint64_t now)
 	    listeners_encode(data, &state.snoop, uid_of(engine.conf.name),
 		++state.serial, now));
 	ratelimit_spend(&state.ratelimit, ANNOUNCE_PAUSE, now);
-	state.announce_due = now +
-	    (state.repeat ? REPEAT_DELAY + REPEAT_PER_PEER * state.listeners.n
-			  : LISTENERS_INTERVAL);
-	if (state.snoop.state == CTL_SNOOPING_OFF && !state.repeat)
+	if (state.repeat)
+		state.announce_due =
+		    now + REPEAT_DELAY + REPEAT_PER_PEER * state.listeners.n;
+	else if (state.snoop.state != CTL_SNOOPING_OFF)
+		state.announce_due = now + LISTENERS_INTERVAL;
+	else
 		state.announce_due = UINT64_MAX;
 	state.repeat = false;
 }
 
-uint64_t
-engine_multicast_tick(uint64_t now)
+/* Starts, stops or runs snooping, and returns when it is due again. */
+static uint64_t
+tick_snooping(uint64_t now)
 {
-	const uint64_t version = mesh_routes_version(engine.mesh);
 	const bool on = engine.parent_conf.set.multicast_snooping;
 	const uint64_t overflows = overlay_local_overflows(engine.overlay);
 	struct snoop *snoop = &state.snoop;
-	uint64_t next = UINT64_MAX;
 
-	if (engine.tcp_fd == -1) /* the TAP comes before this socket */
-		return next;
 	/* After a restart, only peers can tell whether we have a router. */
 	if (on && snoop->state == CTL_SNOOPING_OFF &&
 	    !mesh_is_rejoining(engine.mesh, now))
@@ -254,21 +262,35 @@ engine_multicast_tick(uint64_t now)
 	if (overflows != state.overflows)
 		snoop_probe(snoop, now);
 	state.overflows = overflows;
-	if (snoop->state != CTL_SNOOPING_OFF)
-		next = snoop_tick(snoop, send_query, now);
-	if (version != state.routes_version || now >= state.sweep_due) {
+	if (snoop->state == CTL_SNOOPING_OFF)
+		return UINT64_MAX;
+	return snoop_tick(snoop, send_query, now);
+}
+
+/* Sweeps the listeners, and schedules an announcement if routes changed. */
+static void
+follow_routes(uint64_t version, uint64_t now)
+{
+	const bool changed = version != state.routes_version;
+
+	if (changed || now >= state.sweep_due) {
 		listeners_sweep(&state.listeners, uid_of, now);
 		state.sweep_due = now + LISTENERS_INTERVAL;
 	}
 	/* The delay grows with the mesh, because all hosts announce now. */
-	if (version != state.routes_version && on) {
+	if (changed && engine.parent_conf.set.multicast_snooping) {
 		state.repeat = true;
 		state.announce_due = MIN(state.announce_due,
 		    now + REPEAT_PER_PEER * (1 + state.listeners.n));
 	}
 	state.routes_version = version;
-	if (snoop->changed) {
-		snoop->changed = false;
+}
+
+static void
+announce_if_due(uint64_t now)
+{
+	if (state.snoop.changed) {
+		state.snoop.changed = false;
 		state.repeat = true;
 		state.announce_due = now;
 	}
@@ -278,6 +300,20 @@ engine_multicast_tick(uint64_t now)
 		    now + ratelimit_wait(state.ratelimit, ANNOUNCE_CREDIT, now);
 	if (now >= state.announce_due)
 		announce(now);
+}
+
+uint64_t
+engine_multicast_tick(uint64_t now)
+{
+	const uint64_t version = mesh_routes_version(engine.mesh);
+	uint64_t next;
+
+	/* Wait for the TAP, which the parent sends before the TCP socket. */
+	if (engine.tcp_fd == -1)
+		return UINT64_MAX;
+	next = tick_snooping(now);
+	follow_routes(version, now);
+	announce_if_due(now);
 	/* Empty the cache of is_path_uncertain(). */
 	state.last.source = PEERNAME_UNKNOWN;
 	state.unsettled = now < mesh_routes_settled(engine.mesh);
@@ -308,7 +344,8 @@ show_peer(
 	enum ctl_snooping snooping =
 	    entry == NULL ? CTL_SNOOPING_OFF : entry->state;
 
-	state.flooded += snooping != CTL_SNOOPING_ON;
+	if (snooping != CTL_SNOOPING_ON)
+		state.flooded++;
 	if (!*(bool *)with_rows)
 		return;
 	if (snooping != CTL_SNOOPING_ON)
@@ -321,12 +358,13 @@ void
 engine_multicast_show(uint32_t parts)
 {
 	const struct snoop *snoop = &state.snoop;
+	const bool gets_all = snoop->state != CTL_SNOOPING_ON;
 	bool with_rows = (parts & CTL_SHOW_MULTICAST) != 0;
 
 	if (!with_rows && (parts & CTL_SHOW_COUNTERS) == 0)
 		return;
-	state.flooded = snoop->state != CTL_SNOOPING_ON;
-	if (with_rows && state.flooded)
+	state.flooded = gets_all ? 1 : 0;
+	if (with_rows && gets_all)
 		show_row(engine.conf.name, snoop->state, (struct ipaddr){0});
 	for (size_t i = 0; with_rows && i < snoop->n; i++)
 		show_row(

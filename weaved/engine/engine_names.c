@@ -95,7 +95,7 @@ channel_send(names_send *send, void *arg)
 }
 
 /*
- * Merges a peer's names into the table, and passes the news on. Returns false
+ * Merges a peer's names into the table, and forwards what is new. Returns false
  * only if the sender's clock differs too much from ours.
  */
 static bool
@@ -287,19 +287,19 @@ void
 engine_names_handle_request(void *arg, struct imsg *imsg)
 {
 	uint32_t type = imsg->hdr.type;
-	bool changes = type == IMSG_NAME_ADD || type == IMSG_NAME_REMOVE;
+	bool is_change = type == IMSG_NAME_ADD || type == IMSG_NAME_REMOVE;
 	struct reason why = {0};
 
 	engine.reply_id = imsg->hdr.id;
 	engine.rows_lost = false;
 	if (state.table == NULL)
 		why.cause = CAUSE_NAMES_OFF;
-	else if (changes &&
+	else if (is_change &&
 	    state.nwaiting == sizeof(state.waiting) / sizeof(state.waiting[0]))
 		why.cause = CAUSE_ENGINE_BUSY;
 	else
 		why.cause = run_request(type, imsg->data);
-	if (why.cause != CAUSE_NONE || !changes ||
+	if (why.cause != CAUSE_NONE || !is_change ||
 	    state.saved == names_changes(state.table)) {
 		engine_reply_end(imsg->hdr.id, &why);
 		return;

@@ -16,12 +16,13 @@
 static struct {
 	struct ranges table; /* the overlay frees its list */
 	uint32_t own; /* how many ranges this host has */
-	bool too_many; /* the last text was refused */
-	uint8_t reported[CAUSE_MAX];
+	bool too_many; /* the last file had too many ranges, and was refused */
+	uint8_t reported[CAUSE_MAX]; /* hosts listed so far, for each fault */
 	struct finding_slot found;
 } ranges;
 
 static bool is_ours(const struct range *);
+static bool is_file(const char *);
 static overlay_ranges_cb report_fault;
 
 static bool
@@ -49,7 +50,9 @@ engine_ranges_load(struct evbuffer *file)
 	for (size_t i = 0; i < table.n; i++) {
 		const struct range *range = &table.list[i];
 
-		ranges.own += is_ours(range);
+		if (is_ours(range))
+			ranges.own++;
+		/* Skip a range that has our peer ID, but another host key. */
 		if (range->peer != engine.conf.name || is_ours(range))
 			shares[n++] = (struct ipam_share){
 			    {range->first, range->last + 1}, range->peer};
@@ -60,6 +63,13 @@ engine_ranges_load(struct evbuffer *file)
 	engine_ipam_assign(shares, n);
 	free(shares);
 	engine_tick();
+}
+
+/* The setting host-ranges names a file, or else Kubernetes' pod CIDRs. */
+static bool
+is_file(const char *source)
+{
+	return source[0] == '/';
 }
 
 static void
@@ -78,7 +88,7 @@ report_fault(enum cause cause, uint64_t peer, uint32_t addr)
 	snprintf(host, sizeof(host), "%s(%s)", peername_format(peer, name),
 	    nickname);
 	ipv4_format(addr, text);
-	if (cause == CAUSE_RANGES_NONE && source[0] != '/')
+	if (cause == CAUSE_RANGES_NONE && !is_file(source))
 		reason_set(&why, CAUSE_RANGES_NO_POD_CIDR);
 	else if (cause == CAUSE_RANGES_NONE)
 		reason_set_detail(&why, cause, "%s", source);
@@ -110,20 +120,23 @@ engine_ranges_findings(uint64_t now)
 
 	if (!settings_have_ranges(&engine.parent_conf.set))
 		return;
-	reason_set_detail(
-	    &why, CAUSE_RANGES_TOO_MANY, "%s\t%d", source, RANGES_MAX);
-	if (ranges.too_many)
+	if (ranges.too_many) {
+		reason_set_detail(
+		    &why, CAUSE_RANGES_TOO_MANY, "%s\t%d", source, RANGES_MAX);
 		finding_add(&ranges.found, &why);
-	reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
-	    ranges.table.malformed, source);
-	if (ranges.table.malformed != 0)
+	}
+	if (ranges.table.malformed != 0) {
+		reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
+		    ranges.table.malformed, source);
 		finding_add(&ranges.found, &why);
-	reason_set_detail(&why, CAUSE_RANGES_OVERLAP, "%u\t%s",
-	    ranges.table.overlapping,
-	    source[0] == '/' ? source
-			     : "the file ranges in the state directory");
-	if (ranges.table.overlapping != 0)
+	}
+	if (ranges.table.overlapping != 0) {
+		reason_set_detail(&why, CAUSE_RANGES_OVERLAP, "%u\t%s",
+		    ranges.table.overlapping,
+		    is_file(source) ? source
+				    : "the file ranges in the state directory");
 		finding_add(&ranges.found, &why);
+	}
 	memset(ranges.reported, 0, sizeof(ranges.reported));
 	overlay_ranges_problems(engine.overlay, report_fault, now);
 	finding_commit(&ranges.found);

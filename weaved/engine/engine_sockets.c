@@ -21,6 +21,7 @@
 #define TAP_CHECK_MS 100 /* ms between checks that the TAP still exists */
 
 static void engine_serve(int);
+static bool engine_tap_is_removed(int);
 static void engine_udp_readable(void);
 static void engine_tap_readable(void);
 static workers_watch engine_watch_lane;
@@ -176,10 +177,13 @@ engine_watch_lane(int udp, int tap, bool on)
 		events[1] = engine_event(
 		    tap, EV_READ | EV_PERSIST, engine_tap_readable);
 	}
-	for (int i = 0; i < 2; i++)
-		if ((on ? event_add(events[i], NULL) : event_del(events[i])) ==
-		    -1)
+	for (int i = 0; i < 2; i++) {
+		int result =
+		    on ? event_add(events[i], NULL) : event_del(events[i]);
+
+		if (result == -1)
 			fatal("cannot use epoll");
+	}
 }
 
 void
@@ -200,6 +204,14 @@ engine_serve(int fd)
 	engine_tick();
 }
 
+static bool
+engine_tap_is_removed(int fd)
+{
+	char none;
+
+	return read(fd, &none, 0) == -1 && errno == EBADFD;
+}
+
 /*
  * A TAP whose device was removed stays readable for ever. In that case, ends
  * this process, so that the parent makes another TAP.
@@ -207,14 +219,11 @@ engine_serve(int fd)
 static void
 engine_check_tap(uint64_t now)
 {
-	char none;
-
 	if (now < engine.tap_check)
 		return;
 	engine.tap_check = now + TAP_CHECK_MS;
-	if ((read(engine.tap_fd, &none, 0) == -1 && errno == EBADFD) ||
-	    (engine.miss_fd != -1 && read(engine.miss_fd, &none, 0) == -1 &&
-		errno == EBADFD))
+	if (engine_tap_is_removed(engine.tap_fd) ||
+	    (engine.miss_fd != -1 && engine_tap_is_removed(engine.miss_fd)))
 		fatalx("weaved's TAP device was removed; restarting to create "
 		       "another one");
 }
