@@ -28,6 +28,9 @@
 /* The probes go on for longer than the 1 s between two ARP requests. */
 #define REPEATS 24
 #define PAUSE_US 50000
+/* The source port identifies the probe, so avoid Linux's ephemeral ports. */
+#define FIRST_PORT 61000
+#define PORTS 4000
 
 enum {
 	TCP,
@@ -49,8 +52,8 @@ struct diagnosis {
 	const struct doctor_failure *failure;
 	struct ipaddr from, to; /* addresses of the probe, before any NAT */
 	/*
-	 * the client, if it is a pod; this host; the server, if it is local. So
-	 * the first is the sender, and "places == host" if this host sends.
+	 * In order: the client, if it is a pod; this host; the server, if it is
+	 * a local pod. The first place is the sender.
 	 */
 	struct place places[3], *host;
 	size_t n; /* number of places */
@@ -63,17 +66,24 @@ static bool append_clause(struct diagnosis *, const char *, ...)
 
 /* Extends the advice. Returns true, which callers pass on as "found". */
 static bool
-append_clause(struct diagnosis *it, const char *fmt, ...)
+append_clause(struct diagnosis *diag, const char *fmt, ...)
 {
-	size_t len =
-	    it->text[0] == '\0' ? 0 : strlcat(it->text, "; ", sizeof(it->text));
+	size_t len = diag->text[0] == '\0'
+	    ? 0
+	    : strlcat(diag->text, "; ", sizeof(diag->text));
 	va_list ap;
 
 	va_start(ap, fmt);
-	if (len < sizeof(it->text))
-		vsnprintf(it->text + len, sizeof(it->text) - len, fmt, ap);
+	if (len < sizeof(diag->text))
+		vsnprintf(diag->text + len, sizeof(diag->text) - len, fmt, ap);
 	va_end(ap);
 	return true;
+}
+
+static bool
+host_is_sender(const struct diagnosis *diag)
+{
+	return diag->host == &diag->places[0];
 }
 
 /* Returns the sanitized name, or "", in a static buffer. */
@@ -91,21 +101,22 @@ link_name(const struct place *place, int index)
 
 /* Returns a socket from our address and this port to the target, or -1. */
 static int
-dial(const struct diagnosis *it, int type, int protocol, uint16_t port)
+dial(const struct diagnosis *diag, int type, int protocol, uint16_t port)
 {
-	int fd = doctor_socket((struct ipaddr){0}, it->to, type, protocol);
+	int fd = doctor_socket((struct ipaddr){0}, diag->to, type, protocol);
 	union sockaddr_ip from, to;
-	socklen_t len = sockaddr_put(it->failure->to, &to);
+	socklen_t len = sockaddr_put(diag->failure->to, &to);
 
-	sockaddr_put((struct endpoint){it->from, port}, &from);
-	/* That option permits a foreign source address. */
-	if (ipaddr_is_set(it->failure->spoofed))
+	sockaddr_put((struct endpoint){diag->from, port}, &from);
+	/* A transparent socket may bind to a foreign address. */
+	if (ipaddr_is_set(diag->failure->spoofed))
 		setsockopt(fd,
-		    ipaddr_is_ipv4(it->to) ? IPPROTO_IP : IPPROTO_IPV6,
-		    ipaddr_is_ipv4(it->to) ? IP_TRANSPARENT : IPV6_TRANSPARENT,
+		    ipaddr_is_ipv4(diag->to) ? IPPROTO_IP : IPPROTO_IPV6,
+		    ipaddr_is_ipv4(diag->to) ? IP_TRANSPARENT
+					     : IPV6_TRANSPARENT,
 		    &(int){1}, sizeof(int));
 	/* Errors do not matter, because the trace shows their cause. */
-	if (!ipaddr_is_set(it->from) || bind(fd, &from.sa, len) == 0)
+	if (!ipaddr_is_set(diag->from) || bind(fd, &from.sa, len) == 0)
 		(void)!connect(fd, &to.sa, len);
 	return fd;
 }
@@ -116,12 +127,13 @@ dial(const struct diagnosis *it, int type, int protocol, uint16_t port)
  * of connect(). A datagram is repeated only if it has the full size.
  */
 static void
-send_probes(struct diagnosis *it, uint16_t port)
+send_probes(struct diagnosis *diag, uint16_t port)
 {
-	const unsigned kinds = it->failure->kinds;
-	const bool ipv4 = ipaddr_is_ipv4(it->to);
+	const unsigned kinds = diag->failure->kinds;
+	const bool ipv4 = ipaddr_is_ipv4(diag->to);
 	uint8_t data[9000] = {0};
-	const size_t mtu = MIN(doctor_path_mtu(it->failure->to), sizeof(data));
+	const size_t mtu =
+	    MIN(doctor_path_mtu(diag->failure->to), sizeof(data));
 	const size_t ip_header =
 	    ipv4 ? sizeof(struct iphdr) : sizeof(struct ip6_hdr);
 	const size_t ip_payload =
@@ -131,11 +143,11 @@ send_probes(struct diagnosis *it, uint16_t port)
 	bool dropped = false;
 
 	if (kinds & DOCTOR_TCP)
-		fds[TCP] = dial(it, SOCK_STREAM, 0, port);
+		fds[TCP] = dial(diag, SOCK_STREAM, 0, port);
 	if (kinds & DOCTOR_UDP)
-		fds[UDP] = dial(it, SOCK_DGRAM, 0, port);
+		fds[UDP] = dial(diag, SOCK_DGRAM, 0, port);
 	if (kinds & DOCTOR_PING)
-		fds[PING] = dial(it, SOCK_RAW, icmp, 0);
+		fds[PING] = dial(diag, SOCK_RAW, icmp, 0);
 	doctor_put_icmp(data, ipv4 ? ICMP_ECHO : ICMP6_ECHO_REQUEST, port, 0);
 	for (int i = 0; i < REPEATS && !dropped; i++) {
 		if (i == 0 || (kinds & DOCTOR_FULL))
@@ -143,8 +155,8 @@ send_probes(struct diagnosis *it, uint16_t port)
 			    ip_payload - sizeof(struct udphdr), 0);
 		(void)send(fds[PING], data, ip_payload, 0);
 		usleep(PAUSE_US);
-		for (struct place *place = it->places;
-		    place < it->places + it->n; place++)
+		for (struct place *place = diag->places;
+		    place < diag->places + diag->n; place++)
 			dropped |= witness_is_done(&place->witness);
 	}
 	for (size_t i = 0; i < SOCKETS; i++)
@@ -156,14 +168,14 @@ send_probes(struct diagnosis *it, uint16_t port)
  * Reports the first rule that has dropped the probe. Returns false if none has.
  */
 static bool
-blame_rule(struct diagnosis *it)
+blame_rule(struct diagnosis *diag)
 {
 	char rule[TEXT_CLEAN_MAX];
 
-	for (struct place *place = it->places; place < it->places + it->n;
+	for (struct place *place = diag->places; place < diag->places + diag->n;
 	    place++)
 		if (place->result.dropped[0] != '\0')
-			return append_clause(it, "%s, %s drops the %s",
+			return append_clause(diag, "%s, %s drops the %s",
 			    place->name,
 			    text_clean(place->result.dropped, rule),
 			    place->result.dropped_answer ? "answer" : "packet");
@@ -176,8 +188,8 @@ blame_rule(struct diagnosis *it)
  * "wanted" is the link to which the route must lead, or 0 for any.
  */
 static bool
-blame_route(struct diagnosis *it, const struct place *place, struct ipaddr from,
-    struct ipaddr to, int in, int wanted)
+blame_route(struct diagnosis *diag, const struct place *place,
+    struct ipaddr from, struct ipaddr to, int in, int wanted)
 {
 	char route[ROUTE_TEXT_MAX], address[IPADDR_STRLEN],
 	    clean[TEXT_CLEAN_MAX];
@@ -188,47 +200,67 @@ blame_route(struct diagnosis *it, const struct place *place, struct ipaddr from,
 	    (out != ROUTE_NONE && (wanted == 0 || out == wanted)))
 		return false;
 	if (route[0] != '\0')
-		return append_clause(it, "%s, packets for %s take %s%s",
+		return append_clause(diag, "%s, packets for %s take %s%s",
 		    place->name, address, text_clean(route, clean),
 		    out == ROUTE_NONE ? ""
 				      : ", which does not lead to the bridge");
 	if (in == 0)
 		return append_clause(
-		    it, "%s, there is no route to %s", place->name, address);
-	return append_clause(it,
+		    diag, "%s, there is no route to %s", place->name, address);
+	return append_clause(diag,
 	    "%s, the kernel does not route packets for %s that arrive by %s; see "
 	    "its sysctls forwarding and rp_filter",
 	    place->name, address, link_name(place, in));
 }
 
+/* Like blame_routes(), for this host as the router of a client pod. */
+static bool
+blame_forwarding(struct diagnosis *diag)
+{
+	const struct place *host = diag->host;
+	const struct ipaddr client = diag->from, target = diag->to, none = {0};
+	const int bridge = diag->bridge;
+	int out_link;
+
+	/* The host's own routes to both ends. */
+	if (blame_route(diag, host, none, client, 0, bridge) ||
+	    blame_route(diag, host, none, target, 0, 0))
+		return true;
+	/* Forwarding of the probe. */
+	if (blame_route(diag, host, client, target, bridge, 0))
+		return true;
+	/* Forwarding of the answer, which arrives where the probe has left. */
+	out_link = route_lookup(host->netlink, client, target, bridge, NULL);
+	return out_link > 0 &&
+	    blame_route(diag, host, target, client, out_link, bridge);
+}
+
 /*
  * Reports the first missing or wrong route, and returns true then. Checks the
  * sender's route and the server's route back. If the host routes for a pod,
- * also checks, in this order: its own routes to the client and to the target,
- * its forwarding of the probe, and its forwarding of the answer.
+ * also checks the host's routes.
  */
 static bool
-blame_routes(struct diagnosis *it)
+blame_routes(struct diagnosis *diag)
 {
-	const struct place *host = it->host, *last = &it->places[it->n - 1];
-	const int bridge = it->bridge;
+	const struct place *sender = &diag->places[0], *host = diag->host;
+	const struct place *last = &diag->places[diag->n - 1];
+	const bool inside = diag->failure->inside;
+	const int sender_link =
+	    host_is_sender(diag) && inside ? diag->bridge : 0;
 	const struct ipaddr none = {0};
-	int out_link = route_lookup(host->netlink, none, it->to, 0, NULL);
+	const int out_link =
+	    route_lookup(host->netlink, none, diag->to, 0, NULL);
+	const bool only_bridged = inside && out_link != ROUTE_LOCAL;
 
-	if (blame_route(it, it->places, it->failure->from, it->to, 0,
-		it->places == host && it->failure->inside ? bridge : 0) ||
-	    (last != host && blame_route(it, last, none, it->from, 0, 0)))
+	if (blame_route(
+		diag, sender, diag->failure->from, diag->to, 0, sender_link))
 		return true;
-	/* Between pods, the host only bridges. */
-	if (it->places == host ||
-	    (it->failure->inside && out_link != ROUTE_LOCAL))
+	if (last != host && blame_route(diag, last, none, diag->from, 0, 0))
+		return true;
+	if (host_is_sender(diag) || only_bridged)
 		return false;
-	return blame_route(it, host, none, it->from, 0, bridge) ||
-	    blame_route(it, host, none, it->to, 0, 0) ||
-	    blame_route(it, host, it->from, it->to, bridge, 0) ||
-	    ((out_link = route_lookup(
-		  host->netlink, it->from, it->to, bridge, NULL)) > 0 &&
-		blame_route(it, host, it->to, it->from, out_link, bridge));
+	return blame_forwarding(diag);
 }
 
 /*
@@ -236,13 +268,13 @@ blame_routes(struct diagnosis *it)
  * can explain the failure.
  */
 static bool
-report_evidence(struct diagnosis *it)
+report_evidence(struct diagnosis *diag)
 {
-	const struct doctor_failure *failure = it->failure;
+	const struct doctor_failure *failure = diag->failure;
 	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN], to[ENDPOINT_STRLEN];
 	bool explains = false;
 
-	for (struct place *place = it->places; place < it->places + it->n;
+	for (struct place *place = diag->places; place < diag->places + diag->n;
 	    place++) {
 		const struct witness_result *result = &place->result;
 		const struct endpoint new_to = result->destination;
@@ -251,14 +283,14 @@ report_evidence(struct diagnosis *it)
 		if (result->counter[0] != '\0' &&
 		    (!(failure->kinds & DOCTOR_REFUSED) ||
 			strstr(result->counter, " -j REJECT") != NULL))
-			explains = append_clause(it,
+			explains = append_clause(diag,
 			    "%s, the counter '%s'%s%s has risen meanwhile",
 			    place->name, text_clean(result->counter, text),
 			    result->counter_link == 0 ? "" : " at ",
 			    link_name(place, result->counter_link));
 		if (result->translated[0] == '\0')
 			continue;
-		append_clause(it, "%s, %s translates the packet to %s > %s",
+		append_clause(diag, "%s, %s translates the packet to %s > %s",
 		    place->name, text_clean(result->translated, text),
 		    ipaddr_format(result->source, from),
 		    new_to.port == failure->to.port
@@ -275,47 +307,47 @@ report_evidence(struct diagnosis *it)
  * Reports how far the probe has come. With "may_guess", also what may be wrong.
  */
 static void
-report_progress(struct diagnosis *it, bool may_guess)
+report_progress(struct diagnosis *diag, bool may_guess)
 {
-	const struct doctor_failure *failure = it->failure;
-	const struct witness_result *on_host = &it->host->result;
+	const struct doctor_failure *failure = diag->failure;
+	const struct witness_result *on_host = &diag->host->result;
 	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN];
 	const bool entered_overlay = !on_host->answered &&
-	    strcmp(link_name(it->host, on_host->out), failure->status->tap) ==
+	    strcmp(link_name(diag->host, on_host->out), failure->status->tap) ==
 		0;
 
 	if (!on_host->traced)
-		append_clause(it,
+		append_clause(diag,
 		    "to trace the packet, doctor needs root and Linux 5.13");
 	else if (entered_overlay)
-		append_clause(it, DOCTOR_LEFT);
+		append_clause(diag, DOCTOR_LEFT);
 	else if (!on_host->answered && on_host->out != 0)
-		append_clause(it,
+		append_clause(diag,
 		    "the packet leaves by %s with the source %s, and no answer comes",
-		    link_name(it->host, on_host->out),
+		    link_name(diag->host, on_host->out),
 		    ipaddr_format(on_host->source, from));
 	else if (may_guess && on_host->answered)
-		append_clause(it,
+		append_clause(diag,
 		    "answers reach this host, and no rule of nftables drops them");
 	else if (may_guess && on_host->seen)
-		append_clause(it,
+		append_clause(diag,
 		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh and bridge link");
 	else if (may_guess) {
 		route_lookup(
-		    it->places->netlink, failure->from, it->to, 0, text);
-		append_clause(it,
+		    diag->places->netlink, failure->from, diag->to, 0, text);
+		append_clause(diag,
 		    "the packet takes %s, and does not enter the bridge; ARP may have failed, see ip neigh",
 		    text_clean(text, (char[TEXT_CLEAN_MAX]){0}));
 	}
 	/* A pod's packet has left for the outside without masquerading. */
-	if (may_guess && !failure->inside && it->places != it->host &&
+	if (may_guess && !failure->inside && !host_is_sender(diag) &&
 	    on_host->out != 0 && !on_host->answered &&
-	    ipaddr_equal(on_host->source, it->from))
+	    ipaddr_equal(on_host->source, diag->from))
 		append_clause(
-		    it, "look for a notrack rule, or " DOCTOR_MASQUERADE);
+		    diag, "look for a notrack rule, or " DOCTOR_MASQUERADE);
 	/* An ARP request may have left, if no packet was seen. */
 	if (failure->elsewhere != NULL && (entered_overlay || !on_host->seen))
-		append_clause(it, "%s", failure->elsewhere);
+		append_clause(diag, "%s", failure->elsewhere);
 }
 
 /*
@@ -324,69 +356,99 @@ report_progress(struct diagnosis *it, bool may_guess)
  * unless it is empty.
  */
 static bool
-explain(struct diagnosis *it, const char *prior_advice)
+explain(struct diagnosis *diag, const char *prior_advice)
 {
 	bool evidence;
 
-	if (blame_rule(it) || blame_routes(it))
+	if (blame_rule(diag) || blame_routes(diag))
 		return true;
-	if ((evidence = report_evidence(it)) || prior_advice[0] == '\0')
-		report_progress(it, !evidence);
+	evidence = report_evidence(diag);
+	if (evidence || prior_advice[0] == '\0')
+		report_progress(diag, !evidence);
 	else {
-		append_clause(it, "%s", prior_advice);
+		append_clause(diag, "%s", prior_advice);
 		/* A rule of the other host may have caused that, too. */
-		if (it->failure->elsewhere != NULL)
-			append_clause(it, "%s", it->failure->elsewhere);
+		if (diag->failure->elsewhere != NULL)
+			append_clause(diag, "%s", diag->failure->elsewhere);
 	}
-	/* No NAT belongs between pods. */
-	return it->failure->inside && it->host->result.translated[0] != '\0';
+	/* NAT between pods is always a fault. */
+	return diag->failure->inside &&
+	    diag->host->result.translated[0] != '\0';
+}
+
+/* Sets diag->from to the source address that the probe will have. */
+static void
+find_source(struct diagnosis *diag)
+{
+	int fd = dial(diag, SOCK_DGRAM, 0, 0);
+	union sockaddr_ip own = {0};
+
+	if (getsockname(fd, &own.sa, &(socklen_t){sizeof(own)}) == 0)
+		diag->from = sockaddr_get(&own).addr;
+	close(fd);
+	if (ipaddr_is_set(diag->failure->spoofed))
+		diag->from = diag->failure->spoofed;
+}
+
+/* Lists the places. Returns false if one of them has no netlink socket. */
+static bool
+open_places(struct diagnosis *diag)
+{
+	const struct doctor_failure *failure = diag->failure;
+	bool opened = true;
+
+	if (failure->host_ns != -1)
+		diag->places[diag->n++] = (struct place){"in the client", -1};
+	diag->host = &diag->places[diag->n++];
+	*diag->host = (struct place){"on this host", failure->host_ns};
+	if (failure->server_ns != -1)
+		diag->places[diag->n++] =
+		    (struct place){"in the server", failure->server_ns};
+	for (size_t i = 0; i < diag->n; i++) {
+		diag->places[i].netlink = netlink_open(diag->places[i].ns);
+		if (diag->places[i].netlink == NULL)
+			opened = false;
+	}
+	return opened;
+}
+
+/* Sends the probes while a witness watches each place. */
+static void
+watch_probes(struct diagnosis *diag, uint16_t port)
+{
+	struct place *place, *end = diag->places + diag->n;
+
+	for (place = diag->places; place < end; place++)
+		witness_start(&place->witness, place->ns,
+		    &(struct nftrace){diag->from, diag->to, port,
+			diag->failure->to.port,
+			place == diag->host ? diag->bridge : 0});
+	send_probes(diag, port);
+	for (place = diag->places; place < end; place++)
+		witness_finish(&place->witness, &place->result);
 }
 
 bool
 doctor_diagnose(
     const struct doctor_failure *failure, struct doctor_check *check)
 {
-	struct diagnosis it = {failure, failure->from, failure->to.addr};
-	/* The port identifies the probe, so avoid Linux's ephemeral ports. */
-	const uint16_t port = (uint16_t)(61000 + arc4random_uniform(4000));
-	int fd = dial(&it, SOCK_DGRAM, 0, 0);
-	union sockaddr_ip own = {0};
+	struct diagnosis diag = {failure, failure->from, failure->to.addr};
+	const uint16_t port =
+	    (uint16_t)(FIRST_PORT + arc4random_uniform(PORTS));
 	struct netlink_link bridge;
-	bool certain = false, usable = true;
-	struct place *place;
+	bool certain = false;
 
-	/* The connected socket shows which source address the probe gets. */
-	if (getsockname(fd, &own.sa, &(socklen_t){sizeof(own)}) == 0)
-		it.from = sockaddr_get(&own).addr;
-	close(fd);
-	if (ipaddr_is_set(failure->spoofed))
-		it.from = failure->spoofed;
-	if (failure->host_ns != -1)
-		it.places[it.n++] = (struct place){"in the client", -1};
-	it.host = &it.places[it.n++];
-	*it.host = (struct place){"on this host", failure->host_ns};
-	if (failure->server_ns != -1)
-		it.places[it.n++] =
-		    (struct place){"in the server", failure->server_ns};
-	for (place = it.places; place < it.places + it.n; place++)
-		usable &= (place->netlink = netlink_open(place->ns)) != NULL;
-	if (usable &&
-	    doctor_find_bridge(it.host->netlink, failure->status, &bridge)) {
-		it.bridge = bridge.index;
-		for (place = it.places; place < it.places + it.n; place++)
-			witness_start(&place->witness, place->ns,
-			    &(struct nftrace){it.from, it.to, port,
-				failure->to.port,
-				place == it.host ? bridge.index : 0});
-		send_probes(&it, port);
-		for (place = it.places; place < it.places + it.n; place++)
-			witness_finish(&place->witness, &place->result);
-		certain = explain(&it, check->advice);
+	find_source(&diag);
+	if (open_places(&diag) &&
+	    doctor_find_bridge(diag.host->netlink, failure->status, &bridge)) {
+		diag.bridge = bridge.index;
+		watch_probes(&diag, port);
+		certain = explain(&diag, check->advice);
 		if (certain || !failure->only_certain)
-			doctor_advise(check, "%s", it.text);
+			doctor_advise(check, "%s", diag.text);
 		check->has_cause = certain;
 	}
-	for (place = it.places; place < it.places + it.n; place++)
-		netlink_close(place->netlink);
+	for (size_t i = 0; i < diag.n; i++)
+		netlink_close(diag.places[i].netlink);
 	return certain;
 }

@@ -19,6 +19,13 @@ enum role {
 	PERHAPS_LISTENER
 };
 
+/* A kernel that cannot report memberships gives JOIN_UNKNOWN. */
+enum join_state {
+	NOT_JOINED,
+	JOINED,
+	JOIN_UNKNOWN
+};
+
 struct membership {
 	const uint8_t *bytes; /* the group */
 	int len;
@@ -33,11 +40,12 @@ struct stream {
 };
 
 static void find_group(struct nlmsghdr *, void *);
-static int has_joined(const struct stream *, const struct netlink_link *);
 static struct ipaddr address_for(const struct stream *, struct ipnet);
 static void ask(const struct stream *, struct ipaddr, enum role);
 static void ask_listener(void *, const struct pod_row *);
 static void advise_listener_host(const struct stream *, const struct report *);
+static enum join_state query_join_state(
+    const struct stream *, const struct netlink_link *);
 
 static void
 find_group(struct nlmsghdr *hdr, void *arg)
@@ -51,12 +59,12 @@ find_group(struct nlmsghdr *hdr, void *arg)
 }
 
 /*
- * Returns 1 if the pod has joined, 0 if not, or -1 if the kernel does not tell,
- * as for IPv4 before Linux 6.14. In the DaemonSet's pod we cannot enter other
- * namespaces instead.
+ * Asks the kernel whether the pod has joined the group. For IPv4, that needs
+ * Linux 6.14. Entering the pod's namespace is no alternative, because the
+ * DaemonSet's pod cannot do so.
  */
-static int
-has_joined(const struct stream *stream, const struct netlink_link *port)
+static enum join_state
+query_join_state(const struct stream *stream, const struct netlink_link *port)
 {
 	const bool ipv4 = ipaddr_is_ipv4(stream->to.addr);
 	const struct ifaddrmsg head = {.ifa_family = ipv4 ? AF_INET : AF_INET6,
@@ -68,8 +76,8 @@ has_joined(const struct stream *stream, const struct netlink_link *port)
 
 	NETLINK_PUT(msg, IFA_TARGET_NETNSID, int32_t, port->nsid);
 	if (netlink_dump(stream->from.netlink, msg, find_group, &wanted) == -1)
-		return -1;
-	return wanted.found;
+		return JOIN_UNKNOWN;
+	return wanted.found ? JOINED : NOT_JOINED;
 }
 
 /* Returns a pod's address in the family of the group. */
@@ -136,12 +144,14 @@ static void
 ask_listener(void *arg, const struct pod_row *pod)
 {
 	const struct stream *stream = arg;
-	int joined;
+	enum join_state state;
 
-	if (stream->check->verdict != DOCTOR_PROBLEM && pod->naddresses > 0 &&
-	    (joined = has_joined(stream, &pod->port)) != 0)
+	if (stream->check->verdict == DOCTOR_PROBLEM || pod->naddresses == 0)
+		return;
+	state = query_join_state(stream, &pod->port);
+	if (state != NOT_JOINED)
 		ask(stream, address_for(stream, pod->addresses[0]),
-		    joined == 1 ? LISTENER : PERHAPS_LISTENER);
+		    state == JOINED ? LISTENER : PERHAPS_LISTENER);
 }
 
 /* Names the first other host that has a listener. */

@@ -44,6 +44,7 @@
 #define FIRST (-100000) /* priorities of our chains */
 #define AFTER_DNAT (-99) /* DNAT has -100 */
 #define LAST 100000
+#define RECEIVE_BUFFER (4 << 20) /* bytes, for a burst of trace events */
 #define LINKS_MAX 32 /* links whose ingress hook is traced */
 
 union ip_header {
@@ -55,6 +56,17 @@ union ip_header {
 struct ports {
 	uint16_t source, destination;
 	uint16_t ping_id;
+};
+
+/* The attributes of a trace event. */
+struct trace_event {
+	struct nftrace_rule rule;
+	uint32_t id; /* identifies the packet */
+	uint32_t verdict; /* UINT32_MAX if there is none */
+	int out; /* link by which the packet leaves, or 0 */
+	/* headers in network byte order; zero if the event has none */
+	union ip_header ip;
+	struct ports ports;
 };
 
 /* The netlink messages that create our table in one family. */
@@ -262,8 +274,8 @@ nftrace_begin(struct nftrace *trace, struct netlink *netlink)
 		return;
 	add_table(trace, NFPROTO_BRIDGE, netlink);
 	add_table(trace, NFPROTO_NETDEV, netlink);
-	setsockopt(trace->fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){1 << 22},
-	    sizeof(int));
+	setsockopt(trace->fd, SOL_SOCKET, SO_RCVBUFFORCE,
+	    &(int){RECEIVE_BUFFER}, sizeof(int));
 	setsockopt(trace->fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP,
 	    &(int){NFNLGRP_NFTRACE}, sizeof(int));
 }
@@ -302,6 +314,7 @@ take_packet(
 {
 	struct ipaddr source, destination;
 	uint8_t protocol;
+	bool just_changed;
 
 	if (ipaddr_is_ipv4(trace->to)) {
 		protocol = ip->v4.protocol;
@@ -323,10 +336,10 @@ take_packet(
 	 * At the first change, the last accepting rule has done the NAT.
 	 * weaved's own rules do not count.
 	 */
-	if (!is_as_sent(trace, source, destination, port) &&
+	just_changed = !is_as_sent(trace, source, destination, port) &&
 	    is_as_sent(trace, trace->source, trace->destination,
-		trace->destination_port) &&
-	    trace->translated.family == 0 &&
+		trace->destination_port);
+	if (just_changed && trace->translated.family == 0 &&
 	    strncmp(trace->accepted.table, "weaved-", strlen("weaved-")) != 0)
 		trace->translated = trace->accepted;
 	trace->seen = true;
@@ -337,63 +350,77 @@ take_packet(
 		trace->out = out;
 }
 
+static struct trace_event
+parse_event(const struct nlmsghdr *hdr)
+{
+	const struct nfgenmsg *head = mnl_nlmsg_get_payload(hdr);
+	struct trace_event event = {
+	    .rule = {head->nfgen_family}, .ip = {.v6 = {{{0}}}}};
+	struct nftrace_rule *rule = &event.rule;
+	/* NFTA_TRACE_VERDICT nests the code. */
+	struct {
+		struct nlattr nested;
+		uint32_t code;
+	} verdict = {.code = UINT32_MAX};
+	uint32_t out = 0;
+
+	get_attribute(
+	    hdr, NFTA_TRACE_TABLE, rule->table, sizeof(rule->table) - 1);
+	get_attribute(
+	    hdr, NFTA_TRACE_CHAIN, rule->chain, sizeof(rule->chain) - 1);
+	get_attribute(
+	    hdr, NFTA_TRACE_RULE_HANDLE, &rule->handle, sizeof(rule->handle));
+	get_attribute(hdr, NFTA_TRACE_ID, &event.id, sizeof(event.id));
+	get_attribute(hdr, NFTA_TRACE_OIF, &out, sizeof(out));
+	get_attribute(hdr, NFTA_TRACE_TRANSPORT_HEADER, &event.ports,
+	    sizeof(event.ports));
+	get_attribute(
+	    hdr, NFTA_TRACE_NETWORK_HEADER, &event.ip, sizeof(event.ip));
+	get_attribute(hdr, NFTA_TRACE_VERDICT, &verdict, sizeof(verdict));
+	get_attribute(
+	    hdr, NFTA_TRACE_POLICY, &verdict.code, sizeof(verdict.code));
+	rule->handle = be64toh(rule->handle);
+	event.verdict = ntohl(verdict.code);
+	event.out = (int)ntohl(out);
+	return event;
+}
+
+static bool
+has_port(const struct ports *ports, uint16_t port)
+{
+	return ntohs(ports->source) == port ||
+	    ntohs(ports->destination) == port || ntohs(ports->ping_id) == port;
+}
+
 /*
  * Handles a trace event, and notes which rule has dropped or accepted the
  * probe. The kernel sends a packet's headers only with its first event in a
  * chain, so later events are recognised by their trace id.
  */
 static void
-take_event(struct nftrace *trace, const struct nlmsghdr *event)
+take_event(struct nftrace *trace, const struct nlmsghdr *hdr)
 {
-	const struct nfgenmsg *head = mnl_nlmsg_get_payload(event);
-	struct nftrace_rule rule = {head->nfgen_family};
-	const uint16_t probe_port = htons(trace->port);
-	/* NFTA_TRACE_VERDICT nests the code. UINT32_MAX means no verdict. */
-	struct {
-		struct nlattr nested;
-		uint32_t code;
-	} verdict = {.code = UINT32_MAX};
-	union ip_header ip = {.v6 = {{{0}}}};
-	struct ports ports = {0};
-	uint32_t id = 0, out = 0;
-	bool in_our_table;
+	const struct trace_event event = parse_event(hdr);
+	const bool in_our_table = strcmp(event.rule.table, trace->table) == 0;
+	const bool rule_matched = event.rule.handle != 0;
 
-	get_attribute(
-	    event, NFTA_TRACE_TABLE, rule.table, sizeof(rule.table) - 1);
-	get_attribute(
-	    event, NFTA_TRACE_CHAIN, rule.chain, sizeof(rule.chain) - 1);
-	get_attribute(
-	    event, NFTA_TRACE_RULE_HANDLE, &rule.handle, sizeof(rule.handle));
-	get_attribute(event, NFTA_TRACE_ID, &id, sizeof(id));
-	get_attribute(event, NFTA_TRACE_OIF, &out, sizeof(out));
-	get_attribute(
-	    event, NFTA_TRACE_TRANSPORT_HEADER, &ports, sizeof(ports));
-	get_attribute(event, NFTA_TRACE_NETWORK_HEADER, &ip, sizeof(ip));
-	get_attribute(event, NFTA_TRACE_VERDICT, &verdict, sizeof(verdict));
-	get_attribute(
-	    event, NFTA_TRACE_POLICY, &verdict.code, sizeof(verdict.code));
-	rule.handle = be64toh(rule.handle);
-	in_our_table = strcmp(rule.table, trace->table) == 0;
-	/*
-	 * The packet is ours if a rule of ours matched, or if it has our port.
-	 */
-	if ((in_our_table && rule.handle != 0) || ports.source == probe_port ||
-	    ports.destination == probe_port || ports.ping_id == probe_port)
-		trace->id = id;
-	if (id != trace->id)
+	if ((in_our_table && rule_matched) ||
+	    has_port(&event.ports, trace->port))
+		trace->id = event.id;
+	if (event.id != trace->id)
 		return; /* somebody else traces, too */
-	if (in_our_table && ip.v4.version != 0)
-		take_packet(
-		    trace, &ip, ntohs(ports.destination), (int)ntohl(out));
-	if (in_our_table)
+	if (in_our_table) {
+		if (event.ip.v4.version != 0)
+			take_packet(trace, &event.ip,
+			    ntohs(event.ports.destination), event.out);
 		trace->accepted = (struct nftrace_rule){0};
-	else if ((ntohl(verdict.code) & NF_VERDICT_MASK) == NF_DROP) {
-		trace->dropped = rule;
+	} else if ((event.verdict & NF_VERDICT_MASK) == NF_DROP) {
+		trace->dropped = event.rule;
 		/* "reject" sends its answer before this event. */
-		trace->dropped_answer =
-		    trace->answering && ports.source != probe_port;
-	} else if (ntohl(verdict.code) == NF_ACCEPT && rule.handle != 0)
-		trace->accepted = rule;
+		trace->dropped_answer = trace->answering &&
+		    ntohs(event.ports.source) != trace->port;
+	} else if (event.verdict == NF_ACCEPT && rule_matched)
+		trace->accepted = event.rule;
 }
 
 void

@@ -28,6 +28,8 @@
 #include "common/net/netlink_lookup.h"
 #include "weavectl/doctor/trace_internal.h"
 
+#define ARP_TRIES 3
+
 struct neighbour {
 	uint32_t addr;
 	uint64_t mac;
@@ -49,6 +51,12 @@ static void try_udp(
     const struct trace *, int, struct ipaddr, struct doctor_check *);
 static void probe_from_pod(
     const char *, struct ipaddr, int, struct trace *, struct doctor_check *);
+static void report_no_route(const char *, struct ipaddr, int,
+    const struct trace *, struct doctor_check *);
+static void try_large_pings(
+    const struct trace *, int, struct doctor_pings *, struct doctor_check *);
+static void walk_from_client(
+    struct trace *, struct trace *, int, struct doctor_checks *);
 
 /*
  * Probes the target from the address "from", which may be unset. Without a port
@@ -118,8 +126,13 @@ bool
 trace_diagnose(const struct trace *trace, int host_ns, struct ipaddr from,
     unsigned kinds, struct doctor_check *check)
 {
-	struct doctor_failure failure = {&trace->report->status, host_ns,
-	    open_ns(trace), trace->at, kinds, trace->inside, from,
+	struct doctor_failure failure = {.status = &trace->report->status,
+	    .host_ns = host_ns,
+	    .server_ns = open_ns(trace),
+	    .to = trace->at,
+	    .kinds = kinds,
+	    .inside = trace->inside,
+	    .from = from,
 	    .spoofed = trace->spoofed};
 	char elsewhere[DOCTOR_TEXT_MAX];
 	bool certain;
@@ -137,15 +150,19 @@ trace_diagnose(const struct trace *trace, int host_ns, struct ipaddr from,
 	return certain;
 }
 
-/* Does the same for the mesh's own packets to the pod's host. */
+/* Like trace_diagnose(), for the mesh's own packets to the pod's host. */
 bool
 trace_diagnose_underlay(
     const struct trace *trace, unsigned kinds, struct doctor_check *check)
 {
 	return ipaddr_is_set(trace->host.at.addr) &&
 	    doctor_diagnose(
-		&(struct doctor_failure){&trace->report->status, -1, -1,
-		    trace->host.at, kinds, .only_certain = true},
+		&(struct doctor_failure){.status = &trace->report->status,
+		    .host_ns = -1,
+		    .server_ns = -1,
+		    .to = trace->host.at,
+		    .kinds = kinds,
+		    .only_certain = true},
 		check);
 }
 
@@ -155,17 +172,20 @@ try_udp(const struct trace *trace, int host_ns, struct ipaddr from,
     struct doctor_check *check)
 {
 	const int error = doctor_probe_udp(from, trace->at);
+	bool found_cause;
 
 	*check = (struct doctor_check){check->name};
-	doctor_set_result(check, error == 0 ? DOCTOR_OK : DOCTOR_PROBLEM,
-	    "%s %s UDP port %u", trace->address,
-	    error == 0                  ? "answers at"
-		: error == ECONNREFUSED ? "refuses"
-					: "does not answer at",
+	if (error == 0) {
+		doctor_set_result(check, DOCTOR_OK, "%s answers at UDP port %u",
+		    trace->address, trace->at.port);
+		return;
+	}
+	doctor_set_result(check, DOCTOR_PROBLEM, "%s %s UDP port %u",
+	    trace->address,
+	    error == ECONNREFUSED ? "refuses" : "does not answer at",
 	    trace->at.port);
-	if (error != 0 &&
-	    !trace_diagnose(trace, host_ns, from, DOCTOR_UDP, check) &&
-	    error == ETIMEDOUT)
+	found_cause = trace_diagnose(trace, host_ns, from, DOCTOR_UDP, check);
+	if (!found_cause && error == ETIMEDOUT)
 		check->verdict = DOCTOR_UNKNOWN;
 }
 
@@ -173,9 +193,9 @@ try_udp(const struct trace *trace, int host_ns, struct ipaddr from,
 unsigned
 trace_probe_kinds(const struct trace *trace)
 {
-	return trace->udp         ? DOCTOR_UDP
-	    : trace->at.port != 0 ? DOCTOR_TCP
-				  : DOCTOR_TCP | DOCTOR_PING;
+	if (trace->udp)
+		return DOCTOR_UDP;
+	return trace->at.port != 0 ? DOCTOR_TCP : DOCTOR_TCP | DOCTOR_PING;
 }
 
 /*
@@ -190,11 +210,12 @@ trace_report_answer(
 
 	if (trace->udp)
 		try_udp(trace, host_ns, probe->from, check);
-	else if (trace->at.port == 0 || probe->tcp_error == 0)
-		doctor_set_result(check, DOCTOR_OK, "%s %s", trace->address,
-		    trace->at.port != 0   ? "accepts the connection"
-			: probe->has_echo ? "answers a ping"
-					  : "answers TCP");
+	else if (trace->at.port == 0)
+		doctor_set_result(check, DOCTOR_OK, "%s answers %s",
+		    trace->address, probe->has_echo ? "a ping" : "TCP");
+	else if (probe->tcp_error == 0)
+		doctor_set_result(check, DOCTOR_OK, "%s accepts the connection",
+		    trace->address);
 	else if (probe->tcp_error == ECONNREFUSED) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s refuses TCP port %u", trace->address, trace->at.port);
@@ -225,12 +246,45 @@ doctor_trace(struct call *call, const struct report *report, const char *text,
 	return found;
 }
 
+/* Reports the client's failed route lookup, whose error is in errno. */
+static void
+report_no_route(const char *client, struct ipaddr from, int host_ns,
+    const struct trace *trace, struct doctor_check *check)
+{
+	const bool no_route = errno == ENETUNREACH;
+
+	doctor_set_result(check, DOCTOR_PROBLEM, "%.64s has no route to %s",
+	    client, trace->address);
+	doctor_advise(check, "%s",
+	    trace->inside ? "attach both to one subnet, or give both a route"
+			  : "give it a default route");
+	/* Other errors come from a route or an ip rule that drops. */
+	if (!no_route)
+		trace_diagnose(trace, host_ns, from, 0, check);
+}
+
+/*
+ * Sends large pings to an outside target. Their loss is a problem only if this
+ * host drops them.
+ */
+static void
+try_large_pings(const struct trace *trace, int host_ns,
+    struct doctor_pings *pings, struct doctor_check *check)
+{
+	doctor_ping(pings);
+	if (!pings->only_small)
+		return;
+	doctor_evaluate_pings(pings, trace->address, check);
+	if (!trace_diagnose(trace, host_ns, pings->from,
+		doctor_ping_probe_kinds(pings), check))
+		check->verdict = DOCTOR_UNKNOWN;
+}
+
 /*
  * Probes the target from the namespace of a pod, which the caller has entered,
  * and writes the result to "check". The steps are: the pod's route, pings of
- * both sizes, then TCP or UDP. An outside target gets its few large pings last,
- * and they decide nothing unless this host drops them. "client" names the pod
- * in messages.
+ * both sizes, then TCP or UDP. An outside target gets its few large pings last.
+ * "client" names the pod in messages.
  */
 static void
 probe_from_pod(const char *client, struct ipaddr from, int host_ns,
@@ -242,17 +296,7 @@ probe_from_pod(const char *client, struct ipaddr from, int host_ns,
 
 	if (netlink_lookup(trace->client_netlink, trace->at.addr, &route) ==
 	    -1) {
-		const bool no_route = errno == ENETUNREACH;
-
-		doctor_set_result(check, DOCTOR_PROBLEM,
-		    "%.64s has no route to %s", client, trace->address);
-		doctor_advise(check, "%s",
-		    trace->inside
-			? "attach both to one subnet, or give both a route"
-			: "give it a default route");
-		/* Other errors come from a route or an ip rule that drops. */
-		if (!no_route)
-			trace_diagnose(trace, host_ns, from, 0, check);
+		report_no_route(client, from, host_ns, trace, check);
 		return;
 	}
 	/* No probes, because listeners would take them for data. */
@@ -263,9 +307,7 @@ probe_from_pod(const char *client, struct ipaddr from, int host_ns,
 	}
 	if (trace->inside)
 		doctor_ping(&pings);
-	/*
-	 * Without pings this says "does not answer", until a probe is answered.
-	 */
+	/* Writes "does not answer" if no ping was sent or answered. */
 	doctor_evaluate_pings(&pings, trace->address, check);
 	if (pings.answers && check->verdict != DOCTOR_OK) {
 		trace_diagnose(trace, host_ns, from,
@@ -292,15 +334,8 @@ probe_from_pod(const char *client, struct ipaddr from, int host_ns,
 		    pings.answers ? DOCTOR_TCP : DOCTOR_PING, check);
 	}
 	/* For an outside target that works, also try large packets. */
-	if (trace->inside || check->verdict != DOCTOR_OK || !probe->has_echo)
-		return;
-	doctor_ping(&pings);
-	if (pings.only_small) {
-		doctor_evaluate_pings(&pings, trace->address, check);
-		if (!trace_diagnose(trace, host_ns, from,
-			doctor_ping_probe_kinds(&pings), check))
-			check->verdict = DOCTOR_UNKNOWN;
-	}
+	if (!trace->inside && check->verdict == DOCTOR_OK && probe->has_echo)
+		try_large_pings(trace, host_ns, &pings, check);
 }
 
 /* A selftest_visitor: probes the target from a temporary pod. */
@@ -339,7 +374,8 @@ blame_neighbour(const struct trace *trace, struct doctor_check *check)
 	netlink_list_neighbours(
 	    trace->client_netlink, route.index, find_neighbour, &entry);
 	if (entry.mac != 0 &&
-	    acd_probe(&trace->report->status, entry.addr, 3, mac) == 1 &&
+	    acd_probe(&trace->report->status, entry.addr, ARP_TRIES, mac) ==
+		1 &&
 	    peername_get(mac) != entry.mac)
 		doctor_advise(check,
 		    "in the client, ip neigh has %s for %s, but ARP is answered by %s; delete that entry",
@@ -359,7 +395,8 @@ note_lookup(const struct trace *trace, struct doctor_checks *checks)
 
 	if (trace->inside || endpoint_parse(trace->name, &at))
 		return;
-	doctor_set_result(check = doctor_add(checks, "dns"), DOCTOR_UNKNOWN,
+	check = doctor_add(checks, "dns");
+	doctor_set_result(check, DOCTOR_UNKNOWN,
 	    "this host has resolved the name, not the client");
 	doctor_advise(check,
 	    "to try the client's name server, run: weavectl doctor %s SERVER:53/udp",
@@ -402,12 +439,15 @@ try_stand_in(
 	const struct doctor_checks *tried;
 	struct trace target = *server;
 	struct ipnet server_ipv4 = server->net;
+	const bool client_is_remote =
+	    client->owner != NULL && !client->owner->self;
+	const bool server_is_local = server->pod.port.index != 0;
 
 	ip6_unmap(report_ip6map(server->report), &server_ipv4);
-	if (client->owner == NULL || client->owner->self ||
-	    server->pod.port.index == 0 ||
-	    client->net.family != server->net.family ||
-	    server_ipv4.family != AF_INET ||
+	if (!client_is_remote || !server_is_local ||
+	    client->net.family != server->net.family)
+		return NULL;
+	if (server_ipv4.family != AF_INET ||
 	    !subnet_contains(
 		(struct subnet){ipam->subnet_addr, ipam->subnet_len},
 		ipnet_ipv4(&server_ipv4)))
@@ -452,9 +492,53 @@ walk_from_host(struct call *call, struct trace *client, struct trace *server,
 }
 
 /*
- * Probes from the client first. The lines then come in this order: the client's
- * steps, the server's steps, and the result of the probes.
+ * Probes from the client's namespace, which the caller has entered, and returns
+ * to "host_ns". Then adds lines in this order: the client's steps, the server's
+ * steps, and the result of the probes.
  */
+static void
+walk_from_client(struct trace *client, struct trace *server, int host_ns,
+    struct doctor_checks *checks)
+{
+	const bool group = ipaddr_is_group(server->at.addr);
+	/* Bind to the client's address only if the user gave it. */
+	const bool binds = client->net.family == server->net.family &&
+	    strcmp(client->name, client->address) == 0;
+	struct doctor_check result = {"answer"};
+	char name[TEXT_CLEAN_MAX];
+	size_t server_first;
+
+	if (group)
+		result.name = "route";
+	server->sender = client->address;
+	probe_from_pod(trace_name_pod(client, name),
+	    binds ? client->at.addr : (struct ipaddr){0}, host_ns, server,
+	    &result);
+	netlink_leave(host_ns);
+	/* The steps make their own probes, from this host. */
+	server->probe = (struct doctor_probe){0};
+	trace_walk(client, &result, checks);
+	checks->list[0].heading = "client:";
+	server_first = checks->count;
+	trace_walk(server, group ? NULL : &result, checks);
+	if (server_first < checks->count)
+		checks->list[server_first].heading = "server:";
+	/*
+	 * If the probe entered the overlay, a rule of this host may
+	 * still drop the datagrams that carry it.
+	 */
+	if (result.verdict == DOCTOR_PROBLEM &&
+	    doctor_established(&server->host) &&
+	    strstr(result.advice, DOCTOR_LEFT) != NULL)
+		trace_diagnose_underlay(
+		    server, DOCTOR_UDP | DOCTOR_FULL, &result);
+	if (result.verdict == DOCTOR_PROBLEM && server->inside)
+		blame_neighbour(server, &result);
+	note_lookup(server, checks);
+	result.heading = "from client to server:";
+	*doctor_add(checks, result.name) = result;
+}
+
 void
 doctor_trace_from(struct call *call, const struct report *report,
     char *const texts[2], struct doctor_checks *checks, struct endpoint *at)
@@ -463,8 +547,6 @@ doctor_trace_from(struct call *call, const struct report *report,
 		     server = client;
 	bool client_known = trace_resolve(&client, texts[0], false);
 	int host_ns, client_ns = open_ns(&client);
-	size_t server_first;
-	struct doctor_check result = {"answer"};
 	char name[TEXT_CLEAN_MAX];
 
 	server.client_netlink =
@@ -474,42 +556,9 @@ doctor_trace_from(struct call *call, const struct report *report,
 		    "%s is neither an address nor a pod that this host knows now",
 		    text_clean(texts[client_known ? 1 : 0], name));
 	else if (server.client_netlink != NULL &&
-	    (host_ns = netlink_enter(client_ns)) != -1) {
-		const bool group = ipaddr_is_group(server.at.addr);
-		/* Bind to the client's address only if the user gave it. */
-		const bool binds = client.net.family == server.net.family &&
-		    strcmp(client.name, client.address) == 0;
-
-		if (group)
-			result.name = "route";
-		server.sender = client.address;
-		probe_from_pod(trace_name_pod(&client, name),
-		    binds ? client.at.addr : (struct ipaddr){0}, host_ns,
-		    &server, &result);
-		netlink_leave(host_ns);
-		/* The steps make their own probes, from this host. */
-		server.probe = (struct doctor_probe){0};
-		trace_walk(&client, &result, checks);
-		checks->list[0].heading = "client:";
-		server_first = checks->count;
-		trace_walk(&server, group ? NULL : &result, checks);
-		if (server_first < checks->count)
-			checks->list[server_first].heading = "server:";
-		/*
-		 * If the probe entered the overlay, a rule of this host may
-		 * still drop the datagrams that carry it.
-		 */
-		if (result.verdict == DOCTOR_PROBLEM &&
-		    doctor_established(&server.host) &&
-		    strstr(result.advice, DOCTOR_LEFT) != NULL)
-			trace_diagnose_underlay(
-			    &server, DOCTOR_UDP | DOCTOR_FULL, &result);
-		if (result.verdict == DOCTOR_PROBLEM && server.inside)
-			blame_neighbour(&server, &result);
-		note_lookup(&server, checks);
-		result.heading = "from client to server:";
-		*doctor_add(checks, result.name) = result;
-	} else
+	    (host_ns = netlink_enter(client_ns)) != -1)
+		walk_from_client(&client, &server, host_ns, checks);
+	else
 		walk_from_host(call, &client, &server, checks);
 	*at = server.at;
 	if (client_ns != -1)

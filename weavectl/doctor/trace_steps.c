@@ -31,9 +31,15 @@ typedef void step(struct trace *, struct doctor_check *);
 
 static bool sysctl_is_on(const char *);
 static enum pod_reply ask_pod(struct trace *, uint8_t[6]);
-static step step_address, step_duplicate, step_link, step_path, step_mtu,
-    step_guard, step_firewall, step_answer, step_route, step_forwarding,
-    step_outside, step_masquerade, step_listeners, step_budget;
+static step step_address, step_duplicate, step_link, step_path, step_pod_mtu,
+    step_path_mtu, step_guard, step_firewall, step_answer, step_route,
+    step_forwarding, step_outside, step_masquerade, step_listeners, step_budget;
+static bool is_reachable(const struct doctor *);
+static const struct doctor_check *find_problem(
+    const struct doctor_checks *, const char *);
+static void explain_missing_path(struct trace *, struct doctor_check *);
+static bool host_is_outside_subnet(const struct trace *);
+static unsigned kind_of_target(const struct trace *);
 
 #define LOCAL_POD 1u /* step applies to pods of this host */
 #define REMOTE_POD 2u
@@ -51,8 +57,8 @@ static const struct {
     {"address", step_duplicate, LOCAL_POD | REMOTE_POD},
     {"link", step_link, LOCAL_POD},
     {"path", step_path, REMOTE_POD | EXPLAINS},
-    {"mtu", step_mtu, LOCAL_POD},
-    {"mtu", step_mtu, REMOTE_POD | EXPLAINS},
+    {"mtu", step_pod_mtu, LOCAL_POD},
+    {"mtu", step_path_mtu, REMOTE_POD | EXPLAINS},
     {"guard", step_guard, LOCAL_POD},
     {"route", step_route, OUTSIDE | EXPLAINS},
     {"forwarding", step_forwarding, OUTSIDE | EXPLAINS},
@@ -182,89 +188,111 @@ step_link(struct trace *trace, struct doctor_check *check)
 	doctor_advise(check, "undo that, or replace the pod");
 }
 
+/* An older daemon reports no paths, so any peer of its mesh counts. */
+static bool
+is_reachable(const struct doctor *host)
+{
+	if (host->peer == NULL)
+		return false;
+	return host->path == NULL || doctor_established(host) ||
+	    host->path->kind == CTL_PATH_READABLE ||
+	    findings_relayed(host->report, host->path, CAUSE_NONE);
+}
+
+/* Returns the check with this name if it shows a problem, or else NULL. */
+static const struct doctor_check *
+find_problem(const struct doctor_checks *checks, const char *name)
+{
+	for (size_t i = 0; i < checks->count; i++)
+		if (checks->list[i].verdict == DOCTOR_PROBLEM &&
+		    strcmp(checks->list[i].name, name) == 0)
+			return &checks->list[i];
+	return NULL;
+}
+
 /*
- * Shows the path to the pod's host. If there is none, examines that host as
- * "weavectl doctor PEER" does, and names the most basic fault.
+ * Examines the pod's host as "weavectl doctor PEER" does, and names the most
+ * basic fault.
  */
+static void
+explain_missing_path(struct trace *trace, struct doctor_check *check)
+{
+	/* A later check is more basic, and so replaces an earlier one. */
+	static const char *const names[] = {"path", "connection", "peer", "udp",
+	    "password", "versions", "tcp", "address"};
+	struct doctor *host = &trace->host;
+	const bool blocked =
+	    host->path != NULL && host->path->kind == CTL_PATH_BLOCKED;
+	struct doctor_checks host_checks;
+
+	doctor_try(host);
+	doctor_examine(host, &host_checks);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const struct doctor_check *problem =
+		    find_problem(&host_checks, names[i]);
+
+		/* Only the check "path" says that sealed-only blocks a path. */
+		if (problem == NULL ||
+		    (blocked && strcmp(names[i], "path") != 0))
+			continue;
+		doctor_set_result(check, DOCTOR_PROBLEM, "none to %s: %s",
+		    trace->host_name, problem->text);
+		/* A rule or route of this host is the final explanation. */
+		if (trace_diagnose_underlay(
+			trace, DOCTOR_TCP | DOCTOR_UDP, check))
+			return;
+		doctor_advise(check, "%s", problem->advice);
+	}
+}
+
+/* Shows the path to the pod's host, or why there is none. */
 static void
 step_path(struct trace *trace, struct doctor_check *check)
 {
-	/* A later check is more basic, and so replaces an earlier one. */
-	static const char *const check_names[] = {"path", "connection", "peer",
-	    "udp", "password", "versions", "tcp", "address"};
-	const size_t n = sizeof(check_names) / sizeof(check_names[0]);
 	struct doctor *host = &trace->host;
 	const struct ctl_path *path;
-	struct doctor_checks host_checks;
 	char text[OUTPUT_PATH_MAX];
-	bool blocked;
 
 	if (trace->owner == NULL || trace->owner->self)
 		return;
 	doctor_find(trace->report,
 	    peername_format(trace->owner->peer, trace->peer), host);
 	path = host->path;
-	if (host->peer != NULL &&
-	    (path == NULL || doctor_established(host) ||
-		path->kind == CTL_PATH_READABLE ||
-		findings_relayed(trace->report, path, CAUSE_NONE))) {
-		doctor_set_result(check, DOCTOR_OK, "to %s: %s",
-		    trace->host_name,
-		    path == NULL ? "it is in the mesh"
-				 : output_path_summary(path, text));
-		doctor_add_rtt(trace->report, path, check);
+	if (!is_reachable(host)) {
+		explain_missing_path(trace, check);
 		return;
 	}
-	/* If sealed-only blocks the path, only the check "path" says so. */
-	blocked = path != NULL && path->kind == CTL_PATH_BLOCKED;
-	doctor_try(host);
-	doctor_examine(host, &host_checks);
-	for (size_t i = 0; i < n; i++) {
-		if (blocked && strcmp(check_names[i], "path") != 0)
-			continue;
-		for (size_t j = 0; j < host_checks.count; j++) {
-			if (host_checks.list[j].verdict != DOCTOR_PROBLEM ||
-			    strcmp(host_checks.list[j].name, check_names[i]) !=
-				0)
-				continue;
-			doctor_set_result(check, DOCTOR_PROBLEM,
-			    "none to %s: %s", trace->host_name,
-			    host_checks.list[j].text);
-			/*
-			 * If a rule or route of this host is the cause, the
-			 * diagnosis has completed the line, and no later check
-			 * may replace it.
-			 */
-			if (trace_diagnose_underlay(
-				trace, DOCTOR_TCP | DOCTOR_UDP, check))
-				return;
-			doctor_advise(check, "%s", host_checks.list[j].advice);
-		}
-	}
+	doctor_set_result(check, DOCTOR_OK, "to %s: %s", trace->host_name,
+	    path == NULL ? "it is in the mesh"
+			 : output_path_summary(path, text));
+	doctor_add_rtt(trace->report, path, check);
 }
 
-/*
- * For a remote pod, checks the MTU of the path to its host. For a local pod,
- * compares the MTUs of its interface and its port.
- */
+/* Checks the MTU of the path to a remote pod's host. */
 static void
-step_mtu(struct trace *trace, struct doctor_check *check)
+step_path_mtu(struct trace *trace, struct doctor_check *check)
 {
-	const struct pod_row *pod = &trace->pod;
 	struct doctor_checks host_checks;
 
-	if (pod->port.index == 0) {
-		if (trace->host.peer == NULL)
-			return;
-		doctor_examine(&trace->host, &host_checks);
-		for (size_t i = 0; i < host_checks.count; i++)
-			if (strcmp(host_checks.list[i].name, "mtu") == 0)
-				*check = host_checks.list[i];
-		if (check->verdict == DOCTOR_UNKNOWN &&
-		    trace->host.path != NULL && trace->host.path->mtu != 0)
-			doctor_set_result(check, DOCTOR_OK,
-			    "the path allows %u", trace->host.path->mtu);
-	} else if (pod->inside.index != 0 && pod->inside.mtu != pod->port.mtu) {
+	if (trace->host.peer == NULL)
+		return;
+	doctor_examine(&trace->host, &host_checks);
+	for (size_t i = 0; i < host_checks.count; i++)
+		if (strcmp(host_checks.list[i].name, "mtu") == 0)
+			*check = host_checks.list[i];
+	if (check->verdict == DOCTOR_UNKNOWN && trace->host.path != NULL &&
+	    trace->host.path->mtu != 0)
+		doctor_set_result(check, DOCTOR_OK, "the path allows %u",
+		    trace->host.path->mtu);
+}
+
+/* Compares the MTUs of a local pod's interface and its port. */
+static void
+step_pod_mtu(struct trace *trace, struct doctor_check *check)
+{
+	const struct pod_row *pod = &trace->pod;
+
+	if (pod->inside.index != 0 && pod->inside.mtu != pod->port.mtu) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "the pod uses %u, but its port %u, so large packets are lost",
 		    pod->inside.mtu, pod->port.mtu);
@@ -285,19 +313,21 @@ step_guard(struct trace *trace, struct doctor_check *check)
 	const struct ctl_guard *guard =
 	    trace->report->rows[CTL_GUARD_STATE].data;
 	const struct port_label *port_label = &trace->port_label;
+	const bool applies = guard != NULL && guard->in_force &&
+	    port_label->has_mac && !port_label->exempt &&
+	    !port_label->annotated;
+	const bool mac_changed = trace->pod.inside.index != 0 &&
+	    memcmp(trace->pod.inside.mac, port_label->mac,
+		sizeof(port_label->mac)) != 0;
 	bool granted = false;
 
 	for (size_t i = 0; i < port_label->naddresses; i++)
 		granted |=
 		    ipnet_equal_address(&port_label->addresses[i], &trace->net);
-	if (guard == NULL || !guard->in_force || !port_label->has_mac ||
-	    port_label->exempt || port_label->annotated)
+	if (!applies)
 		doctor_set_result(
 		    check, DOCTOR_OK, "it does not apply to this pod");
-	else if (granted &&
-	    (trace->pod.inside.index == 0 ||
-		memcmp(trace->pod.inside.mac, port_label->mac,
-		    sizeof(port_label->mac)) == 0))
+	else if (granted && !mac_changed)
 		doctor_set_result(
 		    check, DOCTOR_OK, "the pod uses its own addresses");
 	else {
@@ -324,6 +354,15 @@ step_firewall(struct trace *trace, struct doctor_check *check)
 		return;
 	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
 		doctor_apply_warning(trace->report, causes[i], check);
+}
+
+/* Returns true if the local pod's subnets exclude the bridge's address. */
+static bool
+host_is_outside_subnet(const struct trace *trace)
+{
+	return trace->pod.naddresses > 0 && ipaddr_is_set(trace->gateway) &&
+	    !ipnet_any_contains(
+		trace->pod.addresses, trace->pod.naddresses, trace->gateway);
 }
 
 /*
@@ -359,10 +398,8 @@ step_answer(struct trace *trace, struct doctor_check *check)
 		doctor_set_result(
 		    check, DOCTOR_UNKNOWN, "this host cannot ask the pod");
 		doctor_advise(check, "run as root: weavectl doctor POD TARGET");
-	} else if (reply == POD_ANSWERS && here && trace->pod.naddresses > 0 &&
-	    ipaddr_is_set(trace->gateway) &&
-	    !ipnet_any_contains(
-		trace->pod.addresses, trace->pod.naddresses, trace->gateway)) {
+	} else if (reply == POD_ANSWERS && here &&
+	    host_is_outside_subnet(trace)) {
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s answers ARP, but not this host, which is outside its subnet",
 		    trace->address);
@@ -497,22 +534,26 @@ static void
 step_listeners(struct trace *trace, struct doctor_check *check)
 {
 	const struct ctl_multicast *row;
-	size_t hosts = 0, get_all = 0;
+	size_t hosts = 0;
+	bool some_get_all = false;
 	char names[128] = "";
 
 	REPORT_FOREACH(row, trace->report, CTL_MULTICAST) {
-		get_all += row->state != CTL_SNOOPING_ON;
+		if (row->state != CTL_SNOOPING_ON)
+			some_get_all = true;
 		if (memcmp(row->group, &trace->at.addr, sizeof(row->group)) !=
 		    0)
 			continue;
-		if (hosts++ > 0)
+		text_peer_short(row->peer,
+		    report_nickname(trace->report, row->peer),
+		    trace->host_name);
+		if (hosts > 0)
 			strlcat(names, ", ", sizeof(names));
-		if (strlcat(names,
-			text_peer_short(row->peer,
-			    report_nickname(trace->report, row->peer),
-			    trace->host_name),
-			sizeof(names)) >= sizeof(names))
-			strlcpy(names + sizeof(names) - 4, "...", 4);
+		if (strlcat(names, trace->host_name, sizeof(names)) >=
+		    sizeof(names))
+			memcpy(names + sizeof(names) - sizeof("..."), "...",
+			    sizeof("..."));
+		hosts++;
 	}
 	if (!ipaddr_is_wide_group(trace->at.addr))
 		doctor_set_result(check, DOCTOR_OK,
@@ -521,7 +562,7 @@ step_listeners(struct trace *trace, struct doctor_check *check)
 	else if (hosts > 0)
 		doctor_set_result(check, DOCTOR_OK, "%s has listeners on %s",
 		    trace->address, names);
-	else if (get_all > 0) {
+	else if (some_get_all) {
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s has no known listener, and goes only to the hosts that "
 		    "get all multicast",
@@ -546,6 +587,17 @@ step_budget(struct trace *trace, struct doctor_check *check)
 	doctor_apply_warning(trace->report, CAUSE_GUARD_MULTICAST, check);
 }
 
+/* Returns the flag of the steps that apply to this target. */
+static unsigned
+kind_of_target(const struct trace *trace)
+{
+	if (ipaddr_is_group(trace->at.addr))
+		return GROUP;
+	if (!trace->inside)
+		return OUTSIDE;
+	return trace->pod.port.index != 0 ? LOCAL_POD : REMOTE_POD;
+}
+
 /*
  * Appends a line for each step that applies, until "checks" has a problem.
  * "client_result" is the outcome of the client's probes, or NULL.
@@ -554,10 +606,7 @@ void
 trace_walk(struct trace *trace, const struct doctor_check *client_result,
     struct doctor_checks *checks)
 {
-	unsigned target_kind = ipaddr_is_group(trace->at.addr) ? GROUP
-	    : !trace->inside                                   ? OUTSIDE
-	    : trace->pod.port.index != 0                       ? LOCAL_POD
-							       : REMOTE_POD;
+	const unsigned target_kind = kind_of_target(trace);
 
 	for (size_t i = 0;
 	    i < sizeof(steps) / sizeof(steps[0]) && !doctor_has_problem(checks);

@@ -28,7 +28,11 @@ static void match_pod(void *, const struct pod_row *);
 static void match_name(struct trace *);
 static void find_owner(struct trace *);
 static bool locate(struct trace *, const char *, bool);
-static bool looks_like_peer(struct trace *);
+static bool probe_for_peer(struct trace *);
+static void cut_protocol(struct trace *);
+static void cut_port(struct trace *);
+static bool names_peer(struct trace *, const struct doctor *);
+static bool is_placeholder(const char *);
 
 static void
 set_address(struct trace *trace, const struct ipnet *net)
@@ -116,9 +120,11 @@ match_name(struct trace *trace)
 
 	names_complete(trace->name, qualified);
 	REPORT_FOREACH(row, trace->report, CTL_NAME) {
-		if (!is_better_match(trace, row->id, "") &&
-		    (strcasecmp(row->name, qualified) != 0 ||
-			is_conclusive(trace)))
+		const bool better = is_better_match(trace, row->id, "") ||
+		    (strcasecmp(row->name, qualified) == 0 &&
+			!is_conclusive(trace));
+
+		if (!better)
 			continue;
 		net = ip6map_display_addr(
 		    report_ip6map(trace->report), row->addr, 32);
@@ -155,13 +161,60 @@ find_owner(struct trace *trace)
 	    ipnet_ipv4(&net) - ipam->range_addr >= ipam->total)
 		return;
 	trace->inside = true;
-	/* An entry of the ring may wrap around the end of the range. */
-	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
-		if ((ipnet_ipv4(&net) - entry->token) % ipam->total <
-		    entry->size)
-			REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
-				if (peer->peer == entry->peer)
-					trace->owner = peer;
+	REPORT_FOREACH(entry, report, CTL_RING_ENTRY) {
+		/* An entry of the ring may wrap around the end of the range. */
+		const uint32_t offset =
+		    (ipnet_ipv4(&net) - entry->token) % ipam->total;
+
+		if (offset >= entry->size)
+			continue;
+		REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
+			if (peer->peer == entry->peer)
+				trace->owner = peer;
+	}
+}
+
+/* Removes "/udp" or "/tcp" after the port in trace->name; sets trace->udp. */
+static void
+cut_protocol(struct trace *trace)
+{
+	char *colon = strrchr(trace->name, ':');
+	char *slash = colon == NULL ? NULL : strchr(colon, '/');
+
+	if (slash == NULL)
+		return;
+	trace->udp = strcasecmp(slash, "/udp") == 0;
+	if (trace->udp || strcasecmp(slash, "/tcp") == 0)
+		*slash = '\0';
+}
+
+/* Moves a valid ":PORT" from the end of trace->name to trace->at. */
+static void
+cut_port(struct trace *trace)
+{
+	char *colon = strrchr(trace->name, ':');
+
+	if (colon == NULL)
+		return;
+	trace->at.port = (uint16_t)strtonum(colon + 1, 1, UINT16_MAX, NULL);
+	if (trace->at.port != 0)
+		*colon = '\0';
+}
+
+/*
+ * A host that weaved was told to dial, or that has departed, is always a peer.
+ * Any other address can be a peer only outside the pods' network. May probe the
+ * address.
+ */
+static bool
+names_peer(struct trace *trace, const struct doctor *host)
+{
+	if (host->target || host->gone != NULL)
+		return true;
+	if (trace->inside)
+		return false;
+	return host->peer != NULL || host->connection != NULL ||
+	    probe_for_peer(trace);
 }
 
 /*
@@ -172,9 +225,10 @@ find_owner(struct trace *trace)
 static bool
 locate(struct trace *trace, const char *text, bool refuse_peers)
 {
-	char *colon, *slash, with_port[CTL_TEXT_MAX], ignored[POD_ERROR_MAX];
+	char with_port[CTL_TEXT_MAX], ignored[POD_ERROR_MAX];
 	const struct ctl_peer *peer;
 	struct doctor host = {0};
+	char address[IPADDR_STRLEN];
 	struct ipnet net;
 	uint64_t peer_id;
 
@@ -182,44 +236,35 @@ locate(struct trace *trace, const char *text, bool refuse_peers)
 		if (refuse_peers && strcmp(peer->nickname, text) == 0)
 			return false;
 	strlcpy(trace->name, text, sizeof(trace->name));
-	if ((colon = strrchr(trace->name, ':')) != NULL &&
-	    (slash = strchr(colon, '/')) != NULL &&
-	    ((trace->udp = strcasecmp(slash, "/udp") == 0) ||
-		strcasecmp(slash, "/tcp") == 0))
-		*slash = '\0';
+	cut_protocol(trace);
 	strlcpy(with_port, trace->name, sizeof(with_port));
-	text = with_port;
-	if (peername_parse(text, &peer_id))
+	if (peername_parse(with_port, &peer_id))
 		return false;
-	if (!endpoint_parse(text, &trace->at)) {
-		if ((colon = strrchr(trace->name, ':')) != NULL &&
-		    (trace->at.port = (uint16_t)strtonum(
-			 colon + 1, 1, UINT16_MAX, NULL)) != 0)
-			*colon = '\0';
+	if (!endpoint_parse(with_port, &trace->at)) {
+		cut_port(trace);
 		pod_list(
 		    trace->report->status.bridge, match_pod, trace, ignored);
 		match_name(trace);
 	}
 	/* An address, or a name that is no pod's. */
 	if (trace->net.family == 0) {
-		doctor_find(trace->report, text, &host);
+		doctor_find(trace->report, with_port, &host);
 		if (!ipaddr_is_set(host.at.addr))
 			return false;
-		ipnet_parse_address(ipaddr_format(host.at.addr, ignored), &net);
+		ipnet_parse_address(ipaddr_format(host.at.addr, address), &net);
 		set_address(trace, &net);
 	}
 	if (ipaddr_is_group(trace->at.addr))
 		return true;
 	find_owner(trace);
-	/*
-	 * A host that weaved was told to dial, or that has departed, is always
-	 * a peer. Any other address can be one only outside the pods' network.
-	 */
-	return !refuse_peers ||
-	    (!host.target && host.gone == NULL &&
-		(trace->inside ||
-		    (host.peer == NULL && host.connection == NULL &&
-			!looks_like_peer(trace))));
+	return !refuse_peers || !names_peer(trace, &host);
+}
+
+/* Returns true if a port label's name is empty, a pid or a path ("_run_x"). */
+static bool
+is_placeholder(const char *name)
+{
+	return name[0] == '_' || name[strspn(name, "0123456789")] == '\0';
 }
 
 /* Returns the best name that the pod has, or an empty string. */
@@ -236,11 +281,7 @@ trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX])
 		if (net.family == AF_INET && row->addr == ipnet_ipv4(&net) &&
 		    (best == NULL || row->primary))
 			best = row;
-	/*
-	 * Prefer the DNS name if the label has only a pid or a path ("_run_x").
-	 */
-	if (best == NULL ||
-	    (given[0] != '_' && given[strspn(given, "0123456789")] != '\0'))
+	if (best == NULL || !is_placeholder(given))
 		return text_clean(
 		    given[0] != '\0' ? given : trace->pod.id, buf);
 	text_clean(best->name, buf);
@@ -255,7 +296,7 @@ trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX])
  * network.
  */
 static bool
-looks_like_peer(struct trace *trace)
+probe_for_peer(struct trace *trace)
 {
 	if (trace->at.port == trace->report->status.port ||
 	    (trace->report->rows[CTL_IPAM].count == 0 &&
