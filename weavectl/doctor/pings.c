@@ -5,6 +5,7 @@
 #include <linux/neighbour.h>
 #include <linux/rtnetlink.h>
 #include <netinet/icmp6.h>
+#include <netinet/ip6.h>
 #include <netinet/ip_icmp.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -50,6 +51,8 @@ static void begin_round(struct series *);
 static void send_echo(struct series *, unsigned, bool);
 static void take_reply(struct series *);
 static void receive(struct series *, unsigned, unsigned);
+static void await_first_answer(struct series *);
+static void run_round(struct series *, unsigned);
 
 static void
 begin_round(struct series *series)
@@ -68,7 +71,9 @@ send_echo(struct series *series, unsigned number, bool full)
 {
 	uint8_t packet[FULL_MAX] = {0};
 	struct doctor_pings *result = series->result;
-	size_t len = ECHO_LEN, header = series->ipv6 ? 40 : 20;
+	size_t len = ECHO_LEN;
+	size_t header =
+	    series->ipv6 ? sizeof(struct ip6_hdr) : sizeof(struct iphdr);
 
 	if (full) {
 		result->size =
@@ -125,6 +130,34 @@ receive(struct series *series, unsigned wanted, unsigned ms)
 	}
 }
 
+static void
+await_first_answer(struct series *series)
+{
+	for (unsigned i = 0; i < FIRST_TRIES && series->answers == 0; i++) {
+		send_echo(series, i, false);
+		receive(series, 1, FIRST_MS);
+	}
+}
+
+/* Sends "n" pings, the odd ones full-size, and records the loss. */
+static void
+run_round(struct series *series, unsigned n)
+{
+	struct doctor_pings *result = series->result;
+
+	begin_round(series);
+	for (unsigned i = 0; i < n; i++) {
+		send_echo(series, i, i % 2 == 1);
+		receive(series, i + 1, PAUSE_MS);
+	}
+	receive(series, n, LATE_MS);
+	result->lost = n - series->answers;
+	result->only_small = true;
+	for (unsigned i = 1; i < n; i += 2)
+		if (series->answered[i])
+			result->only_small = false;
+}
+
 void
 doctor_ping(struct doctor_pings *result)
 {
@@ -140,23 +173,10 @@ doctor_ping(struct doctor_pings *result)
 	if (series.fd == -1 || connect(series.fd, &to.sa, len) == -1)
 		result->error = errno;
 	else
-		for (unsigned i = 0; i < FIRST_TRIES && series.answers == 0;
-		    i++) {
-			send_echo(&series, i, false);
-			receive(&series, 1, FIRST_MS);
-		}
+		await_first_answer(&series);
 	result->answers = series.answers > 0;
 	for (unsigned round = 0; result->answers && round < ROUNDS; round++) {
-		begin_round(&series);
-		for (unsigned i = 0; i < n; i++) {
-			send_echo(&series, i, i % 2 == 1);
-			receive(&series, i + 1, PAUSE_MS);
-		}
-		receive(&series, n, LATE_MS);
-		result->lost = n - series.answers;
-		result->only_small = true;
-		for (unsigned i = 1; i < n; i += 2)
-			result->only_small &= !series.answered[i];
+		run_round(&series, n);
 		if (result->lost < LOSS_MIN)
 			break;
 	}

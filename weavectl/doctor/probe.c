@@ -2,6 +2,7 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 
+#include <arpa/nameser.h>
 #include <errno.h>
 #include <netinet/icmp6.h>
 #include <netinet/in.h>
@@ -19,7 +20,8 @@
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
 
-#define HEADER_LEN 7 /* bytes: "weave", lowest version, highest version */
+#define MAGIC "weave"
+#define DNS_PORT 53
 #define ECHO_LEN 8
 /*
  * length of a timestamp message (RFC 792), bytes: a header, then three
@@ -36,13 +38,20 @@ enum {
 	WAITS
 };
 
+/* The first bytes that a daemon sends on a connection. */
+struct protocol_header {
+	char magic[sizeof(MAGIC) - 1];
+	uint8_t version_min, version_max;
+};
+_Static_assert(sizeof(struct protocol_header) == 7, "size on the wire");
+
 struct attempt {
 	union sockaddr_ip to;
 	socklen_t to_len;
 	struct pollfd waits[WAITS]; /* an fd is -1 once its test is over */
 	bool ipv6;
 	bool connected;
-	uint8_t header[HEADER_LEN];
+	struct protocol_header header;
 	size_t got; /* bytes of "header" received so far */
 	uint64_t sent; /* when the pings were sent, in microseconds */
 	struct doctor_probe *probe;
@@ -169,7 +178,12 @@ begin_udp(struct attempt *attempt)
 int
 doctor_probe_udp(struct ipaddr from, struct endpoint to)
 {
-	static const uint8_t query[17] = {[5] = 1, [14] = 2, [16] = 1};
+	static const struct __attribute__((packed)) {
+		uint16_t id, flags;
+		uint8_t questions[2], other_counts[6];
+		uint8_t root_name, type[2], class[2];
+	} query = {
+	    .questions = {0, 1}, .type = {0, ns_t_ns}, .class = {0, ns_c_in}};
 	struct pollfd wait = {
 	    doctor_socket(from, to.addr, SOCK_DGRAM, 0), POLLIN};
 	union sockaddr_ip name;
@@ -177,7 +191,8 @@ doctor_probe_udp(struct ipaddr from, struct endpoint to)
 	int error = 0;
 
 	if (connect(wait.fd, &name.sa, len) == -1 ||
-	    send(wait.fd, query, to.port == 53 ? sizeof(query) : 1, 0) == -1 ||
+	    send(wait.fd, &query, to.port == DNS_PORT ? sizeof(query) : 1, 0) ==
+		-1 ||
 	    poll(&wait, 1, DOCTOR_PROBE_MS) == -1 ||
 	    recv(wait.fd, NULL, 0, 0) == -1)
 		error = errno == EAGAIN ? ETIMEDOUT : errno;
@@ -320,7 +335,7 @@ on_tcp(struct attempt *attempt)
 			end_test(attempt, WAIT_TCP);
 		return;
 	}
-	n = recv(wait->fd, attempt->header + attempt->got,
+	n = recv(wait->fd, (char *)&attempt->header + attempt->got,
 	    sizeof(attempt->header) - attempt->got, 0);
 	if (n > 0)
 		attempt->got += (size_t)n;
@@ -339,11 +354,11 @@ on_header(struct attempt *attempt)
 
 	probe->other_service = attempt->got > 0;
 	if (attempt->got == sizeof(attempt->header) &&
-	    memcmp(attempt->header, "weave", 5) == 0) {
+	    memcmp(attempt->header.magic, MAGIC, strlen(MAGIC)) == 0) {
 		probe->other_service = false;
 		probe->has_header = true;
-		probe->version_min = attempt->header[5];
-		probe->version_max = attempt->header[6];
+		probe->version_min = attempt->header.version_min;
+		probe->version_max = attempt->header.version_max;
 	}
 	end_test(attempt, WAIT_TCP);
 }

@@ -53,6 +53,9 @@ static int supervise(struct call *, struct selftest *);
 static bool is_about_lost_packets(uint32_t);
 static findings_take find_obstacle;
 static bool choose_addresses(struct selftest *, const struct ctl_ipam *);
+static const char *why_address_is_fixed(const struct report *, const json_t *);
+static uint32_t random_test_subnet(uint32_t);
+static void parse_addresses(struct selftest_pod *, char *);
 
 /*
  * Counts and outputs a check, unless it has no text. Returns false if it has
@@ -134,6 +137,7 @@ refresh_report(struct call *call, struct selftest *test)
 {
 	const struct ctl_show show = {DOCTOR_PARTS | CTL_SHOW_TEST};
 	struct report *report = &test->report;
+	const uint32_t *connections = report->status.connections;
 	char ignored[CTLCLIENT_ERROR_MAX];
 
 	for (int i = 1;; i++) {
@@ -142,9 +146,8 @@ refresh_report(struct call *call, struct selftest *test)
 		if (!call_query(call, CTL_SHOW, &show, sizeof(show), report))
 			return false;
 		if (i == CONNECT_S ||
-		    report->status.connections[CTL_CONNECTING] +
-			    report->status.connections[CTL_PENDING] ==
-			0)
+		    (connections[CTL_CONNECTING] == 0 &&
+			connections[CTL_PENDING] == 0))
 			break;
 		sleep(1);
 	}
@@ -173,6 +176,36 @@ would_seed_ring(const struct report *report, const json_t *settings)
 	    strcmp(init, "consensus") == 0;
 }
 
+/* Returns the end of the line "address", or "" if IPAM can be used. */
+static const char *
+why_address_is_fixed(const struct report *report, const json_t *settings)
+{
+	if (report->rows[CTL_IPAM].count == 0)
+		return ", a fixed one, because there is no ipalloc-range";
+	if (would_seed_ring(report, settings))
+		return ", a fixed one, because this host has not joined a mesh yet";
+	return "";
+}
+
+/* Returns the first address of a /30 in the /16 that CTL_TEST_PREFIX names. */
+static uint32_t
+random_test_subnet(uint32_t random_bits)
+{
+	const uint32_t third_byte = random_bits >> 24;
+	const uint32_t fourth_byte = random_bits & 0xfc; /* a multiple of 4 */
+
+	return (uint32_t)CTL_TEST_PREFIX << 16 | third_byte << 8 | fourth_byte;
+}
+
+/* Stores the addresses that "pod attach" has printed, separated by spaces. */
+static void
+parse_addresses(struct selftest_pod *pod, char *rest)
+{
+	while (rest != NULL && pod->naddresses < 2 &&
+	    ipnet_parse(strsep(&rest, " "), &pod->addresses[pod->naddresses]))
+		pod->naddresses++;
+}
+
 /*
  * Attaches the two pods, and reports the line "address". Returns false if that
  * fails. Their addresses are those that doctor has chosen, or else those of a
@@ -185,13 +218,11 @@ attach_both(struct call *call, struct selftest *test)
 	     wanted[32] = "net:default", text[CTLCLIENT_ERROR_MAX];
 	json_t *settings = settings_json(call);
 	const char *dns = json_string_value(json_object_get(settings, "dns"));
-	const char *fixed_reason = test->report.rows[CTL_IPAM].count == 0
-	    ? ", a fixed one, because there is no ipalloc-range"
-	    : would_seed_ring(&test->report, settings)
-	    ? ", a fixed one, because this host has not joined a mesh yet"
-	    : "";
+	const char *fixed_reason =
+	    why_address_is_fixed(&test->report, settings);
 	struct doctor_check check = {"address"};
 	uint32_t random_bits = arc4random();
+	const uint32_t fixed_subnet = random_test_subnet(random_bits);
 
 	if (dns == NULL || !endpoint_parse(dns, &test->dns))
 		test->dns.port = 0;
@@ -203,16 +234,15 @@ attach_both(struct call *call, struct selftest *test)
 		char *plain[] = {wanted, pod->path, NULL};
 		char *named[] = {option, test->name, wanted, pod->path, NULL};
 		char *unguarded[] = {no_guard, wanted, pod->path, NULL};
-		char **arguments = plain, *rest = text;
+		char **arguments = plain;
 
 		if (test->claimed.addr != 0)
 			subnet_format((struct subnet){test->claimed.addr + i,
 					  test->claimed.len},
 			    wanted);
 		else if (fixed_reason[0] != '\0')
-			snprintf(wanted, sizeof(wanted), "%d.%d.%u.%u/30",
-			    CTL_TEST_PREFIX >> 8, CTL_TEST_PREFIX & 0xff,
-			    random_bits >> 24, (random_bits & 0xfc) + 1 + i);
+			subnet_format(
+			    (struct subnet){fixed_subnet + 1 + i, 30}, wanted);
 		if (test->visitor != NULL)
 			arguments = unguarded;
 		else if (i == 1 && test->dns.port != 0)
@@ -222,18 +252,12 @@ attach_both(struct call *call, struct selftest *test)
 			    "cannot attach a pod: %s", text);
 			break;
 		}
-		/*
-		 * "pod attach" has printed the addresses, separated by spaces.
-		 */
 		text[strcspn(text, "\n")] = '\0';
 		if (i == 0)
 			doctor_set_result(&check, DOCTOR_OK,
 			    "a new pod has got the address %s%s", text,
 			    fixed_reason);
-		while (rest != NULL && pod->naddresses < 2 &&
-		    ipnet_parse(
-			strsep(&rest, " "), &pod->addresses[pod->naddresses]))
-			pod->naddresses++;
+		parse_addresses(pod, text);
 	}
 	return selftest_report(test, &check);
 }
@@ -426,15 +450,17 @@ choose_addresses(struct selftest *test, const struct ctl_ipam *ipam)
 	const struct ctl_ring_entry *entry;
 
 	REPORT_FOREACH(entry, &test->report, CTL_RING_ENTRY) {
+		uint32_t start = MAX(entry->token, ipam->subnet_addr);
 		uint64_t end =
 		    MIN((uint64_t)entry->token + entry->size, broadcast);
+		uint32_t pair; /* counted from the end, which is excluded */
 
-		if (entry->peer == test->report.status.name &&
-		    entry->free >= FREE_MIN &&
-		    end >= MAX(entry->token, ipam->subnet_addr) + FREE_MIN)
-			test->claimed = (struct subnet){(uint32_t)end - 2 -
-				2 * arc4random_uniform(FREE_MIN / 4),
-			    ipam->subnet_len};
+		if (entry->peer != test->report.status.name ||
+		    entry->free < FREE_MIN || end < start + FREE_MIN)
+			continue;
+		pair = 1 + arc4random_uniform(FREE_MIN / 4);
+		test->claimed =
+		    (struct subnet){(uint32_t)end - 2 * pair, ipam->subnet_len};
 	}
 	return test->claimed.addr != 0;
 }
@@ -451,6 +477,7 @@ selftest_for_doctor(struct call *call, const struct report *report,
 	bool obstacle =
 	    !doctor_find_bridge(netlink, &report->status, &bridge) ||
 	    peername_get(bridge.mac) != report->status.name;
+	int result;
 
 	netlink_close(netlink);
 	findings_list(report, find_obstacle, &obstacle);
@@ -461,14 +488,14 @@ selftest_for_doctor(struct call *call, const struct report *report,
 		return NULL;
 	test.checks = mmap(NULL, sizeof(*test.checks), PROT_READ | PROT_WRITE,
 	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	switch (test.checks == MAP_FAILED ? -1 : supervise(call, &test)) {
-	case -1:
+	if (test.checks == MAP_FAILED)
 		return NULL;
-	case EXIT_FAILED:
+	if ((result = supervise(call, &test)) == -1)
+		return NULL;
+	if (result == EXIT_FAILED)
 		doctor_set_result(doctor_add(test.checks, "pod"),
 		    DOCTOR_PROBLEM,
 		    "the test with temporary pods did not finish");
-	}
 	return test.checks->count > 0 ? test.checks : NULL;
 }
 

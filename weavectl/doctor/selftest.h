@@ -42,11 +42,11 @@ void selftest_visit(struct selftest *test);
 /* Prints a line, unless it has no text. Returns false for a problem. */
 bool selftest_report(struct selftest *test, const struct doctor_check *check);
 /*
- * Both test the pods' addresses at index "family". selftest_local() returns
+ * Both test the pods' addresses at index "addr_index". selftest_local() returns
  * false if the pods cannot even reach each other. selftest_hosts() uses the
  * address of the second pod, which must have been detached.
  */
-bool selftest_local(struct selftest *test, size_t family);
-void selftest_hosts(struct selftest *test, size_t family);
+bool selftest_local(struct selftest *test, size_t addr_index);
+void selftest_hosts(struct selftest *test, size_t addr_index);
 
 #endif

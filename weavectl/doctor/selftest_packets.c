@@ -50,20 +50,20 @@ struct candidates {
 };
 
 /*
- * Enters the namespace of the first pod. "family" is an index into the
- * addresses of the pods, not an AF_ value. Also gives the pod a default route,
- * if this host is its gateway.
+ * Enters the namespace of the first pod. "addr_index" selects one of the pod's
+ * addresses, and so the family. Also gives the pod a default route, if this
+ * host is its gateway.
  */
 static struct sender
-enter_first_pod(struct selftest *test, size_t family)
+enter_first_pod(struct selftest *test, size_t addr_index)
 {
 	struct ipnet bridge_addrs[POD_ADDRESSES_MAX];
 	char ignored[POD_ERROR_MAX];
 	int n = pod_bridge_addresses(
 	    test->report.status.bridge, bridge_addrs, ignored);
 	struct sender pod = {.test = test,
-	    .own = &test->pods[0].addresses[family],
-	    .second = &test->pods[1].addresses[family],
+	    .own = &test->pods[0].addresses[addr_index],
+	    .second = &test->pods[1].addresses[addr_index],
 	    .host_ns = netlink_enter(test->pods[0].ns)};
 
 	if (pod.host_ns == -1 || (pod.netlink = netlink_open(-1)) == NULL ||
@@ -178,17 +178,17 @@ try_ports(const struct sender *pod, struct ipaddr to, int receiver,
 		return;
 	doctor_probe(at, true, &probe);
 	fd = doctor_socket((struct ipaddr){0}, to, SOCK_DGRAM, 0);
-	if (probe.tcp_error != 0 ||
-	    !send_until_readable(
-		fd, at, "", 1, receiver == -1 ? fd : receiver)) {
+	if (probe.tcp_error != 0) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
-		    "%s to port %d of %s fails: %s",
-		    probe.tcp_error != 0 ? "TCP" : "UDP", CTL_PING_PORT, whom,
-		    probe.tcp_error != 0 ? strerror(probe.tcp_error)
-					 : "packet loss");
-		diagnose(pod, at,
-		    probe.tcp_error != 0 ? DOCTOR_TCP : DOCTOR_UDP, false,
-		    check);
+		    "TCP to port %d of %s fails: %s", CTL_PING_PORT, whom,
+		    strerror(probe.tcp_error));
+		diagnose(pod, at, DOCTOR_TCP, false, check);
+	} else if (!send_until_readable(
+		       fd, at, "", 1, receiver == -1 ? fd : receiver)) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "UDP to port %d of %s fails: packet loss", CTL_PING_PORT,
+		    whom);
+		diagnose(pod, at, DOCTOR_UDP, false, check);
 	}
 	close(fd);
 }
@@ -237,6 +237,22 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 	selftest_report(pod->test, &check);
 }
 
+/* Writes a DNS query for "LABEL.weave.local", and returns its length. */
+static size_t
+make_query(const char *label, uint8_t packet[PACKETSZ])
+{
+	/* the rest of the name, then type A and class IN */
+	static const char rest[] = "\5weave\5local\0\0\1\0\1";
+	const HEADER header = {.qdcount = htons(1)};
+	const uint8_t label_len = (uint8_t)strlen(label);
+	uint8_t *end = mempcpy(packet, &header, sizeof(header));
+
+	*end++ = label_len;
+	end = mempcpy(end, label, label_len);
+	end = mempcpy(end, rest, sizeof(rest) - 1);
+	return (size_t)(end - packet);
+}
+
 /* Returns the answer's response code, or -1 if no answer comes. */
 static int
 query_dns(int fd, struct endpoint server, const uint8_t *query, size_t len)
@@ -257,15 +273,9 @@ query_dns(int fd, struct endpoint server, const uint8_t *query, size_t len)
 static void
 try_dns(struct sender *pod, const struct ipnet *gateway)
 {
-	/* the rest of the name, then type A and class IN */
-	static const char rest[] = "\5weave\5local\0\0\1\0\1";
 	struct selftest *test = pod->test;
-	/*
-	 * a header that counts one question, then the length of its first label
-	 */
-	uint8_t packet[512] = {[5] = 1, [12] = (uint8_t)strlen(test->name)};
-	uint8_t *end = mempcpy(mempcpy(packet + 13, test->name, packet[12]),
-	    rest, sizeof(rest) - 1);
+	uint8_t packet[PACKETSZ];
+	const size_t len = make_query(test->name, packet);
 	bool routed = gateway != NULL && gateway->family == AF_INET &&
 	    !ipaddr_is_loopback(test->dns.addr);
 	int fd = netlink_netns_socket(
@@ -280,7 +290,7 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 		at.addr = ipnet_address(gateway);
 	/* Resolvers repeat a query, too, if a busy server reports a failure. */
 	for (int i = 0; i < TRIES && code == SERVFAIL; i++)
-		code = query_dns(fd, at, packet, (size_t)(end - packet));
+		code = query_dns(fd, at, packet, len);
 	found = code == NOERROR;
 	doctor_set_result(&check, found ? DOCTOR_OK : DOCTOR_PROBLEM,
 	    "%s %s the second pod's name for %s", endpoint_format(at, text),
@@ -296,16 +306,16 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 
 /* Entering the pod adds the route. */
 static void
-add_default_route(struct selftest *test, size_t family)
+add_default_route(struct selftest *test, size_t addr_index)
 {
-	struct sender pod = enter_first_pod(test, family);
+	struct sender pod = enter_first_pod(test, addr_index);
 
 	leave_first_pod(&pod);
 }
 
 /*
- * Runs test->visitor in the first pod, which gets a default route for each of
- * its one or two families: the first here, the last by entering.
+ * Runs test->visitor in the first pod. The pod has one or two addresses, and
+ * needs a default route for each; enter_first_pod() adds only one route.
  */
 void
 selftest_visit(struct selftest *test)
@@ -321,16 +331,16 @@ selftest_visit(struct selftest *test)
 }
 
 bool
-selftest_local(struct selftest *test, size_t family)
+selftest_local(struct selftest *test, size_t addr_index)
 {
-	struct sender pod = enter_first_pod(test, family);
+	struct sender pod = enter_first_pod(test, addr_index);
 	const struct ipnet *gateway =
 	    pod.gateway.family != 0 ? &pod.gateway : NULL;
 	bool passed = try_second_pod(&pod);
 
 	if (passed)
 		try_gateway(&pod, gateway);
-	if (passed && family == 0 && test->dns.port != 0)
+	if (passed && addr_index == 0 && test->dns.port != 0)
 		try_dns(&pod, gateway);
 	leave_first_pod(&pod);
 	return passed;
@@ -408,11 +418,11 @@ mark_present(void *arg, uint32_t addr, const uint8_t mac[6])
 }
 
 /*
- * Returns true if the pod still answers ARP. The temporary pods of another
- * host's test vanish at any time.
+ * Repeats ARP, and returns true if the pod still answers. The temporary pods of
+ * another host's test vanish at any time.
  */
 static bool
-is_still_there(struct sender *pod, uint64_t peer, uint32_t addr)
+resolve_again(struct sender *pod, uint64_t peer, uint32_t addr)
 {
 	struct arpreq entry = {.arp_dev = PODS_IFNAME};
 	const struct sockaddr_in at = {AF_INET, .sin_addr = {htonl(addr)}};
@@ -460,7 +470,7 @@ try_remote_pod(
 		    "either its host's firewall blocks pods, or its own firewall or routes, as with another ipalloc-default-subnet; run weavectl test on %s",
 		    host);
 	}
-	if (check.verdict != DOCTOR_OK && !is_still_there(pod, peer, addr))
+	if (check.verdict != DOCTOR_OK && !resolve_again(pod, peer, addr))
 		check.text[0] = '\0';
 	return check;
 }
@@ -560,9 +570,9 @@ try_host(struct sender *pod, const struct ctl_path *path)
 
 /* Tests the other hosts only if this host's own daemon passes. */
 void
-selftest_hosts(struct selftest *test, size_t family)
+selftest_hosts(struct selftest *test, size_t addr_index)
 {
-	struct sender pod = enter_first_pod(test, family);
+	struct sender pod = enter_first_pod(test, addr_index);
 	struct doctor_check check = {"overlay"};
 	struct doctor_pings pings = {0};
 	const struct ctl_path *path;
@@ -574,7 +584,7 @@ selftest_hosts(struct selftest *test, size_t family)
 		REPORT_FOREACH(path, &test->report, CTL_PATH)
 			if (test->problems < PROBLEMS_MAX)
 				try_host(&pod, path);
-	if (test->report.rows[CTL_PATH].count == 0 && family == 0)
+	if (test->report.rows[CTL_PATH].count == 0 && addr_index == 0)
 		selftest_report(test,
 		    &(struct doctor_check){
 			"peer", DOCTOR_NOTE, "no other host is connected"});
