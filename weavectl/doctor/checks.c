@@ -47,6 +47,17 @@ static bool relays_suffice(const struct doctor *);
 static bool family_is_missing(const struct doctor *);
 static unsigned needed_path_mtu(const struct doctor *);
 static void examine_relay(const struct doctor *, struct doctor_check *);
+static bool is_connected(const struct doctor *);
+static bool is_ipv6_text(const char *);
+static void examine_absent_owner(
+    const struct doctor *, const char *, struct doctor_check *);
+static const char *why_no_connection_is_needed(const struct doctor *);
+static void describe_udp_failure(const struct doctor *,
+    const struct ctl_connection *, struct doctor_check *);
+static uint64_t first_relay(const struct doctor *);
+static enum doctor_verdict relay_verdict(const struct doctor *);
+static const char *relayed_frames_text(const struct doctor *);
+static const char *why_clock_is_unchecked(const struct doctor *);
 
 /* The checks, in the order in which an operator would make them. */
 static const struct {
@@ -137,6 +148,20 @@ path_is(const struct doctor *doctor, enum ctl_path_kind kind)
 	return doctor->path != NULL && doctor->path->kind == kind;
 }
 
+/* Returns true if TCP is connected, whether or not UDP works yet. */
+static bool
+is_connected(const struct doctor *doctor)
+{
+	return doctor_established(doctor) || doctor_pending(doctor);
+}
+
+/* Returns true if the address is in the form "[ADDRESS]:PORT". */
+static bool
+is_ipv6_text(const char *address)
+{
+	return address[0] == '[';
+}
+
 static const char *
 error_text(int error)
 {
@@ -164,6 +189,31 @@ is_cut_off(const struct doctor *doctor)
 	    absent >= report->rows[CTL_PEER].count;
 }
 
+/* Describes a peer that is not in the mesh, but still owns addresses. */
+static void
+examine_absent_owner(
+    const struct doctor *doctor, const char *at, struct doctor_check *check)
+{
+	const char *state =
+	    findings_departure_reason(doctor->report, doctor->gone->peer);
+	const bool cut_off = state == NULL && is_cut_off(doctor);
+	char peer[TEXT_PEER_MAX], advice[TEXT_CLEAN_MAX];
+
+	if (state == NULL)
+		state = cut_off ? "is unreachable" : "is gone";
+	text_peer(doctor->gone->peer, doctor->gone->nickname, peer);
+	doctor_set_result(check, DOCTOR_PROBLEM,
+	    "%s at %s %s, but still owns %u addresses", peer, at, state,
+	    doctor->gone->addresses);
+	if (cut_off)
+		doctor_advise(check,
+		    "either it is down, or this host is cut off from it; check the connection first");
+	else
+		doctor_advise(check, "if it will never return, %s",
+		    findings_removal_advice(
+			doctor->report, doctor->gone, advice));
+}
+
 /*
  * Says what the argument names: a peer of the mesh, an absent owner of
  * addresses, a target, or nothing that this host knows.
@@ -182,25 +232,9 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 		doctor_set_result(check, DOCTOR_OK, "%s at %s",
 		    text_peer(doctor->peer->name, doctor->peer->nickname, peer),
 		    at);
-	else if (doctor->gone != NULL) {
-		const char *departure_reason = findings_departure_reason(
-		    doctor->report, doctor->gone->peer);
-
-		text_peer(doctor->gone->peer, doctor->gone->nickname, peer);
-		doctor_set_result(check, DOCTOR_PROBLEM,
-		    "%s at %s %s, but still owns %u addresses", peer, at,
-		    departure_reason != NULL ? departure_reason
-			: is_cut_off(doctor) ? "is unreachable"
-					     : "is gone",
-		    doctor->gone->addresses);
-		if (departure_reason == NULL && is_cut_off(doctor))
-			doctor_advise(check,
-			    "either it is down, or this host is cut off from it; check the connection first");
-		else
-			doctor_advise(check, "if it will never return, %s",
-			    findings_removal_advice(
-				doctor->report, doctor->gone, clean));
-	} else if (doctor->target)
+	else if (doctor->gone != NULL)
+		examine_absent_owner(doctor, at, check);
+	else if (doctor->target)
 		doctor_set_result(
 		    check, DOCTOR_OK, "%s, which this host dials", at);
 	else if (ipaddr_is_set(doctor->at.addr)) {
@@ -244,9 +278,29 @@ family_is_missing(const struct doctor *doctor)
 		return false;
 	REPORT_FOREACH(row, doctor->report, CTL_CONNECTION)
 		if (row->has_peer &&
-		    (row->address[0] == '[') == ipaddr_is_ipv6(doctor->at.addr))
+		    is_ipv6_text(row->address) ==
+			ipaddr_is_ipv6(doctor->at.addr))
 			return false;
 	return true;
+}
+
+/* Returns NULL if the hosts should have a connection. */
+static const char *
+why_no_connection_is_needed(const struct doctor *doctor)
+{
+	const bool on_demand = doctor_is_on_demand(doctor);
+
+	if (family_is_missing(doctor))
+		return "not connected directly, because the hosts have no common "
+		       "address family; other hosts relay";
+	if (doctor_punched(doctor) && !doctor->target)
+		return "none is needed, because frames take a direct path";
+	if (relays_suffice(doctor) && (doctor->connection == NULL || on_demand))
+		return "not connected directly, because the mesh has more hosts "
+		       "than connection-limit allows";
+	if (on_demand)
+		return "none is needed, because other hosts relay the messages";
+	return NULL;
 }
 
 /* Says why no connection is needed, or else shows its state. */
@@ -254,29 +308,11 @@ static void
 examine_connection(const struct doctor *doctor,
     const struct ctl_connection *row, struct doctor_check *check)
 {
+	const char *needless = why_no_connection_is_needed(doctor);
 	char cause[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], retry[TEXT_AGE_MAX];
 
-	if (family_is_missing(doctor)) {
-		doctor_set_result(check, DOCTOR_OK,
-		    "not connected directly, because the hosts have no common "
-		    "address family; other hosts relay");
-		return;
-	}
-	if (doctor_punched(doctor) && !doctor->target) {
-		doctor_set_result(check, DOCTOR_OK,
-		    "none is needed, because frames take a direct path");
-		return;
-	}
-	if (doctor_is_on_demand(doctor) && !relays_suffice(doctor)) {
-		doctor_set_result(check, DOCTOR_OK,
-		    "none is needed, because other hosts relay the messages");
-		return;
-	}
-	if ((row == NULL || doctor_is_on_demand(doctor)) &&
-	    relays_suffice(doctor)) {
-		doctor_set_result(check, DOCTOR_OK,
-		    "not connected directly, because the mesh has more hosts "
-		    "than connection-limit allows");
+	if (needless != NULL) {
+		doctor_set_result(check, DOCTOR_OK, "%s", needless);
 		return;
 	}
 	if (row == NULL) {
@@ -340,7 +376,7 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (cause_of(doctor) == CAUSE_SILENT)
 		doctor_set_result(
 		    check, DOCTOR_PROBLEM, "%s no longer answers", at);
-	else if (doctor_established(doctor) || doctor_pending(doctor))
+	else if (is_connected(doctor))
 		doctor_set_result(check, DOCTOR_OK, "%s is connected%s", at,
 		    probe->tried_icmp ? " (no answer to a ping)" : "");
 	else if (probe->tried_ports &&
@@ -374,7 +410,7 @@ examine_tcp(const struct doctor *doctor, const struct ctl_connection *row,
 	if (cause_of(doctor) == CAUSE_SILENT)
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "connected, but the peer sends nothing");
-	else if (doctor_established(doctor) || doctor_pending(doctor))
+	else if (is_connected(doctor))
 		doctor_set_result(check, DOCTOR_OK, "connected: %s dialled",
 		    row->outbound ? "this host" : "the peer");
 	else if (!probe->tried_ports || family_is_missing(doctor) ||
@@ -405,47 +441,13 @@ examine_tcp(const struct doctor *doctor, const struct ctl_connection *row,
 	}
 }
 
-/*
- * Until the peer is connected over TCP, it does not answer UDP. So the empty
- * datagram that "weavectl doctor" sends can show that the port is closed, but
- * not that UDP works.
- */
+/* Says in which direction UDP fails, if that is known. */
 static void
-examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
-    struct doctor_check *check)
+describe_udp_failure(const struct doctor *doctor,
+    const struct ctl_connection *row, struct doctor_check *check)
 {
 	unsigned port = doctor->at.port;
-	bool only_udp_failed = cause_of(doctor) == CAUSE_OVERLAY &&
-	    (!doctor->probe.tried_ports || doctor->probe.tcp_error == 0);
 
-	if (doctor_punched(doctor)) {
-		doctor_set_result(check, DOCTOR_OK, "packets arrive");
-		return;
-	}
-	if (doctor_established(doctor) && !path_is(doctor, CTL_PATH_TCP)) {
-		doctor_set_result(check, DOCTOR_OK,
-		    "packets arrive: %llu sent, %llu received",
-		    (unsigned long long)row->packets_sent,
-		    (unsigned long long)row->packets_received);
-		return;
-	}
-	if (cause_of(doctor) == CAUSE_SILENT) {
-		doctor_set_result(
-		    check, DOCTOR_UNKNOWN, "the peer does not answer at all");
-		return;
-	}
-	if (doctor_is_on_demand(doctor)) {
-		doctor_set_result(check, DOCTOR_UNKNOWN, "see the line path");
-		return;
-	}
-	if (!only_udp_failed && !doctor_pending(doctor) &&
-	    !path_is(doctor, CTL_PATH_TCP) &&
-	    doctor->probe.udp_error != ECONNREFUSED) {
-		doctor_set_result(check, DOCTOR_UNKNOWN,
-		    "port %u can be tested only after TCP connects", port);
-		return;
-	}
-	/* UDP is known to fail. Say in which direction, if possible. */
 	if (path_is(doctor, CTL_PATH_TCP))
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "UDP packets do not pass, so frames go by TCP");
@@ -471,6 +473,50 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		    "no UDP packet from the peer arrives, although TCP connects");
 	doctor_advise(check,
 	    "allow UDP port %u in both directions in firewalls and NAT", port);
+}
+
+/*
+ * Until the peer is connected over TCP, it does not answer UDP. So the empty
+ * datagram that "weavectl doctor" sends can show that the port is closed, but
+ * not that UDP works.
+ */
+static void
+examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
+    struct doctor_check *check)
+{
+	unsigned port = doctor->at.port;
+	bool only_udp_failed = cause_of(doctor) == CAUSE_OVERLAY &&
+	    (!doctor->probe.tried_ports || doctor->probe.tcp_error == 0);
+	bool udp_fails = only_udp_failed || doctor_pending(doctor) ||
+	    path_is(doctor, CTL_PATH_TCP) ||
+	    doctor->probe.udp_error == ECONNREFUSED;
+
+	if (doctor_punched(doctor)) {
+		doctor_set_result(check, DOCTOR_OK, "packets arrive");
+		return;
+	}
+	if (doctor_established(doctor) && !path_is(doctor, CTL_PATH_TCP)) {
+		doctor_set_result(check, DOCTOR_OK,
+		    "packets arrive: %llu sent, %llu received",
+		    (unsigned long long)row->packets_sent,
+		    (unsigned long long)row->packets_received);
+		return;
+	}
+	if (cause_of(doctor) == CAUSE_SILENT) {
+		doctor_set_result(
+		    check, DOCTOR_UNKNOWN, "the peer does not answer at all");
+		return;
+	}
+	if (doctor_is_on_demand(doctor)) {
+		doctor_set_result(check, DOCTOR_UNKNOWN, "see the line path");
+		return;
+	}
+	if (!udp_fails) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "port %u can be tested only after TCP connects", port);
+		return;
+	}
+	describe_udp_failure(doctor, row, check);
 }
 
 static void
@@ -530,17 +576,17 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
 	char cause[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
-	bool up = doctor_established(doctor) || doctor_pending(doctor);
+	bool up = is_connected(doctor);
 
 	if (up && !row->has_key)
 		doctor_set_result(
 		    check, DOCTOR_OK, "no password is set on either host");
+	else if (up && row->slot == CTL_SLOT_UNKNOWN)
+		doctor_set_result(check, DOCTOR_OK, "accepted %s ago",
+		    text_age(row->auth_age, age));
 	else if (up)
-		doctor_set_result(check, DOCTOR_OK, "accepted %s ago%s%s%s",
-		    text_age(row->auth_age, age),
-		    row->slot == CTL_SLOT_UNKNOWN ? "" : " (",
-		    row->slot == CTL_SLOT_UNKNOWN ? "" : output_keys_slot(row),
-		    row->slot == CTL_SLOT_UNKNOWN ? "" : ")");
+		doctor_set_result(check, DOCTOR_OK, "accepted %s ago (%s)",
+		    text_age(row->auth_age, age), output_keys_slot(row));
 	else if (cause_topic(cause_of(doctor)) == TOPIC_PASSWORD) {
 		doctor_set_result(
 		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
@@ -565,7 +611,7 @@ needed_path_mtu(const struct doctor *doctor)
 	    ? doctor->path->address
 	    : row->address;
 
-	return row->mtu + (address[0] == '[' ? OVERHEAD_IPV6 : 0) +
+	return row->mtu + (is_ipv6_text(address) ? OVERHEAD_IPV6 : 0) +
 	    (row->encrypted ? OVERHEAD_ENCRYPTED : OVERHEAD_PLAIN);
 }
 
@@ -620,6 +666,8 @@ examine_path(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
 	char clean[TEXT_CLEAN_MAX], via[OUTPUT_PATH_MAX];
+	const bool unusable =
+	    path_is(doctor, CTL_PATH_NONE) || path_is(doctor, CTL_PATH_BLOCKED);
 
 	if (doctor_punched(doctor))
 		doctor_set_result(check, DOCTOR_OK, "direct to %s, MTU %u",
@@ -631,11 +679,7 @@ examine_path(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (!doctor_established(doctor))
 		examine_relay(doctor, check);
 	else if (doctor->path != NULL && !path_is(doctor, CTL_PATH_DIRECT))
-		doctor_set_result(check,
-		    path_is(doctor, CTL_PATH_NONE) ||
-			    path_is(doctor, CTL_PATH_BLOCKED)
-			? DOCTOR_PROBLEM
-			: DOCTOR_OK,
+		doctor_set_result(check, unusable ? DOCTOR_PROBLEM : DOCTOR_OK,
 		    "%s; %s", output_path_summary(doctor->path, via),
 		    text_clean(doctor->path->why, clean));
 	else
@@ -672,19 +716,12 @@ doctor_add_rtt(const struct report *report, const struct ctl_path *path,
 		}
 }
 
-/*
- * Makes the check "path" for a peer without an established connection. A
- * relayed path is a problem, unless it is expected, or weaved has not finished
- * its search for a direct one. A missing or blocked path always is.
- */
-static void
-examine_relay(const struct doctor *doctor, struct doctor_check *check)
+/* Returns the first relay on the path to the peer, or 0 if there is none. */
+static uint64_t
+first_relay(const struct doctor *doctor)
 {
 	const struct ctl_route *route;
-	char relay[TEXT_PEER_MAX];
-	enum doctor_verdict verdict = DOCTOR_PROBLEM;
 	uint64_t via = 0;
-	size_t len;
 
 	/* Older daemons report no paths. */
 	REPORT_FOREACH(route, doctor->report, CTL_ROUTE)
@@ -694,6 +731,43 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	if (doctor->path != NULL &&
 	    (doctor->path->via != 0 || path_is(doctor, CTL_PATH_NONE)))
 		via = doctor->path->via;
+	return via;
+}
+
+/*
+ * A relayed path is a problem, unless it is expected, or weaved has not
+ * finished its search for a direct one. A blocked path is always a problem.
+ */
+static enum doctor_verdict
+relay_verdict(const struct doctor *doctor)
+{
+	if (path_is(doctor, CTL_PATH_BLOCKED))
+		return DOCTOR_PROBLEM;
+	if (relays_suffice(doctor) || family_is_missing(doctor))
+		return DOCTOR_OK;
+	if (doctor_is_on_demand(doctor) && findings_path_idle(doctor->path))
+		return DOCTOR_UNKNOWN;
+	return DOCTOR_PROBLEM;
+}
+
+static const char *
+relayed_frames_text(const struct doctor *doctor)
+{
+	if (path_is(doctor, CTL_PATH_SEALED))
+		return "sealed";
+	if (path_is(doctor, CTL_PATH_BLOCKED))
+		return "blocked by sealed-only";
+	return "readable there";
+}
+
+/* Makes the check "path" for a peer without an established connection. */
+static void
+examine_relay(const struct doctor *doctor, struct doctor_check *check)
+{
+	const uint64_t via = first_relay(doctor);
+	char relay[TEXT_PEER_MAX];
+	size_t len;
+
 	if (via == 0) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "there is none, so packets for the peer's pods are "
@@ -701,23 +775,13 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 		return;
 	}
 	text_peer(via, report_nickname(doctor->report, via), relay);
-	if (relays_suffice(doctor) || family_is_missing(doctor))
-		verdict = DOCTOR_OK;
-	else if (doctor_is_on_demand(doctor) &&
-	    findings_path_idle(doctor->path))
-		verdict = DOCTOR_UNKNOWN;
-	if (path_is(doctor, CTL_PATH_BLOCKED))
-		verdict = DOCTOR_PROBLEM;
-	doctor_set_result(check, verdict,
+	doctor_set_result(check, relay_verdict(doctor),
 	    "relayed by %s, because there is no direct connection", relay);
 	if (doctor->path == NULL)
 		return;
 	len = strlen(check->text);
 	snprintf(check->text + len, sizeof(check->text) - len,
-	    "; frames are %s; %.200s",
-	    path_is(doctor, CTL_PATH_SEALED)        ? "sealed"
-		: path_is(doctor, CTL_PATH_BLOCKED) ? "blocked by sealed-only"
-						    : "readable there",
+	    "; frames are %s; %.200s", relayed_frames_text(doctor),
 	    text_clean(doctor->path->why, relay));
 	if (doctor->path->cause == CAUSE_PATH_OFF_HERE &&
 	    doctor->report->status.discovery)
@@ -730,6 +794,16 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 		    check, "%s", cause_advice((enum cause)doctor->path->cause));
 }
 
+static const char *
+why_clock_is_unchecked(const struct doctor *doctor)
+{
+	if (!ipaddr_is_set(doctor->at.addr))
+		return "no address is known";
+	if (doctor->probe.no_cap_net_raw)
+		return "not checked; this needs CAP_NET_RAW";
+	return "not checked; run as root";
+}
+
 /* weaved does not need equal clocks, but an operator who compares logs does. */
 static void
 examine_clock(const struct doctor *doctor, const struct ctl_connection *row,
@@ -740,10 +814,7 @@ examine_clock(const struct doctor *doctor, const struct ctl_connection *row,
 
 	if (!doctor->probe.tried_icmp)
 		doctor_set_result(check, DOCTOR_UNKNOWN, "%s",
-		    !ipaddr_is_set(doctor->at.addr) ? "no address is known"
-			: doctor->probe.no_cap_net_raw
-			? "not checked; this needs CAP_NET_RAW"
-			: "not checked; run as root");
+		    why_clock_is_unchecked(doctor));
 	else if (!doctor->probe.has_clock)
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "the peer does not answer ICMP timestamps");

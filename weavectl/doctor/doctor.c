@@ -25,6 +25,7 @@ static bool row_better(
 static void find_connection(struct doctor *);
 static bool take_advertised_address(struct doctor *);
 static bool find_peer_at(struct doctor *);
+static bool is_unknown(const struct doctor *);
 
 bool
 doctor_established(const struct doctor *doctor)
@@ -53,9 +54,11 @@ find_peer(struct doctor *doctor)
 
 	peername_parse(doctor->text, &name);
 	REPORT_FOREACH(row, doctor->report, CTL_PEER) {
-		if (name != PEERNAME_UNKNOWN
-			? row->name != name
-			: strcmp(row->nickname, doctor->text) != 0)
+		const bool matches = name != PEERNAME_UNKNOWN
+		    ? row->name == name
+		    : strcmp(row->nickname, doctor->text) == 0;
+
+		if (!matches)
 			continue;
 		if (doctor->peer != NULL)
 			cause = CAUSE_SHARED_NICKNAME;
@@ -248,9 +251,11 @@ row_rank(const struct ctl_connection *row)
 static bool
 row_better(const struct ctl_connection *row, const struct ctl_connection *best)
 {
-	int rank_gain = best == NULL ? 1 : row_rank(row) - row_rank(best);
-
-	return rank_gain > 0 || (rank_gain == 0 && row->age < best->age);
+	if (best == NULL)
+		return true;
+	if (row_rank(row) != row_rank(best))
+		return row_rank(row) > row_rank(best);
+	return row->age < best->age;
 }
 
 /* Chooses the best row for what is known about the peer so far. */
@@ -340,6 +345,13 @@ doctor_try(struct doctor *doctor)
 	doctor_find_route(doctor);
 }
 
+static bool
+is_unknown(const struct doctor *doctor)
+{
+	return doctor->peer == NULL && doctor->gone == NULL &&
+	    !doctor->target && !ipaddr_is_set(doctor->at.addr);
+}
+
 int
 doctor_run(struct call *call, struct report *report)
 {
@@ -367,12 +379,8 @@ doctor_run(struct call *call, struct report *report)
 		doctor_try(&doctor);
 		doctor_examine(&doctor, &checks);
 		doctor_examine_host(report, &checks);
-		/*
-		 * On a terminal, print only the first line for an unknown peer.
-		 */
-		if (!json && isatty(STDOUT_FILENO) && doctor.peer == NULL &&
-		    doctor.gone == NULL && !doctor.target &&
-		    !ipaddr_is_set(doctor.at.addr))
+		/* A terminal gets only the first line for an unknown peer. */
+		if (!json && isatty(STDOUT_FILENO) && is_unknown(&doctor))
 			checks.count = 1;
 	}
 	if (has_client)

@@ -29,12 +29,16 @@ static void report_routes(struct host *);
 static void report_connection(
     struct host *, const struct ctl_connection *, const struct doctor_check *);
 static findings_take report_finding;
+static bool is_worth_probing(const struct doctor *);
+static bool helps_to_connect(const struct doctor_check *);
+static bool is_about_peers(const struct finding *);
 
 /* "peer" names the peer that the line is about, or is empty. */
 static void
 add_line(struct host *host, const char *peer, const struct doctor_check *check)
 {
-	host->problems += check->verdict == DOCTOR_PROBLEM;
+	if (check->verdict == DOCTOR_PROBLEM)
+		host->problems++;
 	if (host->checks != NULL)
 		*doctor_add(host->checks, check->name) = *check;
 	else if (host->json != NULL)
@@ -67,6 +71,30 @@ report_routes(struct host *host)
 }
 
 /*
+ * A probe helps only if this host dials the peer and the network may be at
+ * fault. In other cases, such as a wrong password, the result would only
+ * confuse.
+ */
+static bool
+is_worth_probing(const struct doctor *doctor)
+{
+	const struct ctl_connection *row = doctor->connection;
+	enum cause_topic topic = cause_topic(report_cause(doctor->report, row));
+
+	return row->outbound != 0 && !doctor_is_on_demand(doctor) &&
+	    ipaddr_is_set(doctor->at.addr) &&
+	    (topic == TOPIC_NONE || topic == TOPIC_UDP);
+}
+
+/* Returns true if the check has definite advice for a missing connection. */
+static bool
+helps_to_connect(const struct doctor_check *check)
+{
+	return check->advice[0] != '\0' && check->verdict != DOCTOR_UNKNOWN &&
+	    strcmp(check->name, "peer") != 0;
+}
+
+/*
  * Reports a finding about a connection, with the results of examining the peer.
  */
 static void
@@ -74,7 +102,6 @@ report_connection(struct host *host, const struct ctl_connection *row,
     const struct doctor_check *found)
 {
 	char name[PEERNAME_STRLEN], peer[TEXT_PEER_MAX + TEXT_CLEAN_MAX + 4];
-	enum cause_topic topic = cause_topic(report_cause(host->report, row));
 	char address[TEXT_CLEAN_MAX], known[TEXT_PEER_MAX];
 	bool missing = found->number == CAUSE_NOT_ESTABLISHED;
 	struct doctor_checks checks;
@@ -93,17 +120,11 @@ report_connection(struct host *host, const struct ctl_connection *row,
 		    text_peer(doctor.peer->name, doctor.peer->nickname, known),
 		    address);
 	doctor.probe.path_mtu = doctor_path_mtu(doctor.at);
-	/*
-	 * Test the address from here only if this host dials it and the network
-	 * may be at fault. In other cases, such as a wrong password, the result
-	 * would only confuse.
-	 */
-	if (missing && row->outbound != 0 && !doctor_is_on_demand(&doctor) &&
-	    ipaddr_is_set(doctor.at.addr) &&
-	    (topic == TOPIC_NONE || topic == TOPIC_UDP) &&
-	    host->probes++ < PROBES_MAX)
+	if (missing && is_worth_probing(&doctor) && host->probes < PROBES_MAX) {
+		host->probes++;
 		doctor_probe(
 		    doctor.at, !doctor_pending(&doctor), &doctor.probe);
+	}
 	doctor_find_route(&doctor);
 	doctor_examine(&doctor, &checks);
 	for (size_t i = 0; i < checks.count; i++) {
@@ -114,13 +135,20 @@ report_connection(struct host *host, const struct ctl_connection *row,
 			if (missing)
 				doctor_set_result(
 				    check, found->verdict, "%s", found->text);
-		} else if (!missing || check->advice[0] == '\0' ||
-		    check->verdict == DOCTOR_UNKNOWN ||
-		    strcmp(check->name, "peer") == 0)
+		} else if (!missing || !helps_to_connect(check))
 			continue;
 		check->verdict = found->verdict;
 		add_line(host, peer, check);
 	}
+}
+
+static bool
+is_about_peers(const struct finding *finding)
+{
+	return finding->row != NULL || finding->number == CAUSE_PATH_LOSES ||
+	    finding->number == CAUSE_PODS_UNREACHABLE ||
+	    finding->number == CAUSE_NO_PATH ||
+	    finding->number == CAUSE_OWNERS_GONE;
 }
 
 /*
@@ -134,11 +162,7 @@ report_finding(void *arg, const struct finding *finding)
 	struct doctor_check check = {finding->subject};
 
 	if (host->checks != NULL &&
-	    (!finding->warning || finding->row != NULL ||
-		finding->number == CAUSE_PATH_LOSES ||
-		finding->number == CAUSE_PODS_UNREACHABLE ||
-		finding->number == CAUSE_NO_PATH ||
-		finding->number == CAUSE_OWNERS_GONE))
+	    (!finding->warning || is_about_peers(finding)))
 		return;
 	doctor_set_finding(&check, finding);
 	if (finding->row == NULL)

@@ -8,6 +8,8 @@
 #include "common/output/table.h"
 #include "weavectl/doctor/doctor.h"
 
+#define VERDICT_WIDTH 8 /* columns */
+
 static findings_take adopt_wanted;
 static void cut_detail(char *, const char *);
 
@@ -100,35 +102,53 @@ cut_detail(char *text, const char *beginning)
 	memmove(at, end, strlen(end) + 1);
 }
 
+static void
+print_plain_line(const struct doctor_check *check, const char *text, FILE *out)
+{
+	fprintf(out, "%-*s %-10s %s", VERDICT_WIDTH, verdicts[check->verdict],
+	    check->name, text);
+	if (check->advice[0] != '\0')
+		fprintf(out, "; %s", check->advice);
+	fputc('\n', out);
+}
+
 /* A terminal gets colour, nicknames, and the advice on its own line. */
+static void
+print_terminal_line(const struct doctor_check *check, char *text, FILE *out)
+{
+	const char *word = verdicts[check->verdict];
+	const char *name =
+	    strcmp(check->name, "neighbour") == 0 ? "pod-to-pod" : check->name;
+	char shorter[TEXT_CLEAN_MAX];
+
+	if (check->heading != NULL)
+		fprintf(out, "%s\n", check->heading);
+	cut_detail(text, ", overlay sleeve");
+	cut_detail(text, ", epoch ");
+	if (check->verdict == DOCTOR_OK)
+		table_paint(TABLE_GREEN, word, out);
+	else if (check->verdict == DOCTOR_PROBLEM)
+		table_paint(TABLE_RED, word, out);
+	else
+		table_paint(TABLE_YELLOW, word, out);
+	fprintf(out, "%*s %-10s %s", VERDICT_WIDTH - (int)strlen(word), "",
+	    name, text_nicknames(text, shorter));
+	if (check->advice[0] != '\0')
+		fprintf(out, "\n%20s%s", "", check->advice);
+	fputc('\n', out);
+}
+
 void
 doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
 {
-	const char *word = verdicts[check->verdict];
-	bool terminal = isatty(fileno(out));
-	char text[2 * DOCTOR_TEXT_MAX], shorter[TEXT_CLEAN_MAX];
+	char text[2 * DOCTOR_TEXT_MAX];
 
 	snprintf(text, sizeof(text), "%s%s%s", peer,
 	    peer[0] == '\0' ? "" : ": ", check->text);
-	if (terminal && check->heading != NULL)
-		fprintf(out, "%s\n", check->heading);
-	if (terminal) {
-		cut_detail(text, ", overlay sleeve");
-		cut_detail(text, ", epoch ");
-		table_paint(check->verdict == DOCTOR_OK    ? TABLE_GREEN
-			: check->verdict == DOCTOR_PROBLEM ? TABLE_RED
-							   : TABLE_YELLOW,
-		    word, out);
-	} else
-		fputs(word, out);
-	fprintf(out, "%*s %-10s %s", 8 - (int)strlen(word), "",
-	    terminal && strcmp(check->name, "neighbour") == 0 ? "pod-to-pod"
-							      : check->name,
-	    terminal ? text_nicknames(text, shorter) : text);
-	if (check->advice[0] != '\0')
-		fprintf(
-		    out, terminal ? "\n%20s%s" : "; %s%s", "", check->advice);
-	fputc('\n', out);
+	if (isatty(fileno(out)))
+		print_terminal_line(check, text, out);
+	else
+		print_plain_line(check, text, out);
 }
 
 void
@@ -164,10 +184,12 @@ doctor_json(
 	char clean[TEXT_CLEAN_MAX], name[PEERNAME_STRLEN];
 	char address[ENDPOINT_STRLEN];
 	json_t *list = json_array();
-	uint64_t peer = doctor->peer != NULL ? doctor->peer->name
-	    : doctor->gone != NULL           ? doctor->gone->peer
-					     : PEERNAME_UNKNOWN;
+	uint64_t peer = PEERNAME_UNKNOWN;
 
+	if (doctor->peer != NULL)
+		peer = doctor->peer->name;
+	else if (doctor->gone != NULL)
+		peer = doctor->gone->peer;
 	for (size_t i = 0; i < checks->count; i++)
 		json_array_append_new(
 		    list, doctor_check_json(NULL, &checks->list[i]));
