@@ -249,11 +249,12 @@ text_peers(const struct report *report, FILE *out)
 	else if (all > 0)
 		fprintf(out, ", all encrypted");
 	fputc('\n', out);
-	for (int encrypted = 0; encrypted < 2; encrypted++)
-		REPORT_FOREACH(row, report, CTL_CONNECTION)
-			if (row->has_peer &&
-			    (why_clear(row) == NULL) == encrypted)
-				text_peer_line(report, row, out);
+	REPORT_FOREACH(row, report, CTL_CONNECTION)
+		if (row->has_peer && why_clear(row) != NULL)
+			text_peer_line(report, row, out);
+	REPORT_FOREACH(row, report, CTL_CONNECTION)
+		if (row->has_peer && why_clear(row) == NULL)
+			text_peer_line(report, row, out);
 	text_relays(report, out);
 }
 

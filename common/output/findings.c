@@ -32,13 +32,14 @@ struct list {
 	void *arg;
 	/* connection being checked, or NULL */
 	const struct ctl_connection *row;
-	/* warnings passed to take(); in a summary of notes, the notes */
-	size_t warnings;
+	size_t warnings; /* warnings passed to take() */
 	bool relayed; /* that connection's failure is only a note */
 };
 
 struct summary {
-	struct list list;
+	findings_take *take;
+	void *arg;
+	size_t passed; /* findings passed to take() */
 	bool wants_warnings; /* list the warnings; if false, the notes */
 	size_t counts[CAUSE_MAX]; /* findings about connections, by number */
 	/* for each number, the connection that represents all others */
@@ -67,8 +68,15 @@ static void check_ipam(struct list *);
 static void check_lanes(struct list *);
 static const char *name_peer(
     const struct report *, uint64_t, char[TEXT_PEER_MAX]);
-static void check_mtu(struct list *);
 static findings_take count_finding, merge_finding;
+static bool is_harmless_or_obsolete(
+    const struct report *, const struct ctl_connection *);
+static bool is_unneeded(const struct ctl_connection *, enum cause, bool);
+static void check_peer_mtus(struct list *);
+static void check_path_mtus(struct list *);
+static void pass_on(struct summary *, const struct finding *);
+static void pass_on_unestablished(struct summary *, struct finding);
+static void pass_on_with_peer(struct summary *, struct finding);
 
 static void
 emit_finding(struct list *list, enum cause number, bool warning,
@@ -329,6 +337,31 @@ check_departed(struct list *list)
 	return false;
 }
 
+static bool
+is_harmless_or_obsolete(
+    const struct report *report, const struct ctl_connection *failed)
+{
+	enum cause cause = report_cause(report, failed);
+
+	return cause == CAUSE_OURSELF || cause == CAUSE_DUPLICATE ||
+	    cause == CAUSE_NEIGHBOUR || has_reconnected(report, failed) ||
+	    is_deleted_node(report, failed);
+}
+
+/*
+ * Nobody needs a connection to a peer that is unknown, or is idle and has a
+ * relay. But a failure is still reported if the operator has given the address
+ * ("direct"), or if its cause has a topic.
+ */
+static bool
+is_unneeded(
+    const struct ctl_connection *failed, enum cause cause, bool idle_with_relay)
+{
+	if (failed->direct || cause_topic(cause) != TOPIC_NONE)
+		return false;
+	return failed->peer == PEERNAME_UNKNOWN || idle_with_relay;
+}
+
 /*
  * Reports list->row, a connection that is not established. The first line that
  * applies decides:
@@ -350,21 +383,15 @@ check_unestablished(struct list *list)
 	bool relayed = findings_relayed(report, path, cause);
 	char clean[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], advice[CAUSE_TEXT_MAX];
 
-	if (!row->has_peer &&
-	    (cause == CAUSE_OURSELF || cause == CAUSE_DUPLICATE ||
-		cause == CAUSE_NEIGHBOUR || has_reconnected(report, row) ||
-		is_deleted_node(report, row) || check_departed(list)))
-		return;
-	/*
-	 * Nobody needs the connection if the operator has not given the address
-	 * ("direct"), and the peer is unknown, or is idle and has a relay. A
-	 * cause with a topic is still reported.
-	 */
-	if (!row->has_peer && !row->direct &&
-	    cause_topic(cause) == TOPIC_NONE &&
-	    (row->peer == PEERNAME_UNKNOWN ||
-		(relayed && findings_path_idle(path))))
-		return;
+	if (!row->has_peer) {
+		if (is_harmless_or_obsolete(report, row))
+			return;
+		if (check_departed(list))
+			return;
+		if (is_unneeded(
+			row, cause, relayed && findings_path_idle(path)))
+			return;
+	}
 	if (relayed && path->kind == CTL_PATH_DIRECT)
 		return;
 	if (findings_advice(report, cause, advice)[0] == '\0')
@@ -468,15 +495,21 @@ check_owners(struct list *list)
 		    unreachable == 1 ? "host owns" : "hosts own");
 }
 
-/*
- * The states after CTL_IPAM_READY mean that this host has no addresses to give.
- * Those before it belong to the start, and matter only once a pod has asked.
- */
 static bool
 pods_must_wait(const struct ctl_ipam *ipam)
 {
-	return ipam->state > CTL_IPAM_READY ||
-	    (ipam->state < CTL_IPAM_READY && ipam->pending_allocates > 0);
+	switch (ipam->state) {
+	case CTL_IPAM_READY:
+		return false;
+	case CTL_IPAM_IDLE:
+	case CTL_IPAM_ELECTING:
+	case CTL_IPAM_PRIMING:
+		/* IPAM is starting, which matters only once a pod has asked. */
+		return ipam->pending_allocates > 0;
+	default:
+		/* This host has no addresses to give. */
+		return true;
+	}
 }
 
 /*
@@ -564,23 +597,21 @@ name_peer(const struct report *report, uint64_t peer, char buf[TEXT_PEER_MAX])
 	return text_peer(peer, path == NULL ? "" : path->nickname, buf);
 }
 
-/*
- * Adds a note if neighbours have another MTU, or if all paths allow an MTU that
- * is a quarter larger.
- */
+/* Adds a note if neighbours have another MTU. */
 static void
-check_mtu(struct list *list)
+check_peer_mtus(struct list *list)
 {
 	uint32_t pod_mtu = list->report->status.mtu, smallest_mtu = pod_mtu;
 	const struct ctl_peer_mtu *advertised, *other = NULL;
-	const struct ctl_connection *row;
 	char name[TEXT_PEER_MAX];
-	uint32_t path_mtu = UINT16_MAX;
 	size_t differ = 0;
 
 	REPORT_FOREACH(advertised, list->report, CTL_PEER_MTU) {
-		if (advertised->mtu != pod_mtu && differ++ == 0)
-			other = advertised;
+		if (advertised->mtu != pod_mtu) {
+			if (other == NULL)
+				other = advertised;
+			differ++;
+		}
 		smallest_mtu = (uint32_t)MIN(smallest_mtu, advertised->mtu);
 	}
 	if (other != NULL && pod_mtu != MTU_WEAVE)
@@ -588,6 +619,15 @@ check_mtu(struct list *list)
 		    pod_mtu, (unsigned)other->mtu,
 		    name_peer(list->report, other->peer, name),
 		    differ > 1 ? ", and more hosts differ" : "", smallest_mtu);
+}
+
+/* Adds a note if all paths allow an MTU that is a quarter larger. */
+static void
+check_path_mtus(struct list *list)
+{
+	uint32_t pod_mtu = list->report->status.mtu, path_mtu = UINT16_MAX;
+	const struct ctl_connection *row;
+
 	REPORT_FOREACH(row, list->report, CTL_CONNECTION)
 		if (row->state == CTL_ESTABLISHED)
 			path_mtu = MIN(path_mtu, row->mtu);
@@ -607,7 +647,8 @@ findings_list(const struct report *report, findings_take *take, void *arg)
 	check_mesh(&list);
 	check_ipam(&list);
 	check_lanes(&list);
-	check_mtu(&list);
+	check_peer_mtus(&list);
+	check_path_mtus(&list);
 	REPORT_FOREACH(note, report, REPORT_NOTES)
 		report_daemon_finding(&list, false, note);
 	return list.warnings;
@@ -625,10 +666,59 @@ count_finding(void *arg, const struct finding *finding)
 
 	if (finding->row == NULL || finding->warning != summary->wants_warnings)
 		return;
-	if (summary->counts[number]++ == 0 ||
+	summary->counts[number]++;
+	if (summary->counts[number] == 1 ||
 	    (summary->shown[number]->cause[0] == '\0' &&
 		finding->row->cause[0] != '\0'))
 		summary->shown[number] = finding->row;
+}
+
+static void
+pass_on(struct summary *summary, const struct finding *finding)
+{
+	summary->passed++;
+	summary->take(summary->arg, finding);
+}
+
+/* Passes on one finding for all connections that are not established. */
+static void
+pass_on_unestablished(struct summary *summary, struct finding merged)
+{
+	const struct ctl_connection *row = merged.row;
+	const size_t n = summary->counts[merged.number];
+	char clean[TEXT_CLEAN_MAX], raw[TEXT_CLEAN_MAX];
+	char forget[TEXT_CLEAN_MAX + 128];
+
+	snprintf(raw, sizeof(raw),
+	    "%zu connection%s not established (%s: %s)%s", n,
+	    n == 1 ? " is" : "s are", row->address,
+	    row->cause[0] != '\0' ? row->cause : text_state(row->state),
+	    merged.warning ? "" : ", but other hosts relay");
+	snprintf(forget, sizeof(forget),
+	    "run weavectl doctor; if no member has that address any "
+	    "more, nor the DNS name that led to it, run weavectl peer forget %s",
+	    text_clean(row->address, clean));
+	merged.advice =
+	    row->direct == CTL_DIRECT_ADDED ? forget : "run weavectl doctor";
+	merged.text = text_clean(raw, clean);
+	pass_on(summary, &merged);
+}
+
+/* Puts the peer, and how many more have the finding, before its text. */
+static void
+pass_on_with_peer(struct summary *summary, struct finding merged)
+{
+	const struct ctl_connection *row = merged.row;
+	const size_t n = summary->counts[merged.number];
+	char clean[TEXT_CLEAN_MAX], raw[TEXT_CLEAN_MAX], more[32] = "";
+
+	if (n > 1)
+		snprintf(more, sizeof(more), " and %zu more", n - 1);
+	snprintf(raw, sizeof(raw), "%s%s: %s",
+	    row->nickname[0] != '\0' ? row->nickname : row->address, more,
+	    merged.text);
+	merged.text = text_clean(raw, clean);
+	pass_on(summary, &merged);
 }
 
 /*
@@ -640,49 +730,30 @@ static void
 merge_finding(void *arg, const struct finding *finding)
 {
 	const struct ctl_connection *row = finding->row;
-	char clean[TEXT_CLEAN_MAX], raw[TEXT_CLEAN_MAX], more[32] = "";
-	char forget[TEXT_CLEAN_MAX + 128];
 	struct summary *summary = arg;
-	struct finding merged = *finding;
-	size_t n = row == NULL ? 0 : summary->counts[finding->number];
 
-	if (finding->warning != summary->wants_warnings ||
-	    (row != NULL && row != summary->shown[finding->number]))
+	if (finding->warning != summary->wants_warnings)
 		return;
-	if (n > 1)
-		snprintf(more, sizeof(more), " and %zu more", n - 1);
-	if (row != NULL && finding->number == CAUSE_NOT_ESTABLISHED) {
-		snprintf(raw, sizeof(raw),
-		    "%zu connection%s not established (%s: %s)%s", n,
-		    n == 1 ? " is" : "s are", row->address,
-		    row->cause[0] != '\0' ? row->cause : text_state(row->state),
-		    finding->warning ? "" : ", but other hosts relay");
-		snprintf(forget, sizeof(forget),
-		    "run weavectl doctor; if no member has that address any "
-		    "more, nor the DNS name that led to it, run weavectl peer forget %s",
-		    text_clean(row->address, clean));
-		merged.advice = row->direct == CTL_DIRECT_ADDED
-		    ? forget
-		    : "run weavectl doctor";
-	} else if (row != NULL)
-		snprintf(raw, sizeof(raw), "%s%s: %s",
-		    row->nickname[0] != '\0' ? row->nickname : row->address,
-		    more, finding->text);
-	if (row != NULL)
-		merged.text = text_clean(raw, clean);
-	summary->list.warnings++;
-	summary->list.take(summary->list.arg, &merged);
+	if (row != NULL && row != summary->shown[finding->number])
+		return;
+	if (row == NULL)
+		pass_on(summary, finding);
+	else if (finding->number == CAUSE_NOT_ESTABLISHED)
+		pass_on_unestablished(summary, *finding);
+	else
+		pass_on_with_peer(summary, *finding);
 }
 
 size_t
 findings_summary(
     const struct report *report, bool warnings, findings_take *take, void *arg)
 {
-	struct summary summary = {{report, take, arg}, warnings};
+	struct summary summary = {
+	    .take = take, .arg = arg, .wants_warnings = warnings};
 
 	findings_list(report, count_finding, &summary);
 	findings_list(report, merge_finding, &summary);
-	return summary.list.warnings;
+	return summary.passed;
 }
 
 const char *

@@ -14,6 +14,12 @@
 #include "common/output/paths.h"
 #include "common/output/text.h"
 
+/* JSON arrays with the line and the number of each finding. */
+struct finding_lists {
+	json_t *lines;
+	json_t *numbers; /* may be NULL */
+};
+
 typedef json_t *json_view(const struct report *);
 typedef json_t *json_row(const struct report *, const void *);
 
@@ -34,10 +40,11 @@ static findings_take add_line, add_finding;
 static json_t *json_unicast(const struct report *, uint32_t);
 static json_t *json_broadcast(const struct report *, uint32_t);
 static json_t *json_root(const struct report *, json_t *, json_t *);
-static json_t *json_pending(const struct report *, bool);
 static json_t *json_ipam_object(const struct report *, bool);
 static json_t *json_rtt(uint32_t, uint32_t, uint32_t);
 static json_t *json_session_key(const struct ctl_connection *);
+static json_t *json_pending_claims(const struct report *);
+static json_t *json_pending_allocates(const struct report *);
 
 static json_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_STATUS] = json_status,
@@ -131,35 +138,49 @@ json_connection(const struct report *report, const void *data)
 {
 	const struct ctl_connection *row = data;
 	char info[TEXT_INFO_MAX];
-	json_t *retry = json_null();
+	json_t *object = json_object(), *retry = json_null();
 
 	text_info(row, report->status.encryption, false, report->now, info);
 	if (row->retry_in == CTL_RETRY_NEVER)
 		retry = json_string("never");
 	else if (row->state == CTL_FAILED || row->retry_in > 0)
 		retry = json_moment(report->now + (time_t)row->retry_in);
-	return json_pack("{s:o, s:b, s:s, s:s, s:o, s:o, s:o, s:b, s:o, s:o, "
-			 "s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, "
-			 "s:o, s:o*, s:o*}",
-	    "Address", json_text(row->address), "Outbound", row->outbound,
-	    "State", text_state(row->state), "Info", info, "Attrs",
-	    json_attributes(row), "Name",
-	    row->has_peer ? json_peer_id(row->peer) : json_null(), "NickName",
-	    json_text(row->nickname), "Direct", row->direct, "Cause",
-	    json_text(row->cause), "Since",
-	    json_moment(report->now - (time_t)row->age), "RetryAt", retry,
-	    "Version", json_number(row->version), "Weaved", row->weaved,
-	    "CauseNumber", json_number(report_cause(report, row)),
-	    "PacketsSent", json_number(row->packets_sent), "PacketsReceived",
-	    json_number(row->packets_received), "BytesSent",
-	    json_number(row->bytes_sent), "BytesReceived",
-	    json_number(row->bytes_received), "Drops", json_number(row->drops),
-	    "Replays", json_number(row->replays), "BadPackets",
-	    json_number(row->bad_packets), "DropsByReason",
-	    row->has_peer ? json_drops(report, row) : NULL, "Path",
-	    row->has_peer
-		? output_path_json(output_path_find(report, row->peer))
-		: NULL);
+	json_object_set_new(object, "Address", json_text(row->address));
+	json_object_set_new(object, "Outbound", json_boolean(row->outbound));
+	json_object_set_new(
+	    object, "State", json_string(text_state(row->state)));
+	json_object_set_new(object, "Info", json_string(info));
+	json_object_set_new(object, "Attrs", json_attributes(row));
+	json_object_set_new(object, "Name",
+	    row->has_peer ? json_peer_id(row->peer) : json_null());
+	json_object_set_new(object, "NickName", json_text(row->nickname));
+	json_object_set_new(object, "Direct", json_boolean(row->direct));
+	json_object_set_new(object, "Cause", json_text(row->cause));
+	json_object_set_new(
+	    object, "Since", json_moment(report->now - (time_t)row->age));
+	json_object_set_new(object, "RetryAt", retry);
+	json_object_set_new(object, "Version", json_number(row->version));
+	json_object_set_new(object, "Weaved", json_boolean(row->weaved));
+	json_object_set_new(
+	    object, "CauseNumber", json_number(report_cause(report, row)));
+	json_object_set_new(
+	    object, "PacketsSent", json_number(row->packets_sent));
+	json_object_set_new(
+	    object, "PacketsReceived", json_number(row->packets_received));
+	json_object_set_new(object, "BytesSent", json_number(row->bytes_sent));
+	json_object_set_new(
+	    object, "BytesReceived", json_number(row->bytes_received));
+	json_object_set_new(object, "Drops", json_number(row->drops));
+	json_object_set_new(object, "Replays", json_number(row->replays));
+	json_object_set_new(
+	    object, "BadPackets", json_number(row->bad_packets));
+	if (!row->has_peer)
+		return object;
+	json_object_set_new(object, "DropsByReason", json_drops(report, row));
+	/* A NULL value adds no key. */
+	json_object_set_new(object, "Path",
+	    output_path_json(output_path_find(report, row->peer)));
+	return object;
 }
 
 static json_t *
@@ -233,19 +254,15 @@ output_trusted(const struct report *report)
 	return list;
 }
 
-/*
- * "arg" is an array of two JSON lists: the lines, and their numbers. The second
- * may be NULL.
- */
 static void
 add_line(void *arg, const struct finding *finding)
 {
 	char line[TEXT_CLEAN_MAX];
-	json_t **lists = arg;
+	struct finding_lists *lists = arg;
 
 	json_array_append_new(
-	    lists[0], json_text(findings_line(finding, line)));
-	json_array_append_new(lists[1], json_number(finding->number));
+	    lists->lines, json_text(findings_line(finding, line)));
+	json_array_append_new(lists->numbers, json_number(finding->number));
 }
 
 static void
@@ -424,20 +441,21 @@ static json_t *
 json_root(const struct report *report, json_t *router, json_t *counters)
 {
 	bool policies = report->rows[CTL_NETPOL].count > 0;
-	json_t *warnings[] = {json_array(), json_array()};
-	json_t *notes[] = {json_array(), NULL}, *findings = json_array();
+	struct finding_lists warnings = {json_array(), json_array()};
+	struct finding_lists notes = {json_array(), NULL};
+	json_t *findings = json_array();
 
 	findings_list(report, add_finding, findings);
-	findings_summary(report, true, add_line, warnings);
-	if (findings_summary(report, false, add_line, notes) == 0)
-		json_decrefp(&notes[0]);
+	findings_summary(report, true, add_line, &warnings);
+	if (findings_summary(report, false, add_line, &notes) == 0)
+		json_decrefp(&notes.lines);
 	return json_pack(
 	    "{s:b, s:o, s:o, s:o, s:o, s:o*, s:o, s:o*, s:o, s:o*, s:o*, s:o*, s:o*}",
 	    "Ready", report->status.tap[0] != '\0', "Version",
 	    json_text(report->status.version), "Warning",
-	    json_text(report->status.warning), "Warnings", warnings[0],
-	    "WarningNumbers", warnings[1], "Notes", notes[0], "Findings",
-	    findings, "Router", router, "Processes",
+	    json_text(report->status.warning), "Warnings", warnings.lines,
+	    "WarningNumbers", warnings.numbers, "Notes", notes.lines,
+	    "Findings", findings, "Router", router, "Processes",
 	    json_list(report, CTL_PROCESS, json_process), "Counters", counters,
 	    "IPAM", json_ipam_object(report, counters != NULL), "Policy",
 	    policies ? output_policies_json(report) : NULL, "Guard",
@@ -558,28 +576,35 @@ json_address(const struct report *report, const void *data)
 	    n == 2 ? ipnet_format(&nets[1], second) : NULL);
 }
 
-/*
- * Lists the waiting requests in Weave Net's form: if "claims" is true, those
- * for a certain address (PendingClaims), otherwise those for any address
- * (PendingAllocates). In weaved's own form, these two keys hold only the number
- * of requests.
- */
+/* Lists the waiting requests for a certain address, in Weave Net's form. */
 static json_t *
-json_pending(const struct report *report, bool claims)
+json_pending_claims(const struct report *report)
 {
 	const struct ctl_ip_pending *row;
 	char subnet[SUBNET_STRLEN];
 	json_t *list = json_array();
 
 	REPORT_FOREACH(row, report, CTL_IP_PENDING) {
-		if ((row->addr != 0) != claims)
+		if (row->addr == 0)
 			continue;
 		text_subnet(&(struct ctl_subnet){row->addr, row->len}, subnet);
 		json_array_append_new(list,
-		    claims ? json_pack("{s:o, s:s}", "Ident",
-				 json_text(row->id), "CIDR", subnet)
-			   : json_text(row->id));
+		    json_pack("{s:o, s:s}", "Ident", json_text(row->id), "CIDR",
+			subnet));
 	}
+	return list;
+}
+
+/* Lists the waiting requests for any address, in Weave Net's form. */
+static json_t *
+json_pending_allocates(const struct report *report)
+{
+	const struct ctl_ip_pending *row;
+	json_t *list = json_array();
+
+	REPORT_FOREACH(row, report, CTL_IP_PENDING)
+		if (row->addr == 0)
+			json_array_append_new(list, json_text(row->id));
 	return list;
 }
 
@@ -594,6 +619,7 @@ json_ipam_object(const struct report *report, bool ring)
 	const struct ipnet *prefix = &report_ip6map(report)->prefix;
 	char range6[IPNET_STRLEN];
 	const struct ctl_ipam *row = report->rows[CTL_IPAM].data;
+	json_t *object;
 
 	if (row == NULL)
 		return NULL;
@@ -601,9 +627,8 @@ json_ipam_object(const struct report *report, bool ring)
 	    &(struct ctl_subnet){row->range_addr, row->range_len}, range);
 	text_subnet(
 	    &(struct ctl_subnet){row->subnet_addr, row->subnet_len}, subnet);
-	return json_pack("{s:s, s:{s:b, s:o, s:o}, s:s, s:o, s:o, s:o, s:s, "
-			 "s:o, s:o, s:o, s:o, s:o, s:o*, s:o*, s:o*, s:o*, "
-			 "s:s*}",
+	object = json_pack("{s:s, s:{s:b, s:o, s:o}, s:s, s:o, s:o, s:o, s:s, "
+			   "s:o, s:o, s:o, s:o, s:o}",
 	    "Status", text_ipam(row, state), "Paxos", "Elector", row->elector,
 	    "KnownNodes", json_number(row->known), "Quorum",
 	    json_number(row->quorum), "Range", range, "RangeNumIPs",
@@ -613,13 +638,21 @@ json_ipam_object(const struct report *report, bool ring)
 	    "PendingAllocates", json_number(row->pending_allocates),
 	    "SaveError", json_text(row->save_error), "Peers",
 	    json_list(report, CTL_IPAM_PEER, json_ipam_peer), "Conflicts",
-	    json_list(report, CTL_IPAM_CONFLICT, json_ipam_conflict), "Entries",
-	    ring ? json_list(report, CTL_RING_ENTRY, json_ring_entry) : NULL,
-	    "Addresses", ring ? json_addresses(report) : NULL,
-	    "PendingClaimList", ring ? json_pending(report, true) : NULL,
-	    "PendingAllocateList", ring ? json_pending(report, false) : NULL,
-	    "Range6",
-	    prefix->family == 0 ? NULL : ipnet_format(prefix, range6));
+	    json_list(report, CTL_IPAM_CONFLICT, json_ipam_conflict));
+	if (ring) {
+		json_object_set_new(object, "Entries",
+		    json_list(report, CTL_RING_ENTRY, json_ring_entry));
+		json_object_set_new(
+		    object, "Addresses", json_addresses(report));
+		json_object_set_new(
+		    object, "PendingClaimList", json_pending_claims(report));
+		json_object_set_new(object, "PendingAllocateList",
+		    json_pending_allocates(report));
+	}
+	if (prefix->family != 0)
+		json_object_set_new(object, "Range6",
+		    json_string(ipnet_format(prefix, range6)));
+	return object;
 }
 
 static json_t *
@@ -668,6 +701,7 @@ static json_t *
 json_session_key(const struct ctl_connection *row)
 {
 	bool never = row->rekey_in == CTL_RETRY_NEVER;
+	const char *initiator = row->outbound ? "us" : "peer";
 	char cipher[TEXT_CLEAN_MAX];
 	json_t *object;
 
@@ -685,10 +719,7 @@ json_session_key(const struct ctl_connection *row)
 		json_number(row->key_packets), "Authenticated",
 		json_number(row->auth_age), "Password", output_keys_slot(row),
 		"NextRekey", never ? json_null() : json_number(row->rekey_in),
-		"RekeyBy",
-		never               ? "nobody"
-		    : row->outbound ? "us"
-				    : "peer"));
+		"RekeyBy", never ? "nobody" : initiator));
 	return object;
 }
 

@@ -3,6 +3,8 @@
  * matrix of bits. A breadth-first search over it finds the relay for each
  * "gap", which is a pair of hosts without a direct connection.
  */
+#include <sys/param.h>
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,6 +57,8 @@ static void add_figures(struct map *, const struct report *);
 static bool add_gaps(struct map *, const struct matrix *, uint32_t *);
 static void add_gaps_of(struct map *, const struct matrix *, uint32_t,
     const uint32_t *, const uint64_t *);
+static void clear_bit(uint64_t *, uint32_t);
+static void count_gaps(struct map *, const struct matrix *);
 
 static int
 compare_hosts(const void *left, const void *right)
@@ -148,13 +152,13 @@ static bool
 is_unique(const struct map *map, size_t i)
 {
 	const char *nickname = map->hosts[map->order[i]].nickname;
+	const char *before =
+	    i == 0 ? "" : map->hosts[map->order[i - 1]].nickname;
+	const char *after =
+	    i + 1 == map->count ? "" : map->hosts[map->order[i + 1]].nickname;
 
-	return nickname[0] != '\0' &&
-	    (i == 0 ||
-		strcmp(map->hosts[map->order[i - 1]].nickname, nickname) !=
-		    0) &&
-	    (i + 1 == map->count ||
-		strcmp(map->hosts[map->order[i + 1]].nickname, nickname) != 0);
+	return nickname[0] != '\0' && strcmp(before, nickname) != 0 &&
+	    strcmp(after, nickname) != 0;
 }
 
 /* Sorts numbers in labels by value: host2 comes before host10. */
@@ -217,6 +221,12 @@ set_bit(uint64_t *row, uint32_t i)
 	row[i / WORD_BITS] |= UINT64_C(1) << i % WORD_BITS;
 }
 
+static void
+clear_bit(uint64_t *row, uint32_t i)
+{
+	row[i / WORD_BITS] &= ~(UINT64_C(1) << i % WORD_BITS);
+}
+
 static bool
 matrix_fill(
     struct matrix *matrix, const struct map *map, const struct report *report)
@@ -232,8 +242,9 @@ matrix_fill(
 	REPORT_FOREACH(row, report, CTL_NEIGHBOURS) {
 		uint32_t host = find_host(map, row->peer);
 
-		for (uint32_t i = 0; host != MAP_NOBODY && i < row->count &&
-		    i < CTL_NEIGHBOURS_MAX;
+		if (host == MAP_NOBODY)
+			continue;
+		for (uint32_t i = 0; i < row->count && i < CTL_NEIGHBOURS_MAX;
 		    i++) {
 			uint32_t other = find_host(map, row->names[i]);
 
@@ -259,8 +270,8 @@ matrix_keep_mutual(struct matrix *matrix)
 
 			if (has_bit(here, b) == has_bit(there, a))
 				continue;
-			here[b / WORD_BITS] &= ~(UINT64_C(1) << b % WORD_BITS);
-			there[a / WORD_BITS] &= ~(UINT64_C(1) << a % WORD_BITS);
+			clear_bit(here, b);
+			clear_bit(there, a);
 		}
 }
 
@@ -341,31 +352,12 @@ find_relays(const struct matrix *matrix, uint32_t from, uint32_t *relays)
 	return true;
 }
 
-/*
- * Finds out how we reach each host. Also counts the hosts in the mesh, the
- * pairs of hosts, and the pairs without a direct connection.
- */
-static bool
-find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
+/* Counts the gaps of each reachable host, and those of the whole mesh. */
+static void
+count_gaps(struct map *map, const struct matrix *matrix)
 {
-	uint64_t gap_ends = 0;
+	uint64_t gap_ends = 0; /* each gap has two ends */
 
-	if (map->self == MAP_NOBODY)
-		return true;
-	if (!find_relays(matrix, map->self, relays))
-		return false;
-	for (uint32_t i = 0; i < matrix->hosts; i++) {
-		struct map_host *host = &map->hosts[i];
-
-		host->reach = i == map->self  ? MAP_SELF
-		    : relays[i] == MAP_NOBODY ? MAP_GONE
-		    : relays[i] == i          ? MAP_DIRECT
-					      : MAP_RELAYED;
-		if (host->reach == MAP_RELAYED)
-			host->relay = relays[i];
-		if (host->reach != MAP_GONE)
-			map->reached++;
-	}
 	for (uint32_t i = 0; i < matrix->hosts; i++) {
 		const uint64_t *row = matrix_row(matrix, i);
 		uint32_t degree = 0;
@@ -379,6 +371,36 @@ find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
 	}
 	map->pairs = (uint64_t)map->reached * (map->reached - 1) / 2;
 	map->missing = gap_ends / 2;
+}
+
+/*
+ * Finds out how we reach each host. Also counts the hosts in the mesh, the
+ * pairs of hosts, and the pairs without a direct connection.
+ */
+static bool
+find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
+{
+	if (map->self == MAP_NOBODY)
+		return true;
+	if (!find_relays(matrix, map->self, relays))
+		return false;
+	for (uint32_t i = 0; i < matrix->hosts; i++) {
+		struct map_host *host = &map->hosts[i];
+
+		if (i == map->self)
+			host->reach = MAP_SELF;
+		else if (relays[i] == MAP_NOBODY)
+			host->reach = MAP_GONE;
+		else if (relays[i] == i)
+			host->reach = MAP_DIRECT;
+		else {
+			host->reach = MAP_RELAYED;
+			host->relay = relays[i];
+		}
+		if (host->reach != MAP_GONE)
+			map->reached++;
+	}
+	count_gaps(map, matrix);
 	return true;
 }
 
@@ -386,13 +408,14 @@ find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
 static struct map_host *
 find_any(const struct map *map, uint64_t name)
 {
-	size_t i = find_host(map, name);
+	uint32_t index = find_host(map, name);
 
-	if (i == MAP_NOBODY)
-		for (i = map->known;
-		    i < map->count && map->hosts[i].name != name; i++)
-			;
-	return i < map->count ? &map->hosts[i] : NULL;
+	if (index != MAP_NOBODY)
+		return &map->hosts[index];
+	for (size_t i = map->known; i < map->count; i++)
+		if (map->hosts[i].name == name)
+			return &map->hosts[i];
+	return NULL;
 }
 
 /*
@@ -492,13 +515,12 @@ add_gaps(struct map *map, const struct matrix *matrix, uint32_t *relays)
 {
 	struct ranked *ranked = calloc(matrix->hosts + 1, sizeof(*ranked));
 	uint64_t *listed = calloc(matrix->words, sizeof(*listed));
-	size_t n = 0,
-	       capacity = map->missing < MAP_GAPS_MAX ? (size_t)map->missing
-						      : MAP_GAPS_MAX;
-	bool ok = ranked != NULL && listed != NULL;
+	const size_t capacity = (size_t)MIN(map->missing, MAP_GAPS_MAX);
+	size_t n = 0;
+	bool ok;
 
 	map->gaps = calloc(capacity + 1, sizeof(*map->gaps));
-	ok = ok && map->gaps != NULL;
+	ok = ranked != NULL && listed != NULL && map->gaps != NULL;
 	for (uint32_t i = 0; ok && i < matrix->hosts; i++)
 		if (map->hosts[i].gaps > 0)
 			ranked[n++] = (struct ranked){

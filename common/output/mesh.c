@@ -139,10 +139,12 @@ output_mesh_path(const struct map *map, const struct map_host *host,
 {
 	if (host->path != NULL && host->path->kind != CTL_PATH_NONE)
 		return output_path_summary(host->path, buf);
+	if (host->reach == MAP_SELF)
+		return "this host";
+	if (host->reach == MAP_DIRECT)
+		return "direct";
 	if (host->reach != MAP_RELAYED)
-		return host->reach == MAP_SELF  ? "this host"
-		    : host->reach == MAP_DIRECT ? "direct"
-						: "gone";
+		return "gone";
 	snprintf(buf, OUTPUT_PATH_MAX, "relayed by %s",
 	    map->hosts[host->relay].label);
 	return buf;
@@ -192,7 +194,7 @@ is_peer(const struct map_host *host)
 
 /* Sorts by name, so that no line moves while somebody watches. */
 static void
-text_peers(const struct map *map, bool steady, FILE *out)
+text_peers(const struct map *map, bool omit_figures, FILE *out)
 {
 	int name_width = widen(0, "Peer"), path_width = widen(0, "Path");
 	char buf[OUTPUT_PATH_MAX];
@@ -207,8 +209,8 @@ text_peers(const struct map *map, bool steady, FILE *out)
 		    path_width, output_mesh_path(map, &map->hosts[i], buf));
 	}
 	fprintf(out, "\n%-*s  %-*s%s\n", name_width, "Peer",
-	    steady ? 0 : path_width, "Path",
-	    steady ? "" : "  Round trip      Sent  Received");
+	    omit_figures ? 0 : path_width, "Path",
+	    omit_figures ? "" : "  Round trip      Sent  Received");
 	for (size_t i = 0; i < map->count; i++) {
 		const struct map_host *host = &map->hosts[map->order[i]];
 		struct mesh_figures figures = output_mesh_figures(host);
@@ -216,8 +218,9 @@ text_peers(const struct map *map, bool steady, FILE *out)
 		if (!is_peer(host))
 			continue;
 		fprintf(out, "%-*s  %-*s", name_width, host->label,
-		    steady ? 0 : path_width, output_mesh_path(map, host, buf));
-		if (!steady)
+		    omit_figures ? 0 : path_width,
+		    output_mesh_path(map, host, buf));
+		if (!omit_figures)
 			fprintf(out, "  %10s  %8s  %8s", figures.rtt,
 			    figures.sent, figures.received);
 		fputc('\n', out);

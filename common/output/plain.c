@@ -321,7 +321,8 @@ text_connections(const struct report *report, FILE *out)
 			info));
 		path =
 		    row->has_peer ? output_path_find(report, row->peer) : NULL;
-		if (path != NULL && path->kind > CTL_PATH_DIRECT)
+		if (path != NULL && path->kind != CTL_PATH_NONE &&
+		    path->kind != CTL_PATH_DIRECT)
 			fprintf(out, ", %s", output_path_summary(path, via));
 		fputc('\n', out);
 	}

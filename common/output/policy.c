@@ -14,6 +14,7 @@
 #include "common/output/text.h"
 
 #define NO_ADDRESS "0.0.0.0"
+#define ENDS 2 /* positions for each connection: the client, then the server */
 
 static bool allowed(const struct report *);
 static const char *address_of(
@@ -39,6 +40,10 @@ static const char *protocol_name(uint8_t);
 static const char *refused_by(const struct ctl_denial *);
 static json_t *json_verdict(
     const struct report *, const struct ctl_end_verdict *);
+static void print_verdict(
+    const struct report *, const struct ctl_end_verdict *, FILE *);
+static const char *action_name(uint32_t);
+static bool is_refusal(uint32_t);
 
 static const struct {
 	const char *word; /* the verdict in JSON */
@@ -208,6 +213,15 @@ output_policies_json(const struct report *report)
 				"Baseline", (int)tiers->baseline));
 }
 
+/* An unknown verdict counts as a refusal. */
+static bool
+is_refusal(uint32_t verdict)
+{
+	return verdict == CTL_VERDICT_REFUSED ||
+	    verdict == CTL_VERDICT_NO_ROOM || verdict == CTL_VERDICT_DENIED ||
+	    verdict >= CTL_VERDICT_MAX;
+}
+
 /* Returns true if neither end refuses the connection. */
 static bool
 allowed(const struct report *report)
@@ -215,7 +229,7 @@ allowed(const struct report *report)
 	const struct ctl_end_verdict *row;
 
 	REPORT_FOREACH(row, report, CTL_END_VERDICT)
-		if (row->verdict >= CTL_VERDICT_REFUSED)
+		if (is_refusal(row->verdict))
 			return false;
 	return true;
 }
@@ -281,7 +295,7 @@ print_decider(const struct ctl_decider *row, FILE *out)
 {
 	char clean[TEXT_CLEAN_MAX];
 
-	fprintf(out, "%s rule %u", row->position % 2 ? "ingress" : "egress",
+	fprintf(out, "%s rule %u", row->position % ENDS ? "ingress" : "egress",
 	    row->rule);
 	if (row->name[0] != '\0')
 		fprintf(out, " (%s)", text_clean(row->name, clean));
@@ -380,37 +394,46 @@ json_isolating(const struct report *report, uint32_t position)
 	return list;
 }
 
+/* Prints the line with one end's verdict, and the rule that has decided. */
+static void
+print_verdict(
+    const struct report *report, const struct ctl_end_verdict *row, FILE *out)
+{
+	char end[TEXT_CLEAN_MAX + 64], clean[TEXT_CLEAN_MAX];
+	const struct ctl_decider *decider;
+	bool has_decider = false;
+
+	describe_end(report, row, end, sizeof(end));
+	fprintf(out, "  %s %s: ", row->ingress ? "to" : "from", end);
+	if (row->verdict < CTL_VERDICT_MAX)
+		fputs(verdicts[row->verdict].sentence, out);
+	/* The address may be a service's; weaved knows only pods. */
+	if (row->verdict == CTL_VERDICT_NO_POD && row->ingress &&
+	    report->rows[CTL_DOMAIN_RULE].count == 0)
+		fputs("; for a service, name one of its pods", out);
+	REPORT_FOREACH(decider, report, CTL_DECIDER)
+		if (decider->position == row->ingress &&
+		    decider->action != CTL_PASS) {
+			fputs(" by ", out);
+			print_decider(decider, out);
+			has_decider = true;
+		}
+	if (row->rule != 0 && !has_decider)
+		fprintf(out, " by %s rule %u of %s",
+		    row->ingress ? "ingress" : "egress", row->rule,
+		    text_clean(row->policy, clean));
+	fputc('\n', out);
+}
+
 void
 output_verdicts_text(const struct report *report, FILE *out)
 {
-	char end[TEXT_CLEAN_MAX + 64], clean[TEXT_CLEAN_MAX];
 	const struct ctl_decider *decider;
 	const struct ctl_end_verdict *row;
 
 	fprintf(out, "%s\n", allowed(report) ? "allowed" : "refused");
 	REPORT_FOREACH(row, report, CTL_END_VERDICT) {
-		bool has_decider = false;
-
-		describe_end(report, row, end, sizeof(end));
-		fprintf(out, "  %s %s: ", row->ingress ? "to" : "from", end);
-		if (row->verdict < CTL_VERDICT_MAX)
-			fputs(verdicts[row->verdict].sentence, out);
-		/* The address may be a service's; weaved knows only pods. */
-		if (row->verdict == CTL_VERDICT_NO_POD && row->ingress &&
-		    report->rows[CTL_DOMAIN_RULE].count == 0)
-			fputs("; for a service, name one of its pods", out);
-		REPORT_FOREACH(decider, report, CTL_DECIDER)
-			if (decider->position == row->ingress &&
-			    decider->action != CTL_PASS) {
-				fputs(" by ", out);
-				print_decider(decider, out);
-				has_decider = true;
-			}
-		if (row->rule != 0 && !has_decider)
-			fprintf(out, " by %s rule %u of %s",
-			    row->ingress ? "ingress" : "egress", row->rule,
-			    text_clean(row->policy, clean));
-		fputc('\n', out);
+		print_verdict(report, row, out);
 		REPORT_FOREACH(decider, report, CTL_DECIDER)
 			if (decider->position == row->ingress &&
 			    decider->action == CTL_PASS) {
@@ -441,6 +464,14 @@ json_clean(const char *text)
 	return json_string(text_clean(text, clean));
 }
 
+static const char *
+action_name(uint32_t action)
+{
+	if (action == CTL_ACCEPT)
+		return "Accept";
+	return action == CTL_PASS ? "Pass" : "Deny";
+}
+
 /*
  * Returns the cluster policy rules that match at this end of a connection, or
  * NULL.
@@ -461,10 +492,7 @@ json_deciders(const struct report *report, uint32_t position)
 			json_clean(row->policy), "Tier",
 			row->baseline ? "Baseline" : "Admin", "Rule",
 			(int)row->rule, "Name", json_clean(row->name), "Action",
-			row->action == CTL_ACCEPT     ? "Accept"
-			    : row->action == CTL_PASS ? "Pass"
-						      : "Deny",
-			"InDoubt", row->uncertain));
+			action_name(row->action), "InDoubt", row->uncertain));
 	}
 	return list;
 }
@@ -508,10 +536,16 @@ output_verdicts_json(const struct report *report)
 static const char *
 protocol_name(uint8_t protocol)
 {
-	return protocol == IPPROTO_TCP ? "tcp"
-	    : protocol == IPPROTO_UDP  ? "udp"
-	    : protocol == IPPROTO_SCTP ? "sctp"
-				       : "other";
+	switch (protocol) {
+	case IPPROTO_TCP:
+		return "tcp";
+	case IPPROTO_UDP:
+		return "udp";
+	case IPPROTO_SCTP:
+		return "sctp";
+	default:
+		return "other";
+	}
 }
 
 /*
@@ -521,23 +555,30 @@ protocol_name(uint8_t protocol)
 static const char *
 refused_by(const struct ctl_denial *row)
 {
-	static const char *const words[] = {"policies that have changed since",
-	    "egress policies of the client", "ingress policies of the server",
-	    "egress policies of the client and ingress policies of the server"};
+	const bool egress = (row->refused_by & CTL_REFUSED_BY_EGRESS) != 0;
+	const bool ingress = (row->refused_by & CTL_REFUSED_BY_INGRESS) != 0;
 
-	return words[row->refused_by & 3];
+	if (egress && ingress)
+		return "egress policies of the client and ingress policies of the server";
+	if (egress)
+		return "egress policies of the client";
+	if (ingress)
+		return "ingress policies of the server";
+	return "policies that have changed since";
 }
 
 void
 output_denials_text(const struct report *report, FILE *out)
 {
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
+	char note[TEXT_CLEAN_MAX];
 	const struct ctl_decider *decider;
 	const struct ctl_denial *row;
-	uint32_t number = 0;
+	uint32_t at_client = 0; /* position of the client */
 
 	REPORT_FOREACH(row, report, CTL_DENIAL) {
 		const bool ipv6 = strchr(row->server, ':') != NULL;
+		const uint32_t at_server = at_client + 1;
 
 		fprintf(out,
 		    "%s to %s%s%s:%u/%s: %llu packet%s, the last %s ago, refused "
@@ -549,27 +590,28 @@ output_denials_text(const struct report *report, FILE *out)
 		    row->packets == 1 ? "" : "s", text_age(row->ago, age),
 		    refused_by(row));
 		REPORT_FOREACH(decider, report, CTL_DECIDER)
-			if (decider->position / 2 == number &&
+			if ((decider->position == at_client ||
+				decider->position == at_server) &&
 			    decider->action == CTL_DENY) {
 				fputs("    denied by ", out);
 				print_decider(decider, out);
 				fputc('\n', out);
 			}
-		print_notes(report, 2 * number, CTL_NOTE_ISOLATED,
+		print_notes(report, at_client, CTL_NOTE_ISOLATED,
 		    "the client is isolated by ", out);
-		print_notes(report, 2 * number + 1, CTL_NOTE_ISOLATED,
+		print_notes(report, at_server, CTL_NOTE_ISOLATED,
 		    "the server is isolated by ", out);
-		print_notes(report, 2 * number + 1, CTL_NOTE_NAME,
+		print_notes(report, at_server, CTL_NOTE_NAME,
 		    "the client looked up ", out);
 		/* weaved 0.5 sends no notes. */
-		if (note_of(report, 2 * number, CTL_NOTE_DNS, server) != NULL)
-			fprintf(out, "    %s\n", server);
+		if (note_of(report, at_client, CTL_NOTE_DNS, note) != NULL)
+			fprintf(out, "    %s\n", note);
 		else
-			print_domain_rule(report, 2 * number,
+			print_domain_rule(report, at_client,
 			    "no current answer of policy-dns had this address for",
 			    "; if the client caches addresses, raise policy-dns-grace",
 			    out);
-		number++;
+		at_client += ENDS;
 	}
 }
 
@@ -606,7 +648,7 @@ output_denials_json(const struct report *report)
 			json_note(report, at_client, CTL_NOTE_DNS),
 			"ClientIsolatedBy", json_isolating(report, at_client),
 			"ServerIsolatedBy", json_isolating(report, at_server)));
-		at_client += 2;
+		at_client += ENDS;
 	}
 	return rows;
 }

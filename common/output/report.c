@@ -19,6 +19,10 @@ static int compare_macs(const void *, const void *);
 static int compare_counters(const void *, const void *);
 static int compare_drops(const void *, const void *);
 static int compare_numbers(uint64_t, uint64_t);
+static const char *add_row(struct rows *, const void *, size_t);
+static const char *set_warning_cause(struct rows *, const struct ctl_cause *);
+static const char *set_connection_cause(
+    struct report *, const struct ctl_cause *);
 
 static bool
 rows_add(struct rows *rows, const void *row, size_t len)
@@ -32,6 +36,13 @@ rows_add(struct rows *rows, const void *row, size_t len)
 	return true;
 }
 
+/* Returns NULL, or the error message. */
+static const char *
+add_row(struct rows *rows, const void *row, size_t len)
+{
+	return rows_add(rows, row, len) ? NULL : "no memory";
+}
+
 /*
  * Adds a warning and finds its cause by the text, because an old daemon does
  * not send the number of the cause.
@@ -42,11 +53,10 @@ add_warning(struct report *report, const char *text)
 	struct ctl_cause warning = {.cause = cause_from_v1_text(text)};
 
 	strlcpy(warning.text, text, sizeof(warning.text));
-	return text[0] == '\0' ||
-		rows_add(
-		    &report->rows[REPORT_WARNINGS], &warning, sizeof(warning))
-	    ? NULL
-	    : "no memory";
+	if (text[0] == '\0')
+		return NULL;
+	return add_row(
+	    &report->rows[REPORT_WARNINGS], &warning, sizeof(warning));
 }
 
 static bool
@@ -89,6 +99,34 @@ report_has_note(const struct report *report, enum cause cause)
 	return false;
 }
 
+/* Adds a warning, in place of the last one if add_warning() has guessed it. */
+static const char *
+set_warning_cause(struct rows *warnings, const struct ctl_cause *cause)
+{
+	const struct ctl_cause *list = warnings->data;
+	const bool last_is_guess =
+	    warnings->count > 0 && list[warnings->count - 1].of == 0;
+
+	if (last_is_guess)
+		warnings->count--;
+	return add_row(warnings, cause, sizeof(*cause));
+}
+
+/* Sets the cause of the connection that was added last. */
+static const char *
+set_connection_cause(struct report *report, const struct ctl_cause *cause)
+{
+	struct ctl_connection *rows = report->rows[CTL_CONNECTION].data;
+	uint32_t *numbers = report->causes.data;
+	size_t n = report->causes.count;
+
+	if (n == 0)
+		return "weaved sent a malformed answer";
+	numbers[n - 1] = cause->cause;
+	strlcpy(rows[n - 1].cause, cause->text, sizeof(rows[n - 1].cause));
+	return NULL;
+}
+
 /*
  * Adds a CTL_CAUSE row: a note, or the cause of the warning or connection that
  * was added last.
@@ -96,37 +134,23 @@ report_has_note(const struct report *report, enum cause cause)
 static const char *
 add_cause(struct report *report, const struct ctl_cause *cause)
 {
-	size_t n = report->causes.count;
-	struct ctl_connection *rows = report->rows[CTL_CONNECTION].data;
-	struct rows *warnings = &report->rows[REPORT_WARNINGS];
-	struct ctl_cause *last = warnings->data;
-
 	/* A fault follows the CTL_PROCESS row of its process. */
+	const size_t process = report->rows[CTL_PROCESS].count - 1;
+
 	if (is_fault(cause))
-		report->failing |= 1u
-		    << (report->rows[CTL_PROCESS].count - 1) % 32;
-	if (cause->of == CTL_STATUS || cause->of == CTL_WARNING) {
-		/*
-		 * Replace the entry for which add_warning() has guessed the
-		 * cause.
-		 */
-		if (warnings->count > 0 && last[warnings->count - 1].of == 0)
-			warnings->count--;
-		return rows_add(warnings, cause, sizeof(*cause)) ? NULL
-								 : "no memory";
-	}
-	if (cause->of == CTL_NOTE)
-		return rows_add(
-			   &report->rows[REPORT_NOTES], cause, sizeof(*cause))
-		    ? NULL
-		    : "no memory";
-	if (cause->of != CTL_CONNECTION)
+		report->failing |= 1u << (process % 32);
+	switch (cause->of) {
+	case CTL_STATUS:
+	case CTL_WARNING:
+		return set_warning_cause(&report->rows[REPORT_WARNINGS], cause);
+	case CTL_NOTE:
+		return add_row(
+		    &report->rows[REPORT_NOTES], cause, sizeof(*cause));
+	case CTL_CONNECTION:
+		return set_connection_cause(report, cause);
+	default:
 		return NULL;
-	if (n == 0)
-		return "weaved sent a malformed answer";
-	((uint32_t *)report->causes.data)[n - 1] = cause->cause;
-	strlcpy(rows[n - 1].cause, cause->text, sizeof(rows[n - 1].cause));
-	return NULL;
+	}
 }
 
 const char *
@@ -164,7 +188,7 @@ report_add(void *arg, uint32_t type, const void *row, size_t len)
 	    !rows_add(&report->first, &connections->count,
 		sizeof(connections->count)))
 		return "no memory";
-	return rows_add(&report->rows[type], row, len) ? NULL : "no memory";
+	return add_row(&report->rows[type], row, len);
 }
 
 bool

@@ -127,6 +127,36 @@ show_mesh(const struct report *report, FILE *out)
 }
 
 static void
+show_connection(
+    const struct report *report, const struct ctl_connection *row, FILE *out)
+{
+	const struct ctl_path *path = output_path_find(report, row->peer);
+	char via[OUTPUT_PATH_MAX], peer[TEXT_PEER_MAX] = "-";
+
+	if (row->has_peer)
+		text_peer_short(row->peer, row->nickname, peer);
+	else if (path != NULL)
+		text_peer_short(row->peer, path->nickname, peer);
+	fprintf(out, "%s\t%s %s\t", peer, row->outbound ? "->" : "<-",
+	    CLEAN(row->address));
+	table_paint(row->state == CTL_ESTABLISHED ? TABLE_GREEN : TABLE_YELLOW,
+	    text_state(row->state), out);
+	fprintf(out, "\t%s\t", AGE(row->age));
+	if (row->state == CTL_ESTABLISHED)
+		fprintf(out, "%s, %s, MTU %u",
+		    row->encrypted ? "encrypted" : "not encrypted",
+		    CLEAN(row->overlay), row->mtu);
+	else
+		fputs(row->cause[0] == '\0' ? "-" : CLEAN(row->cause), out);
+	if (row->retry_in != 0 && row->retry_in != CTL_RETRY_NEVER)
+		fprintf(out, ", next try in %s", AGE(row->retry_in));
+	if (row->has_peer && path != NULL && path->kind != CTL_PATH_NONE &&
+	    path->kind != CTL_PATH_DIRECT)
+		fprintf(out, ", %s", output_path_summary(path, via));
+	fputc('\n', out);
+}
+
+static void
 show_connections(const struct report *report, FILE *out)
 {
 	const struct ctl_connection *row;
@@ -134,31 +164,8 @@ show_connections(const struct report *report, FILE *out)
 	const struct ctl_path *path;
 	char via[OUTPUT_PATH_MAX];
 
-	REPORT_FOREACH(row, report, CTL_CONNECTION) {
-		path = output_path_find(report, row->peer);
-		fprintf(out, "%s\t%s %s\t",
-		    row->has_peer      ? LABEL(row->peer, row->nickname)
-			: path != NULL ? LABEL(row->peer, path->nickname)
-				       : "-",
-		    row->outbound ? "->" : "<-", CLEAN(row->address));
-		table_paint(
-		    row->state == CTL_ESTABLISHED ? TABLE_GREEN : TABLE_YELLOW,
-		    text_state(row->state), out);
-		fprintf(out, "\t%s\t", AGE(row->age));
-		if (row->state == CTL_ESTABLISHED)
-			fprintf(out, "%s, %s, MTU %u",
-			    row->encrypted ? "encrypted" : "not encrypted",
-			    CLEAN(row->overlay), row->mtu);
-		else
-			fputs(row->cause[0] == '\0' ? "-" : CLEAN(row->cause),
-			    out);
-		if (row->retry_in != 0 && row->retry_in != CTL_RETRY_NEVER)
-			fprintf(out, ", next try in %s", AGE(row->retry_in));
-		if (row->has_peer && path != NULL &&
-		    path->kind > CTL_PATH_DIRECT)
-			fprintf(out, ", %s", output_path_summary(path, via));
-		fputc('\n', out);
-	}
+	REPORT_FOREACH(row, report, CTL_CONNECTION)
+		show_connection(report, row, out);
 	REPORT_FOREACH(path, report, CTL_PATH)
 		if (!path->neighbour && path->kind != CTL_PATH_NONE)
 			fprintf(out, "%s\t-- %s\tnone\t-\t%s%s%s\n",

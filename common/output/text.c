@@ -14,6 +14,7 @@ static const char *text_comma(const char *);
 static void text_append_peer(char *, const struct ctl_connection *, bool);
 static void text_append_attributes(char *, const struct ctl_connection *);
 static void text_append_times(char *, const struct ctl_connection *, time_t);
+static bool starts_with_peer_id(const char *);
 
 const char *
 text_clean(const char *text, char buf[TEXT_CLEAN_MAX])
@@ -44,20 +45,28 @@ text_peer_short(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
 				   : text_clean(nickname, buf);
 }
 
+static bool
+starts_with_peer_id(const char *text)
+{
+	char id[PEERNAME_STRLEN];
+	uint64_t ignored;
+
+	strlcpy(id, text, sizeof(id));
+	return peername_parse(id, &ignored);
+}
+
 const char *
 text_nicknames(const char *text, char buf[TEXT_CLEAN_MAX])
 {
-	char name[PEERNAME_STRLEN], *end;
-	uint64_t ignored;
-
 	strlcpy(buf, text, TEXT_CLEAN_MAX);
-	for (char *at = buf; strlcpy(name, at, sizeof(name)) > sizeof(name);
-	    at++) {
-		char *nickname = at + sizeof(name);
+	for (char *at = buf; strlen(at) > PEERNAME_STRLEN; at++) {
+		char *nickname = at + PEERNAME_STRLEN; /* after "ID(" */
+		char *end = strchr(nickname, ')');
 
-		if (nickname[-1] != '(' || !peername_parse(name, &ignored) ||
-		    (end = strchr(nickname, ')')) == NULL || end == nickname)
+		if (nickname[-1] != '(' || !starts_with_peer_id(at) ||
+		    end == NULL || end == nickname)
 			continue;
+		/* Remove ")", then "ID(". */
 		memmove(end, end + 1, strlen(end));
 		memmove(at, nickname, strlen(nickname) + 1);
 	}
@@ -138,12 +147,12 @@ text_delay(uint32_t delay, char buf[TEXT_DELAY_MAX])
 		strlcpy(buf, "unknown", TEXT_DELAY_MAX);
 	else if (ms >= 1000)
 		snprintf(buf, TEXT_DELAY_MAX, "%.1f s", ms / 1000);
+	else if (ms >= 10)
+		snprintf(buf, TEXT_DELAY_MAX, "%.0f ms", ms);
+	else if (ms >= 1)
+		snprintf(buf, TEXT_DELAY_MAX, "%.1f ms", ms);
 	else
-		snprintf(buf, TEXT_DELAY_MAX, "%.*f ms",
-		    ms < 1        ? 2
-			: ms < 10 ? 1
-				  : 0,
-		    ms);
+		snprintf(buf, TEXT_DELAY_MAX, "%.2f ms", ms);
 	return buf;
 }
 
@@ -153,11 +162,13 @@ text_bytes(uint64_t bytes, char buf[TEXT_BYTES_MAX])
 	static const char *const units[] = {"", "k", "M", "G", "T", "P", "E"};
 	double value = (double)bytes;
 	size_t i = 0;
+	int decimals;
 
+	/* The limits are the values that would round up to 1000 and 10.0. */
 	for (; value >= 999.5; i++)
 		value /= 1000;
-	snprintf(buf, TEXT_BYTES_MAX, "%.*f %sB", i > 0 && value < 9.95, value,
-	    units[i]);
+	decimals = i > 0 && value < 9.95 ? 1 : 0;
+	snprintf(buf, TEXT_BYTES_MAX, "%.*f %sB", decimals, value, units[i]);
 	return buf;
 }
 
