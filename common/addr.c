@@ -335,13 +335,16 @@ endpoint_parse(const char *text, struct endpoint *ep)
 		*ep = (struct endpoint){addr, 0};
 		return true;
 	}
-	text += brackets;
+	if (brackets)
+		text++;
 	len = strcspn(text, brackets ? "]" : ":");
 	if (len >= sizeof(host) || text[len] == '\0')
 		return false;
 	memcpy(host, text, len);
 	host[len] = '\0';
-	text += len + brackets;
+	text += len;
+	if (brackets)
+		text++;
 	if (!ipaddr_parse(host, &addr) ||
 	    (brackets && strchr(host, ':') == NULL))
 		return false;

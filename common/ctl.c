@@ -37,6 +37,8 @@ struct ctl_format {
 		}                                                    \
 	}
 
+static bool is_known_type(uint32_t);
+
 static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_HELLO] = {sizeof(struct ctl_hello), {STRING(ctl_hello, software)}},
     [CTL_SHOW] = {sizeof(struct ctl_show), {{0, 0}}},
@@ -210,16 +212,34 @@ const struct ctl_refusal_name ctl_refusals[CTL_REFUSALS] = {
 bool
 ctl_expose_ok(const struct ctl_expose *expose)
 {
+	const uint32_t first_byte = expose->addr >> 24;
+
 	/* Refuse 0.0.0.0/8, loopback, and multicast or reserved addresses. */
+	if (first_byte == 0 || first_byte == 127 || first_byte >= 224)
+		return false;
 	return expose->len >= 1 && expose->len <= 32 &&
-	    expose->no_masquerade <= 1 && expose->addr >> 24 != 0 &&
-	    expose->addr >> 24 != 127 && expose->addr >> 28 < 14;
+	    expose->no_masquerade <= 1;
 }
 
 enum ctl_sender
 ctl_sender(uint32_t type)
 {
 	return type < CTL_TYPE_MAX ? formats[type].sender : CTL_BY_NOBODY;
+}
+
+/* Returns false for a number that no message has as its type. */
+static bool
+is_known_type(uint32_t type)
+{
+	if (type >= CTL_TYPE_MAX)
+		return false;
+	/* The types after CTL_END are rows, which all have a sender. */
+	if (type > CTL_END && ctl_sender(type) == CTL_BY_NOBODY)
+		return false;
+	/* Only these requests are empty; other empty formats are gaps. */
+	return formats[type].len != 0 || type == CTL_RELOAD ||
+	    type == CTL_RESET || type == CTL_ERASE || type == CTL_DENIED ||
+	    type == CTL_SETTINGS;
 }
 
 bool
@@ -229,15 +249,9 @@ ctl_valid(uint32_t type, const void *data, size_t len)
 	const struct ctl_string *string;
 	struct ip6map ip6map;
 
-	if (type >= CTL_TYPE_MAX ||
-	    (type > CTL_END && ctl_sender(type) == CTL_BY_NOBODY))
+	if (!is_known_type(type) || len != formats[type].len)
 		return false;
 	format = &formats[type];
-	if (len != format->len ||
-	    (len == 0 && type != CTL_RELOAD && type != CTL_RESET &&
-		type != CTL_ERASE && type != CTL_DENIED &&
-		type != CTL_SETTINGS))
-		return false;
 	for (string = format->strings;
 	    string < format->strings + STRINGS_MAX && string->size > 0;
 	    string++)

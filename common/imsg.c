@@ -14,6 +14,7 @@
 
 /* maximum number of received descriptors that wait for imsg_get() */
 #define FDS_MAX 64
+#define FDS_PER_READ 16 /* descriptors that one recvmsg(2) can return */
 /* At most this many messages without a descriptor go into one sendmsg(2). */
 #define IOV_BATCH 64
 
@@ -139,7 +140,7 @@ imsgbuf_read(struct imsgbuf *buf)
 {
 	union {
 		struct cmsghdr align;
-		uint8_t space[CMSG_SPACE(sizeof(int) * 16)];
+		uint8_t space[CMSG_SPACE(sizeof(int) * FDS_PER_READ)];
 	} control;
 	struct iovec iov;
 	struct msghdr msg = {0};
