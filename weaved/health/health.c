@@ -25,6 +25,7 @@
 #include "weaved/shared/health.h"
 
 #define DISCARD_PORT 9
+#define PROTOCOL_ARP 0 /* in struct health_packet, ARP has no IP protocol */
 /* the source ports of the probes */
 #define FIRST_PORT 32768
 #define PORTS 16384
@@ -92,7 +93,7 @@ make_probe(enum health_probe probe, const struct imsg_health_round *round)
 		.size = MIN(round->mtu, HEALTH_IP_MAX)},
 	    [PROBE_SOURCE] = {IPPROTO_UDP, 0, own,
 		{own.mac, engine_addr, own.port}},
-	    [PROBE_ARP] = {0, ARPOP_REQUEST, own, host},
+	    [PROBE_ARP] = {PROTOCOL_ARP, ARPOP_REQUEST, own, host},
 	    [PROBE_HOST_PING] = {IPPROTO_ICMP, ICMP_ECHO, own, host},
 	    [PROBE_HOST_TCP] = {IPPROTO_TCP, TH_SYN, own, host, own.port},
 	    [PROBE_DNS] = {IPPROTO_UDP, 0, own,
@@ -147,13 +148,15 @@ is_awaited_answer(const struct health_packet *got, unsigned probe)
 		return probe == PROBE_HOST_TCP || (got->kind & TH_SYN) != 0;
 	if (got->protocol == IPPROTO_ICMP)
 		return got->kind == ICMP_ECHOREPLY;
-	return got->protocol != 0 || got->kind == ARPOP_REPLY;
+	if (got->protocol == PROTOCOL_ARP)
+		return got->kind == ARPOP_REPLY;
+	return true;
 }
 
 static void
 take_packet(const struct health_packet *got)
 {
-	const unsigned probe = got->protocol == 0
+	const unsigned probe = got->protocol == PROTOCOL_ARP
 	    ? PROBE_ARP
 	    : (uint16_t)(got->to.port - health.own.port);
 	struct health_packet reset = {IPPROTO_TCP, TH_RST, health.own,
