@@ -30,6 +30,7 @@ static struct {
 static void ask(const struct addr_filter *);
 static void finish(struct addr_filter *, const struct dns_found *);
 static void time_out(evutil_socket_t, short, void *);
+static bool is_in_networks(const struct imsg_dns_networks *, uint32_t);
 static void keep_reachable(
     struct addr_filter *, const struct imsg_dns_networks *);
 static dispatch_handler handle_networks;
@@ -61,6 +62,20 @@ time_out(evutil_socket_t fd, short what, void *addr_filter)
 	finish(addr_filter, NULL);
 }
 
+static bool
+is_in_networks(const struct imsg_dns_networks *networks, uint32_t addr)
+{
+	for (size_t i = 0; i < networks->n && i < DNS_NETWORKS_MAX; i++)
+		if (networks->list[i].len <= 32 &&
+		    subnet_contains(networks->list[i], addr))
+			return true;
+	return false;
+}
+
+/*
+ * Keeps the addresses in the client's networks. If there are none and the
+ * filter is not strict, keeps the addresses outside the allocation range.
+ */
 static void
 keep_reachable(
     struct addr_filter *addr_filter, const struct imsg_dns_networks *networks)
@@ -72,13 +87,8 @@ keep_reachable(
 	if (networks->n == 0)
 		return;
 	for (size_t i = 0; i < found->naddrs; i++)
-		for (size_t j = 0; j < networks->n && j < DNS_NETWORKS_MAX; j++)
-			if (networks->list[j].len <= 32 &&
-			    subnet_contains(
-				networks->list[j], found->addrs[i])) {
-				found->addrs[kept++] = found->addrs[i];
-				break;
-			}
+		if (is_in_networks(networks, found->addrs[i]))
+			found->addrs[kept++] = found->addrs[i];
 	if (kept == 0 && !addr_filter->strict)
 		for (size_t i = 0; i < found->naddrs; i++)
 			if (range.len == 0 ||
@@ -92,7 +102,8 @@ handle_networks(void *arg, struct imsg *imsg)
 {
 	struct addr_filter *addr_filter;
 
-	state.unanswered -= state.unanswered > 0;
+	if (state.unanswered > 0)
+		state.unanswered--;
 	LIST_FOREACH(addr_filter, &state.all, entry)
 		if (addr_filter->id != 0 && addr_filter->id == imsg->hdr.id) {
 			keep_reachable(addr_filter, imsg->data);

@@ -24,6 +24,7 @@
 #define FLAG_CAN_RECURSE 0x0080
 #define FLAG_UNCHECKED 0x0010
 #define RCODE_MASK 0x000f
+#define RCODE_BITS 4 /* in the header; higher bits are in the OPT record */
 #define OPT_DNSSEC 0x8000 /* the flag DO, RFC 3225 */
 
 #define TYPE_A 1
@@ -40,6 +41,7 @@
 #define RECORD_LEN 12 /* length of our records without their data, bytes */
 /* length of a record's fields between its name and its data, bytes */
 #define FIELDS_LEN 10
+#define TYPE_CLASS_LEN 4 /* the fields after the name of a question, bytes */
 #define OPT_LEN (1 + FIELDS_LEN) /* its name is the root */
 #define PLAIN_UDP_MAX 512 /* longest answer by UDP without EDNS, bytes */
 #define EDNS_UDP_MAX 1232 /* with EDNS; avoids fragmentation */
@@ -58,12 +60,20 @@ struct opt_fields {
 
 _Static_assert(sizeof(struct opt_fields) == FIELDS_LEN, "size on the wire");
 
+/* The answer section while it is written. */
+struct answers {
+	uint8_t *at; /* where the next record goes */
+	size_t n; /* records so far */
+	unsigned flags; /* response code and truncation flag for the header */
+};
+
 static uint16_t get16(const uint8_t *);
 static uint8_t *put16(uint8_t *, size_t);
 static size_t read_name(const uint8_t *, size_t, char[NAMES_SIZE]);
 static bool read_reverse(char *, uint32_t *);
 static void set_question_kind(char *, bool, struct dns_question *);
 static size_t skip_name(const uint8_t *, size_t, size_t);
+static void apply_options(const struct opt_fields *, struct dns_question *);
 static enum dns_code read_options(
     const uint8_t *, size_t, struct dns_question *);
 static int name_rank(const struct ctl_name *);
@@ -71,8 +81,16 @@ static size_t write_name(const char *, uint8_t *);
 static uint8_t *put_fields(uint8_t *, uint16_t, const void *, size_t);
 static uint8_t *put_record(uint8_t *, uint16_t, const void *, size_t);
 static uint8_t *put_soa(uint8_t *, const struct dns_question *, bool);
-static uint8_t *put_answers(uint8_t *, size_t, const struct dns_question *,
-    const struct dns_found *, size_t *, unsigned *);
+static void put_ipv4(struct answers *, uint32_t);
+static bool wants_ipv4(const struct dns_question *);
+static void answer_localhost(struct answers *, const struct dns_question *);
+static void answer_not_found(
+    struct answers *, const struct dns_question *, const struct dns_found *);
+static void answer_reverse(struct answers *, const struct dns_found *);
+static void answer_addresses(
+    struct answers *, size_t, const struct dns_found *);
+static void put_answers(struct answers *, size_t, const struct dns_question *,
+    const struct dns_found *);
 
 static uint16_t
 get16(const uint8_t *at)
@@ -180,6 +198,15 @@ skip_name(const uint8_t *query, size_t len, size_t at)
 	return at + (at < len && query[at] != 0 ? 2 : 1);
 }
 
+static void
+apply_options(const struct opt_fields *opt, struct dns_question *question)
+{
+	question->edns = true;
+	question->udp_max =
+	    MIN(MAX(ntohs(opt->udp_size), PLAIN_UDP_MAX), EDNS_UDP_MAX);
+	question->dnssec = (ntohs(opt->flags) & OPT_DNSSEC) != 0;
+}
+
 /*
  * Parses the OPT record. Does so even for a refused query, because the error
  * must then have an OPT record, too (RFC 6891 7). Returns the record's error
@@ -195,24 +222,23 @@ read_options(const uint8_t *query, size_t len, struct dns_question *question)
 	struct opt_fields fields; /* all records have its type and data_len */
 
 	for (size_t i = get16(query + AT_QUESTIONS); i > 0 && at < len; i--)
-		at = skip_name(query, len, at) + 4;
+		at = skip_name(query, len, at) + TYPE_CLASS_LEN;
 	for (size_t i = 0;
 	    i < before_additionals + get16(query + AT_ADDITIONALS); i++) {
 		name_at = at;
-		if ((at = skip_name(query, len, at)) + FIELDS_LEN > len)
+		at = skip_name(query, len, at);
+		if (at + FIELDS_LEN > len)
 			break;
 		memcpy(&fields, query + at, sizeof(fields));
 		if (i >= before_additionals && ntohs(fields.type) == TYPE_OPT) {
-			if (question->edns || query[name_at] != 0)
+			const bool is_second = question->edns;
+			const bool has_root_name = query[name_at] == 0;
+
+			if (is_second || !has_root_name)
 				error = DNS_FORMERR;
 			else if (fields.version != 0)
 				error = DNS_BADVERS;
-			question->edns = true;
-			question->udp_max =
-			    MIN(MAX(ntohs(fields.udp_size), PLAIN_UDP_MAX),
-				EDNS_UDP_MAX);
-			question->dnssec =
-			    (ntohs(fields.flags) & OPT_DNSSEC) != 0;
+			apply_options(&fields, question);
 		}
 		at += FIELDS_LEN + (size_t)ntohs(fields.data_len);
 	}
@@ -222,7 +248,7 @@ read_options(const uint8_t *query, size_t len, struct dns_question *question)
 bool
 dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 {
-	const uint8_t *after;
+	const uint8_t *type_and_class;
 	char name[NAMES_SIZE];
 	enum dns_code options_error;
 	size_t name_len;
@@ -238,14 +264,15 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 	if ((get16(query + AT_FLAGS) & OPCODE_MASK) != 0)
 		question->error = DNS_NOTIMP;
 	else if (get16(query + AT_QUESTIONS) != 1 || name_len == 0 ||
-	    DNS_HEADER_LEN + name_len + 4 > len)
+	    DNS_HEADER_LEN + name_len + TYPE_CLASS_LEN > len)
 		question->error = DNS_FORMERR;
 	if (question->error != DNS_NOERROR)
 		return true;
-	question->end += name_len + 4;
-	after = query + question->end;
-	question->type = get16(after - 4);
-	set_question_kind(name, get16(after - 2) == CLASS_IN, question);
+	question->end += name_len + TYPE_CLASS_LEN;
+	type_and_class = query + DNS_HEADER_LEN + name_len;
+	question->type = get16(type_and_class);
+	set_question_kind(name,
+	    get16(type_and_class + sizeof(uint16_t)) == CLASS_IN, question);
 	if (options_error != DNS_NOERROR)
 		question->error = options_error;
 	return true;
@@ -281,6 +308,7 @@ dns_found_add(struct dns_found *found, const struct ctl_name *row)
 			return;
 	if (found->naddrs == DNS_ADDRS_MAX)
 		return;
+	/* Insert at a random place, so that clients spread their load. */
 	at = randombytes_uniform((uint32_t)found->naddrs + 1);
 	found->addrs[found->naddrs++] = found->addrs[at];
 	found->addrs[at] = row->addr;
@@ -347,55 +375,89 @@ put_soa(uint8_t *at, const struct dns_question *question, bool missing)
 	return put_fields(at, TYPE_SOA, data, len);
 }
 
-/*
- * Writes the records that answer the question, and counts them in *n. Adds the
- * response code and the truncation flag to *flags.
- */
-static uint8_t *
-put_answers(uint8_t *at, size_t capacity, const struct dns_question *question,
-    const struct dns_found *found, size_t *n, unsigned *flags)
+static void
+put_ipv4(struct answers *answers, uint32_t addr)
 {
-	const bool ipv4 =
-	    question->type == TYPE_A || question->type == TYPE_ANY;
-	uint8_t name[NAMES_SIZE];
-	size_t len;
+	addr = htonl(addr);
+	answers->at = put_record(answers->at, TYPE_A, &addr, sizeof(addr));
+	answers->n++;
+}
 
-	if (question->kind == DNS_LOCALHOST) {
-		if (ipv4) {
-			at = put_record(
-			    at, TYPE_A, &(uint32_t){htonl(INADDR_LOOPBACK)}, 4);
-			*n = 1;
-		} else if (question->type == TYPE_AAAA) {
-			at = put_record(at, TYPE_AAAA, &in6addr_loopback, 16);
-			*n = 1;
-		}
-	} else if (found->naddrs == 0) {
-		const bool is_domain =
-		    strcasecmp(question->name, NAMES_DOMAIN) == 0;
+static bool
+wants_ipv4(const struct dns_question *question)
+{
+	return question->type == TYPE_A || question->type == TYPE_ANY;
+}
 
-		if (is_domain && question->type == TYPE_SOA) {
-			at = put_soa(at, question, false);
-			*n = 1;
-		}
-		/* NXDOMAIN also denies all names below (RFC 8020). */
-		if (!is_domain && !found->below)
-			*flags |= DNS_NXDOMAIN;
-	} else if (question->kind == DNS_REVERSE) {
-		/* A PTR question is short, so even the longest name fits. */
-		if ((len = write_name(found->name, name)) > 0) {
-			at = put_record(at, TYPE_PTR, name, len);
-			*n = 1;
-		} else
-			*flags |= DNS_SERVFAIL;
-	} else if (ipv4) {
-		*n = MIN(found->naddrs, capacity / (RECORD_LEN + 4));
-		for (size_t i = 0; i < *n; i++)
-			at = put_record(
-			    at, TYPE_A, &(uint32_t){htonl(found->addrs[i])}, 4);
-		if (*n < found->naddrs)
-			*flags |= FLAG_TRUNCATED;
+static void
+answer_localhost(struct answers *answers, const struct dns_question *question)
+{
+	if (wants_ipv4(question))
+		put_ipv4(answers, INADDR_LOOPBACK);
+	else if (question->type == TYPE_AAAA) {
+		answers->at = put_record(answers->at, TYPE_AAAA,
+		    &in6addr_loopback, sizeof(in6addr_loopback));
+		answers->n++;
 	}
-	return at;
+}
+
+/* Answers for a name that no container has. */
+static void
+answer_not_found(struct answers *answers, const struct dns_question *question,
+    const struct dns_found *found)
+{
+	const bool is_domain = strcasecmp(question->name, NAMES_DOMAIN) == 0;
+
+	if (is_domain && question->type == TYPE_SOA) {
+		answers->at = put_soa(answers->at, question, false);
+		answers->n++;
+	}
+	/* NXDOMAIN also denies all names below (RFC 8020). */
+	if (!is_domain && !found->below)
+		answers->flags |= DNS_NXDOMAIN;
+}
+
+/* A PTR question is short, so even the longest name fits. */
+static void
+answer_reverse(struct answers *answers, const struct dns_found *found)
+{
+	uint8_t name[NAMES_SIZE];
+	const size_t len = write_name(found->name, name);
+
+	if (len == 0) {
+		answers->flags |= DNS_SERVFAIL;
+		return;
+	}
+	answers->at = put_record(answers->at, TYPE_PTR, name, len);
+	answers->n++;
+}
+
+/* Writes as many of the addresses as fit in "capacity" bytes. */
+static void
+answer_addresses(
+    struct answers *answers, size_t capacity, const struct dns_found *found)
+{
+	const size_t n = MIN(
+	    found->naddrs, capacity / (RECORD_LEN + sizeof(struct in_addr)));
+
+	for (size_t i = 0; i < n; i++)
+		put_ipv4(answers, found->addrs[i]);
+	if (n < found->naddrs)
+		answers->flags |= FLAG_TRUNCATED;
+}
+
+static void
+put_answers(struct answers *answers, size_t capacity,
+    const struct dns_question *question, const struct dns_found *found)
+{
+	if (question->kind == DNS_LOCALHOST)
+		answer_localhost(answers, question);
+	else if (found->naddrs == 0)
+		answer_not_found(answers, question, found);
+	else if (question->kind == DNS_REVERSE)
+		answer_reverse(answers, found);
+	else if (wants_ipv4(question))
+		answer_addresses(answers, capacity, found);
 }
 
 size_t
@@ -408,29 +470,32 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	unsigned flags = FLAG_ANSWER | FLAG_CAN_RECURSE |
 	    (get16(query + AT_FLAGS) &
 		(OPCODE_MASK | FLAG_RECURSE | FLAG_UNCHECKED));
-	uint8_t *at = out + question->end;
+	struct answers answers = {out + question->end};
 	bool negative = false;
-	size_t n = 0;
+	uint8_t *at;
 
 	memcpy(out, query, question->end);
 	if (found == NULL)
 		flags |= code & RCODE_MASK;
 	else {
 		flags |= FLAG_AUTHORITY;
-		at = put_answers(at, capacity, question, found, &n, &flags);
-		negative = n == 0 && (flags & RCODE_MASK) != DNS_SERVFAIL;
+		put_answers(&answers, capacity, question, found);
+		flags |= answers.flags;
+		negative =
+		    answers.n == 0 && (flags & RCODE_MASK) != DNS_SERVFAIL;
 	}
+	at = answers.at;
 	if (negative)
 		at =
 		    put_soa(at, question, (flags & RCODE_MASK) == DNS_NXDOMAIN);
 	put16(out + AT_FLAGS, flags);
 	put16(out + AT_QUESTIONS, question->end > DNS_HEADER_LEN ? 1 : 0);
-	put16(out + AT_ANSWERS, n);
+	put16(out + AT_ANSWERS, answers.n);
 	put16(out + AT_AUTHORITIES, negative ? 1 : 0);
 	put16(out + AT_ADDITIONALS, question->edns ? 1 : 0);
 	if (question->edns) {
 		const struct opt_fields opt = {htons(TYPE_OPT),
-		    htons(EDNS_UDP_MAX), (uint8_t)(code >> 4),
+		    htons(EDNS_UDP_MAX), (uint8_t)(code >> RCODE_BITS),
 		    .flags = htons(question->dnssec ? OPT_DNSSEC : 0)};
 
 		at += write_name("", at);
@@ -462,8 +527,8 @@ dns_classify(
 	if (get16(answer + AT_QUESTIONS) == 0 &&
 	    (verdict == DNS_TRY_NEXT || code == DNS_FORMERR))
 		return verdict;
-	if (get16(answer + AT_QUESTIONS) != 1 || len < end + 4 ||
-	    memcmp(answer + end, query + end, 4) != 0)
+	if (get16(answer + AT_QUESTIONS) != 1 || len < end + TYPE_CLASS_LEN ||
+	    memcmp(answer + end, query + end, TYPE_CLASS_LEN) != 0)
 		return DNS_UNRELATED;
 	for (size_t i = DNS_HEADER_LEN; i < end; i++)
 		if (tolower(answer[i]) != tolower(query[i]))

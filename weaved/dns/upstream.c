@@ -13,6 +13,7 @@
 #include "weaved/dns/upstream.h"
 
 #define RESOLV_CONF "/etc/resolv.conf"
+#define LENGTH_LEN 2 /* the length field before each message in a stream */
 #define REREAD_MS 5000 /* how long the servers of RESOLV_CONF are kept */
 #define NEXT_MS 2000 /* wait for a server's answer if there is another server */
 #define LAST_MS 5000 /* wait for the last server's answer */
@@ -44,7 +45,8 @@ static uint32_t zone_index(int, const char *);
 static bool send_query(struct upstream *);
 static bool has_tried_all(const struct upstream *);
 static bool ask_next(struct upstream *);
-static void failed(evutil_socket_t, short, void *);
+static void attempt_failed(struct upstream *);
+static void timed_out(evutil_socket_t, short, void *);
 static bool take_answer(struct upstream *, const uint8_t *, size_t);
 static void datagram_ready(evutil_socket_t, short, void *);
 static void stream_ready(struct bufferevent *, void *);
@@ -53,19 +55,19 @@ static void stream_ended(struct bufferevent *, short, void *);
 const uint8_t *
 stream_peek(struct evbuffer *stream, size_t *len)
 {
-	const uint8_t *bytes = evbuffer_pullup(stream, 2);
+	const uint8_t *bytes = evbuffer_pullup(stream, LENGTH_LEN);
 
 	if (bytes == NULL)
 		return NULL;
 	*len = (size_t)bytes[0] << 8 | bytes[1];
-	bytes = evbuffer_pullup(stream, (ssize_t)*len + 2);
-	return bytes == NULL ? NULL : bytes + 2;
+	bytes = evbuffer_pullup(stream, (ssize_t)*len + LENGTH_LEN);
+	return bytes == NULL ? NULL : bytes + LENGTH_LEN;
 }
 
 void
 stream_put(struct evbuffer *stream, const uint8_t *message, size_t len)
 {
-	const uint8_t head[2] = {(uint8_t)(len >> 8), (uint8_t)len};
+	const uint8_t head[LENGTH_LEN] = {(uint8_t)(len >> 8), (uint8_t)len};
 
 	if (evbuffer_add(stream, head, sizeof(head)) == -1 ||
 	    evbuffer_add(stream, message, len) == -1)
@@ -182,26 +184,33 @@ has_tried_all(const struct upstream *upstream)
 static bool
 ask_next(struct upstream *upstream)
 {
+	uint64_t wait_ms;
+
 	upstream->asked_at = proc_now();
 	while ((upstream->server = servers_next(
 		    &servers, &upstream->tried, upstream->asked_at)) != NULL) {
 		close_socket(upstream);
-		if (send_query(upstream))
-			return event_after(upstream->timer,
-				   has_tried_all(upstream) ? LAST_MS
-							   : NEXT_MS) == 0;
+		if (!send_query(upstream))
+			continue;
+		wait_ms = has_tried_all(upstream) ? LAST_MS : NEXT_MS;
+		return event_after(upstream->timer, wait_ms) == 0;
 	}
 	return false;
 }
 
+/* Continues with the next server. May free "upstream". */
 static void
-failed(evutil_socket_t fd, short what, void *arg)
+attempt_failed(struct upstream *upstream)
 {
-	struct upstream *upstream = arg;
-
 	server_failed(upstream->server, upstream->asked_at, proc_now());
 	if (!ask_next(upstream))
 		upstream->done(upstream->arg, NULL, 0);
+}
+
+static void
+timed_out(evutil_socket_t fd, short what, void *upstream)
+{
+	attempt_failed(upstream);
 }
 
 /*
@@ -233,7 +242,7 @@ datagram_ready(evutil_socket_t fd, short what, void *arg)
 	ssize_t len = recv(fd, answer, sizeof(answer), 0);
 
 	if (len == -1 && errno != EAGAIN)
-		failed(-1, 0, upstream);
+		attempt_failed(upstream);
 	else if (len != -1)
 		take_answer(upstream, answer, (size_t)len);
 }
@@ -247,13 +256,13 @@ stream_ready(struct bufferevent *stream, void *arg)
 	    stream_peek(bufferevent_get_input(stream), &len);
 
 	if (answer != NULL && !take_answer(upstream, answer, len))
-		failed(-1, 0, upstream);
+		attempt_failed(upstream);
 }
 
 static void
 stream_ended(struct bufferevent *stream, short what, void *arg)
 {
-	failed(-1, 0, arg);
+	attempt_failed(arg);
 }
 
 struct upstream *
@@ -267,7 +276,7 @@ upstream_query(
 	if (proc_now() >= reread_at)
 		read_servers();
 	*upstream = (struct upstream){query, len, tcp, .done = done, .arg = arg,
-	    .timer = timer_new(child_base(), failed, upstream)};
+	    .timer = timer_new(child_base(), timed_out, upstream)};
 	if (ask_next(upstream))
 		return upstream;
 	upstream_free(upstream);
