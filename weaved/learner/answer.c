@@ -41,8 +41,10 @@ struct chain {
 static bool read_name(struct cursor *, char[DOMAIN_SIZE]);
 static bool read_record(struct cursor *, struct record *);
 static void report(struct chain *);
+static bool follow_cname(struct chain *, const struct record *);
 static bool follow(struct chain *);
 static void copy_name(const char *, char[DOMAIN_SIZE]);
+static bool is_successful_answer(const HEADER *);
 static size_t read_message(struct cursor, struct chain *);
 
 /*
@@ -125,6 +127,27 @@ report(struct chain *chain)
 }
 
 /*
+ * Makes the CNAME's target the last name of the chain, and forgets addresses
+ * that are not reported yet. Returns false if the record is malformed.
+ */
+static bool
+follow_cname(struct chain *chain, const struct record *record)
+{
+	const struct reader *reader = chain->reader;
+	const uint64_t seconds =
+	    MIN(record->ttl, DOMAIN_TTL_MAX) + reader->grace;
+	struct cursor in = {chain->first.data, chain->first.len, record->at};
+
+	chain->found.ttl = MIN(chain->found.ttl, record->ttl);
+	chain->found.naddrs = 0;
+	if (!read_name(&in, chain->name) || in.at != record->at + record->len)
+		return false;
+	patterns_follow(chain->name, reader->client, reader->now,
+	    reader->now + 1000 * seconds, &chain->matches);
+	return true;
+}
+
+/*
  * Reports the addresses of the chain's last name, or follows its CNAME and
  * returns true. Some servers do not keep the records in order. Of different
  * TTLs the lowest counts (RFC 2181 5.2).
@@ -132,13 +155,12 @@ report(struct chain *chain)
 static bool
 follow(struct chain *chain)
 {
-	const struct reader *reader = chain->reader;
 	struct learned *found = &chain->found;
 	struct cursor in = chain->first;
 	struct record record;
 
 	chain->work += BUDGET_HASH *
-	    patterns_match(chain->name, reader->now, &chain->matches);
+	    patterns_match(chain->name, chain->reader->now, &chain->matches);
 	for (size_t i = 0; i < chain->records && read_record(&in, &record);
 	    i++) {
 		struct ipaddr *addr = &found->addrs[found->naddrs];
@@ -146,21 +168,8 @@ follow(struct chain *chain)
 		chain->work++;
 		if (strcasecmp(record.name, chain->name) != 0)
 			continue;
-		if (record.type == ns_t_cname) {
-			const uint64_t seconds =
-			    MIN(record.ttl, DOMAIN_TTL_MAX) + reader->grace;
-
-			found->ttl = MIN(found->ttl, record.ttl);
-			found->naddrs = 0;
-			in.at = record.at;
-			if (!read_name(&in, chain->name) ||
-			    in.at != record.at + record.len)
-				return false;
-			patterns_follow(chain->name, reader->client,
-			    reader->now, reader->now + 1000 * seconds,
-			    &chain->matches);
-			return true;
-		}
+		if (record.type == ns_t_cname)
+			return follow_cname(chain, &record);
 		if (record.type == ns_t_a && record.len == NS_INADDRSZ)
 			*addr = ipaddr_from_ipv4(be32dec(in.data + record.at));
 		else if (record.type == ns_t_aaaa && record.len == NS_IN6ADDRSZ)
@@ -186,28 +195,41 @@ copy_name(const char *name, char to[DOMAIN_SIZE])
 	}
 }
 
+static bool
+is_successful_answer(const HEADER *header)
+{
+	return header->qr && header->opcode == ns_o_query &&
+	    header->rcode == ns_r_noerror && ntohs(header->qdcount) == 1;
+}
+
 /* Returns the length of the message, or 0 if it is malformed. */
 static size_t
 read_message(struct cursor in, struct chain *chain)
 {
 	struct record record;
 	HEADER header;
+	int nrecords;
 
 	memcpy(&header, in.data, NS_HFIXEDSZ);
-	for (size_t n = ntohs(header.qdcount); n > 0; n--, chain->work++)
-		if (!read_name(&in, chain->name) ||
-		    (in.at += NS_QFIXEDSZ) > in.len)
+	for (size_t n = ntohs(header.qdcount); n > 0; n--) {
+		if (!read_name(&in, chain->name))
 			return 0;
+		in.at += NS_QFIXEDSZ;
+		if (in.at > in.len)
+			return 0;
+		chain->work++;
+	}
 	copy_name(chain->name, chain->found.name);
 	chain->first = in;
 	chain->records = MIN(ntohs(header.ancount), RECORDS_MAX);
-	for (int n = ntohs(header.ancount) + ntohs(header.nscount) +
-		ntohs(header.arcount);
-	    n > 0; n--, chain->work++)
+	nrecords = ntohs(header.ancount) + ntohs(header.nscount) +
+	    ntohs(header.arcount);
+	for (int i = 0; i < nrecords; i++) {
 		if (!read_record(&in, &record))
 			return 0;
-	if (header.qr && header.opcode == ns_o_query &&
-	    header.rcode == ns_r_noerror && ntohs(header.qdcount) == 1)
+		chain->work++;
+	}
+	if (is_successful_answer(&header))
 		for (int i = 0; i < CHAIN_MAX && follow(chain); i++)
 			continue;
 	return in.at;

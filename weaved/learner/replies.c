@@ -10,6 +10,7 @@
 
 #include "weaved/learner/replies.h"
 
+#define LENGTH_LEN 2 /* the length field before each message in a stream */
 #define STREAMS_MAX 128
 #define STREAMS_EACH_MAX 32 /* streams of one client */
 #define WINDOW (96 << 10) /* unread bytes of a stream; a message has 64 KiB */
@@ -53,8 +54,8 @@ stream_clear(struct stream *stream)
 static struct stream *
 stream_slot_for(const struct ends *ends)
 {
-	struct stream *oldest = streams, *own = NULL;
-	size_t n = 0;
+	struct stream *oldest = streams, *oldest_of_client = NULL;
+	size_t of_client = 0;
 
 	for (struct stream *it = streams; it < streams + STREAMS_MAX; it++) {
 		if (memcmp(&it->ends, ends, sizeof(*ends)) == 0)
@@ -62,11 +63,14 @@ stream_slot_for(const struct ends *ends)
 		if (it->used < oldest->used)
 			oldest = it;
 		if (memcmp(it->ends.client, ends->client,
-			sizeof(ends->client)) == 0 &&
-		    (n++ == 0 || it->used < own->used))
-			own = it;
+			sizeof(ends->client)) != 0)
+			continue;
+		of_client++;
+		if (oldest_of_client == NULL ||
+		    it->used < oldest_of_client->used)
+			oldest_of_client = it;
 	}
-	return n >= STREAMS_EACH_MAX ? own : oldest;
+	return of_client >= STREAMS_EACH_MAX ? oldest_of_client : oldest;
 }
 
 static bool
@@ -92,6 +96,7 @@ stream_add(struct stream *stream, uint32_t seq, const uint8_t *data, size_t len)
 
 	if (len == 0 || end == 0 || end > WINDOW)
 		return false;
+	/* Skip the bytes that were parsed already. */
 	if (len > end) {
 		data += len - end;
 		len = end;
@@ -115,11 +120,11 @@ stream_read(struct stream *stream, struct reader *reader)
 {
 	size_t at = 0, len;
 
-	for (; at + 2 <= stream->contiguous; at += 2 + len) {
+	for (; at + LENGTH_LEN <= stream->contiguous; at += LENGTH_LEN + len) {
 		len = be16dec(stream->data + at);
-		if (at + 2 + len > stream->contiguous)
+		if (at + LENGTH_LEN + len > stream->contiguous)
 			break;
-		answer_read(stream->data + at + 2, len, reader);
+		answer_read(stream->data + at + LENGTH_LEN, len, reader);
 	}
 	stream->seq += (uint32_t)at;
 	stream->contiguous -= at;
@@ -151,7 +156,8 @@ read_segment(struct ends *ends, const uint8_t *segment, size_t len,
 	stream = stream_slot_for(ends);
 	if (tcp.th_flags & TH_SYN) {
 		stream_clear(stream);
-		*stream = (struct stream){*ends, .seq = ++seq};
+		seq++; /* the SYN takes one sequence number */
+		*stream = (struct stream){*ends, .seq = seq};
 	} else if (stream->used == 0 ||
 	    memcmp(&stream->ends, ends, sizeof(*ends)) != 0)
 		return;
