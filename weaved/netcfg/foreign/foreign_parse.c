@@ -50,6 +50,9 @@ static void read_expression(const char *, struct bytes, struct foreign_rule *);
 static bool tests_destination(const char *, struct bytes);
 static bool tests_ports(const char *, struct bytes);
 static uint16_t single_port(const char *, struct bytes, struct bytes);
+static void note_tests(
+    const char *, struct bytes, struct bytes, struct foreign_rule *);
+static void read_expressions(struct bytes, const char *, struct foreign_rule *);
 
 static struct bytes
 attributes(const struct nlmsghdr *hdr)
@@ -151,8 +154,9 @@ read_link(struct bytes cmp, const char *bridge)
 		    name.len > 0 && strncmp(name.at, bridge, name.len) == 0;
 
 		/* The bridge passes "== PREFIX" and "!= OTHER". */
-		return (op == NFT_CMP_EQ) == is_prefix ? LINK_UNKNOWN
-						       : LINK_OTHER;
+		if (op == NFT_CMP_EQ)
+			return is_prefix ? LINK_UNKNOWN : LINK_OTHER;
+		return is_prefix ? LINK_OTHER : LINK_UNKNOWN;
 	}
 	if (op == NFT_CMP_EQ)
 		return LINK_BRIDGE;
@@ -402,24 +406,29 @@ single_port(const char *kind, struct bytes data, struct bytes rest)
 	return 0;
 }
 
-bool
-foreign_rule_parse(
-    const struct nlmsghdr *hdr, const char *bridge, struct foreign_rule *rule)
+/* Records a test of the destination or of ports, and a verdict map. */
+static void
+note_tests(const char *kind, struct bytes data, struct bytes rest,
+    struct foreign_rule *rule)
 {
-	const struct bytes list = attributes(hdr);
-	const struct bytes handle = get_attribute(list, NFTA_RULE_HANDLE);
-	struct bytes exprs = get_attribute(list, NFTA_RULE_EXPRESSIONS), expr;
+	rule->destination |= tests_destination(kind, data);
+	if (tests_ports(kind, data)) {
+		rule->ports = true;
+		rule->port = single_port(kind, data, rest);
+	}
+	rule->by_map |= strcmp(kind, "lookup") == 0 &&
+	    as_number(get_attribute(data, NFTA_LOOKUP_DREG)) == NFT_REG_VERDICT;
+}
+
+static void
+read_expressions(
+    struct bytes exprs, const char *bridge, struct foreign_rule *rule)
+{
 	/* the link whose name the previous expression has loaded, or NULL */
 	enum foreign_link *loaded = NULL;
+	struct bytes expr;
 	uint16_t type;
 
-	memset(rule, 0, sizeof(*rule));
-	strlcpy(rule->chain, as_text(get_attribute(list, NFTA_RULE_CHAIN)),
-	    sizeof(rule->chain));
-	if (rule->chain[0] == '\0' || handle.len != sizeof(rule->handle))
-		return false;
-	memcpy(&rule->handle, handle.at, sizeof(rule->handle));
-	rule->handle = be64toh(rule->handle);
 	while (next_attribute(&exprs, &type, &expr)) {
 		const char *kind = as_text(get_attribute(expr, NFTA_EXPR_NAME));
 		const struct bytes data = get_attribute(expr, NFTA_EXPR_DATA);
@@ -442,14 +451,7 @@ foreign_rule_parse(
 		}
 		if (read_origin(kind, data, &exprs, rule))
 			continue;
-		rule->destination |= tests_destination(kind, data);
-		if (tests_ports(kind, data)) {
-			rule->ports = true;
-			rule->port = single_port(kind, data, exprs);
-		}
-		rule->by_map |= strcmp(kind, "lookup") == 0 &&
-		    as_number(get_attribute(data, NFTA_LOOKUP_DREG)) ==
-			NFT_REG_VERDICT;
+		note_tests(kind, data, exprs, rule);
 		/* A name that is looked up in a set stays LINK_UNKNOWN. */
 		if (loaded != NULL && strcmp(kind, "cmp") == 0)
 			*loaded = read_link(data, bridge);
@@ -457,6 +459,24 @@ foreign_rule_parse(
 			read_expression(kind, data, rule);
 		loaded = NULL;
 	}
+}
+
+bool
+foreign_rule_parse(
+    const struct nlmsghdr *hdr, const char *bridge, struct foreign_rule *rule)
+{
+	const struct bytes list = attributes(hdr);
+	const struct bytes handle = get_attribute(list, NFTA_RULE_HANDLE);
+
+	memset(rule, 0, sizeof(*rule));
+	strlcpy(rule->chain, as_text(get_attribute(list, NFTA_RULE_CHAIN)),
+	    sizeof(rule->chain));
+	if (rule->chain[0] == '\0' || handle.len != sizeof(rule->handle))
+		return false;
+	memcpy(&rule->handle, handle.at, sizeof(rule->handle));
+	rule->handle = be64toh(rule->handle);
+	read_expressions(
+	    get_attribute(list, NFTA_RULE_EXPRESSIONS), bridge, rule);
 	if (!rule->more && (rule->source.family != 0 || rule->in_index != 0))
 		rule->more = rule->only_origin = true;
 	return true;

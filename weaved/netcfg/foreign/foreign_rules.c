@@ -70,7 +70,14 @@ struct removal {
 };
 
 static bool is_shell_safe(const char *);
+static bool starts_with(const char *, const char *);
+static bool sees_pods(
+    const struct foreign_chain *, const struct foreign_needs *);
+static bool lost_probes(const struct foreign_needs *, uint32_t);
+static bool has_safe_names(const struct foreign_chain *);
+static bool drops_others(const struct foreign_chain *, unsigned);
 static void collect_hook(const struct nlmsghdr *, void *);
+static bool selects_zone(const struct foreign_rule *);
 static void scan_rule(const struct nlmsghdr *, void *);
 static bool scan_chain(
     struct scan *, const char *, uint8_t, const char *, const char *);
@@ -83,6 +90,10 @@ static bool detect_firewalld(
     const struct foreign_needs *, struct reason[FOREIGN_KINDS]);
 static void detect_weave(const char *, struct reason[FOREIGN_KINDS]);
 static void find_hooks(struct hooks *);
+static bool may_pass_origin(
+    const struct listing *, const struct foreign_rule *);
+static bool may_match_between_pods(
+    const struct listing *, const struct foreign_rule *);
 static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
 static void check_docker_dns(const struct foreign_chain *, struct reason *);
@@ -94,6 +105,10 @@ static bool must_remove(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
 static void remove_chain(const struct nlmsghdr *, void *);
 static bool remove_from_table(uint8_t, const char *, const char *, bool);
+static void suggest_nft(
+    const struct foreign_chain *, const char *, struct reason *);
+static void suggest_iptables(const struct foreign_needs *,
+    const struct foreign_chain *, unsigned, const char *, struct reason *);
 
 /* Returns true if the name has no character that a shell or nft interprets. */
 static bool
@@ -112,6 +127,44 @@ foreign_rules_is_weave(const char *name)
 	    (name[5] == '\0' || name[5] == '-') && is_shell_safe(name);
 }
 
+static bool
+starts_with(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Returns true for a forward or input chain of a family that pods use. */
+static bool
+sees_pods(const struct foreign_chain *chain, const struct foreign_needs *needs)
+{
+	if (chain->hook != NF_INET_FORWARD && chain->hook != NF_INET_LOCAL_IN)
+		return false;
+	if (chain->family == NFPROTO_IPV6)
+		return needs->ipv6;
+	return chain->family == NFPROTO_IPV4 || chain->family == NFPROTO_INET;
+}
+
+/* Returns true if the health check has lost probes at this hook. */
+static bool
+lost_probes(const struct foreign_needs *needs, uint32_t hook)
+{
+	return (needs->blocked & 1u << hook) != 0;
+}
+
+/* Returns true if a command for the operator's shell may name the chain. */
+static bool
+has_safe_names(const struct foreign_chain *chain)
+{
+	return is_shell_safe(chain->table) && is_shell_safe(chain->name);
+}
+
+/* Returns true if the chain drops what its rules have not accepted. */
+static bool
+drops_others(const struct foreign_chain *chain, unsigned passes)
+{
+	return chain->drops || (passes & PASSES_DROPS_OTHERS) != 0;
+}
+
 /* Keeps another program's forward or input chain, if pods' packets pass it. */
 static void
 collect_hook(const struct nlmsghdr *hdr, void *arg)
@@ -120,19 +173,26 @@ collect_hook(const struct nlmsghdr *hdr, void *arg)
 	struct foreign_chain chain;
 
 	if (foreign_chain_parse(hdr, &chain) &&
-	    strncmp(chain.table, "weaved-", 7) != 0 &&
-	    (chain.hook == NF_INET_FORWARD || chain.hook == NF_INET_LOCAL_IN) &&
-	    (chain.family == NFPROTO_IPV4 || chain.family == NFPROTO_INET ||
-		(chain.family == NFPROTO_IPV6 && hooks->needs->ipv6)) &&
-	    hooks->n < HOOKS_MAX)
+	    !starts_with(chain.table, "weaved-") &&
+	    sees_pods(&chain, hooks->needs) && hooks->n < HOOKS_MAX)
 		hooks->chains[hooks->n++] = chain;
 }
 
 /*
- * Adds what one rule does to the struct scan. The chain of a firewalld zone is
- * called filter_FWD_ZONE, or filter_FWDI_ZONE before version 1.0 of firewalld.
- * The rule for the default zone is the last.
+ * Returns true if the rule sends the bridge's packets to a firewalld zone. The
+ * chain of a zone is called filter_FWD_ZONE, or filter_FWDI_ZONE before version
+ * 1.0 of firewalld. The rule for the default zone is the last.
  */
+static bool
+selects_zone(const struct foreign_rule *rule)
+{
+	if (!starts_with(rule->target, "filter_FWD") ||
+	    starts_with(rule->target, "filter_FWD_policy_"))
+		return false;
+	return rule->in == LINK_BRIDGE || (rule->in == LINK_ANY && !rule->more);
+}
+
+/* Adds what one rule does to the struct scan. */
 static void
 scan_rule(const struct nlmsghdr *hdr, void *arg)
 {
@@ -152,10 +212,7 @@ scan_rule(const struct nlmsghdr *hdr, void *arg)
 		}
 	}
 	scan->source_zone |= rule.origin;
-	if (strncmp(rule.target, "filter_FWD", 10) == 0 &&
-	    strncmp(rule.target, "filter_FWD_policy_", 18) != 0 &&
-	    scan->zone[0] == '\0' &&
-	    (rule.in == LINK_BRIDGE || (rule.in == LINK_ANY && !rule.more))) {
+	if (scan->zone[0] == '\0' && selects_zone(&rule)) {
 		memcpy(scan->zone, rule.target, sizeof(scan->zone));
 		scan->own_zone = rule.in == LINK_BRIDGE;
 	}
@@ -262,8 +319,53 @@ needs_input(const struct foreign_needs *needs,
     const struct foreign_chain *chain, unsigned passes)
 {
 	return needs->inbound ||
-	    ((needs->blocked & 1u << NF_INET_LOCAL_IN) != 0 &&
+	    (lost_probes(needs, NF_INET_LOCAL_IN) &&
 		chain->family != NFPROTO_IPV6 && (passes & PASSES_DNS) == 0);
+}
+
+/* Sets the warning, with nft(8) commands that accept the pods' packets. */
+static void
+suggest_nft(const struct foreign_chain *chain, const char *bridge,
+    struct reason *warning)
+{
+	const char *family = family_name(chain);
+	char where[160], insert[160];
+
+	snprintf(where, sizeof(where), "%.64s of table %s %.64s", chain->name,
+	    family, chain->table);
+	snprintf(insert, sizeof(insert), "insert rule %s %.64s %.64s", family,
+	    chain->table, chain->name);
+	if (chain->hook != NF_INET_FORWARD)
+		reason_set_detail(warning, CAUSE_INPUT_DROPS,
+		    "%s\t%s\t%s iifname \"%s\" accept", where, bridge, insert,
+		    bridge);
+	else
+		reason_set_detail(warning, CAUSE_CHAIN_DROPS,
+		    "%s\t%s\t%s iifname \"%s\" accept; %s oifname \"%s\" "
+		    "ct state established,related accept; "
+		    "%s oifname \"%s\" ct status dnat accept",
+		    where, bridge, insert, bridge, insert, bridge, insert,
+		    bridge);
+}
+
+/* Like suggest_nft(), with commands for "program", a variant of iptables(8). */
+static void
+suggest_iptables(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, unsigned passes, const char *program,
+    struct reason *warning)
+{
+	/* An appended rule would come after a rule that drops. */
+	const char *add = (passes & PASSES_DROPS_OTHERS) ? "-I" : "-A";
+	const char *bridge = needs->bridge;
+
+	reason_set_detail(warning, CAUSE_IPTABLES_DROPS,
+	    "%s of %s\t%s\t%s -t %s %s FORWARD -i %s -j ACCEPT && "
+	    "%s -t %s %s FORWARD -o %s %s-j ACCEPT",
+	    chain->name, program, bridge, program, chain->table, add, bridge,
+	    program, chain->table, add, bridge,
+	    needs->inbound
+		? ""
+		: "-m conntrack --ctstate ESTABLISHED,RELATED,DNAT ");
 }
 
 /*
@@ -281,45 +383,20 @@ foreign_rules_warn(const struct foreign_needs *needs,
     struct reason found[FOREIGN_KINDS])
 {
 	const bool forward = chain->hook == NF_INET_FORWARD;
-	const bool by_rule = passes & PASSES_DROPS_OTHERS;
-	/* An appended rule would come after the one that drops. */
-	const char *add = by_rule ? "-I" : "-A";
 	const unsigned needed = (forward ? PASSES_BRIDGED : 0) |
 	    (needs->exposed ? PASSES_OUTWARD : 0);
 	struct reason *warning = &found[forward ? FOREIGN_DROP : FOREIGN_INPUT];
-	const char *bridge = needs->bridge;
-	const char *family = family_name(chain);
-	char where[160], insert[160];
 
-	if (!(chain->drops || by_rule) || (passes & needed) == needed ||
-	    (!forward && !needs_input(needs, chain, passes)) ||
-	    warning->cause != CAUSE_NONE || !is_shell_safe(chain->table) ||
-	    !is_shell_safe(chain->name))
+	if (!drops_others(chain, passes) || (passes & needed) == needed)
 		return;
-	snprintf(where, sizeof(where), "%.64s of table %s %.64s", chain->name,
-	    family, chain->table);
-	snprintf(insert, sizeof(insert), "insert rule %s %.64s %.64s", family,
-	    chain->table, chain->name);
-	if (!forward && program == NULL)
-		reason_set_detail(warning, CAUSE_INPUT_DROPS,
-		    "%s\t%s\t%s iifname \"%s\" accept", where, bridge, insert,
-		    bridge);
-	else if (program == NULL)
-		reason_set_detail(warning, CAUSE_CHAIN_DROPS,
-		    "%s\t%s\t%s iifname \"%s\" accept; %s oifname \"%s\" "
-		    "ct state established,related accept; "
-		    "%s oifname \"%s\" ct status dnat accept",
-		    where, bridge, insert, bridge, insert, bridge, insert,
-		    bridge);
+	if (!forward && !needs_input(needs, chain, passes))
+		return;
+	if (warning->cause != CAUSE_NONE || !has_safe_names(chain))
+		return;
+	if (program == NULL)
+		suggest_nft(chain, needs->bridge, warning);
 	else
-		reason_set_detail(warning, CAUSE_IPTABLES_DROPS,
-		    "%s of %s\t%s\t%s -t %s %s FORWARD -i %s -j ACCEPT && "
-		    "%s -t %s %s FORWARD -o %s %s-j ACCEPT",
-		    chain->name, program, bridge, program, chain->table, add,
-		    bridge, program, chain->table, add, bridge,
-		    needs->inbound
-			? ""
-			: "-m conntrack --ctstate ESTABLISHED,RELATED,DNAT ");
+		suggest_iptables(needs, chain, passes, program, warning);
 }
 
 /*
@@ -337,7 +414,7 @@ detect_firewalld(
 {
 	static const char *const chains[] = {"filter_FORWARD_ZONES",
 	    "filter_FORWARD_IN_ZONES", "filter_FORWARD_POLICIES"};
-	const bool blocked = needs->blocked & 1u << NF_INET_FORWARD;
+	const bool blocked = lost_probes(needs, NF_INET_FORWARD);
 	const char *bridge = needs->bridge;
 	struct scan has;
 
@@ -398,8 +475,9 @@ find_hooks(struct hooks *hooks)
 {
 	static struct hooks known;
 	static bool complete;
+	const bool unchanged = nft_recheck_hooks();
 
-	if (nft_same_hooks() && complete)
+	if (unchanged && complete)
 		for (size_t i = 0; i < known.n; i++)
 			nft_get_chain(known.chains[i].family,
 			    known.chains[i].table, known.chains[i].name,
@@ -409,6 +487,28 @@ find_hooks(struct hooks *hooks)
 		    NULL, collect_hook, hooks);
 		known = *hooks;
 	}
+}
+
+/*
+ * Pods may pass a test of the origin, unless probes were lost. Even then they
+ * may reach this host at ports that the probes did not try.
+ */
+static bool
+may_pass_origin(const struct listing *listing, const struct foreign_rule *rule)
+{
+	return !listing->blocked ||
+	    (rule->ports && listing->hook->hook == NF_INET_LOCAL_IN);
+}
+
+/* A test of only the destination may be meant for packets between pods. */
+static bool
+may_match_between_pods(
+    const struct listing *listing, const struct foreign_rule *rule)
+{
+	if (listing->blocked || listing->hook->hook != NF_INET_FORWARD)
+		return false;
+	return rule->destination && rule->in == LINK_ANY &&
+	    rule->out == LINK_ANY;
 }
 
 /*
@@ -423,17 +523,10 @@ walk_rule(const struct nlmsghdr *hdr, void *arg)
 
 	if (!foreign_rule_parse(hdr, listing->bridge, &rule))
 		return;
-	/*
-	 * Pods may pass a test of the origin, unless probes were lost. Even
-	 * then they may reach this host at ports that the probes did not try.
-	 */
 	if (rule.origin && rule.in == LINK_ANY &&
-	    (!listing->blocked ||
-		(rule.ports && listing->hook->hook == NF_INET_LOCAL_IN)))
+	    may_pass_origin(listing, &rule))
 		rule.in = LINK_UNKNOWN;
-	/* A test of the destination may be meant for packets between pods. */
-	else if (rule.destination && !listing->blocked && rule.in == LINK_ANY &&
-	    rule.out == LINK_ANY && listing->hook->hook == NF_INET_FORWARD) {
+	else if (may_match_between_pods(listing, &rule)) {
 		rule.in = LINK_UNKNOWN;
 		rule.out = LINK_BRIDGE;
 	}
@@ -462,9 +555,8 @@ check_docker_dns(const struct foreign_chain *chain, struct reason *warning)
 	struct hooks none = {&(struct foreign_needs){0}};
 	char rule[200];
 
-	if (!(chain->drops || (passes & PASSES_DROPS_OTHERS)) ||
-	    (passes & (PASSES_OUTWARD | PASSES_DNS)) || !is_shell_safe(table) ||
-	    !is_shell_safe(name))
+	if (!drops_others(chain, passes) ||
+	    (passes & (PASSES_OUTWARD | PASSES_DNS)) || !has_safe_names(chain))
 		return;
 	snprintf(rule, sizeof(rule),
 	    "insert rule %s %.64s %.64s iifname \"" DOCKER_BRIDGE "\"", family,
@@ -491,7 +583,7 @@ check_nodes(const struct foreign_needs *needs,
 	const char *table = chain->table, *name = chain->name;
 	struct netlink_link uplink;
 
-	if (is_shell_safe(table) && is_shell_safe(name) &&
+	if (has_safe_names(chain) &&
 	    foreign_nodes_are_dropped(needs, chain, &uplink))
 		reason_set_detail(warning, CAUSE_SCOPE_FIREWALL,
 		    "%.64s of table %s %.64s\t%s\t%s\t"
@@ -501,8 +593,8 @@ check_nodes(const struct foreign_needs *needs,
 }
 
 /*
- * Sets *note if the chain would get a warning, were pods to fail its tests of
- * addresses. Without the health check, nothing shows whether they do.
+ * Sets *note if the chain deserves a warning when pods fail its tests of
+ * addresses. Only the health check could show whether pods fail these tests.
  */
 static void
 note_if_uncertain(const struct foreign_needs *needs,
@@ -537,7 +629,7 @@ foreign_rules_scan(
 	for (size_t i = 0; i < hooks.n; i++) {
 		const struct foreign_chain *chain = &hooks.chains[i];
 		const struct listing listing = {
-		    chain, needs->bridge, needs->blocked & 1u << chain->hook};
+		    chain, needs->bridge, lost_probes(needs, chain->hook)};
 
 		/* firewalld has the second table only while it reloads. */
 		if ((has_zones && strcmp(chain->table, "firewalld") == 0) ||

@@ -20,6 +20,9 @@
  */
 #define TABLES_FILE "/proc/self/net/ip_tables_names"
 #define TRIES 5 /* attempts if other programs change the same table */
+/* verdicts as a table stores them */
+#define STORED_DROP (-NF_DROP - 1)
+#define STORED_ACCEPT (-NF_ACCEPT - 1)
 
 /*
  * A table is a sequence of entries (struct ipt_entry). The chain of a hook
@@ -27,7 +30,7 @@
  * offset info.underflow[hook]. Each other chain begins with an entry whose
  * target is ERROR and has the chain's name. A rule that jumps to the chain
  * contains the offset of the entry after the ERROR one. A negative value there
- * is a verdict, stored as -NF_DROP - 1 and so on.
+ * is a verdict, such as STORED_DROP.
  */
 struct rule {
 	unsigned offset;
@@ -45,8 +48,14 @@ struct table {
 	bool all; /* true to remove all rules about the bridge */
 };
 
-/* "filter" must be first, because legacy.has[0] stands for it. */
-static const char *const tables[] = {"filter", "nat", "mangle"};
+enum removal {
+	REMOVAL_FAILED,
+	REMOVAL_NEEDLESS, /* the table has no rule to remove */
+	REMOVAL_DONE
+};
+
+#define FILTER 0 /* index of "filter" in "tables" */
+static const char *const tables[] = {[FILTER] = "filter", "nat", "mangle"};
 
 static struct {
 	int socket;
@@ -64,7 +73,9 @@ static bool is_jump(const struct table *, struct ipt_entry *, unsigned);
 static bool drops_by_default(const struct table *, unsigned);
 static bool names_bridge(const struct table *, const struct ipt_entry *);
 static bool has_only_output(const struct table *, const struct ipt_entry *);
-static bool rewrite_or_must_remove(const struct table *, const struct rule *);
+static bool must_remove(const struct table *, const struct rule *);
+static bool is_final_drop(const struct table *, const struct rule *);
+static void mark_rule(const struct table *, struct rule *);
 static bool read_table(struct table *, const char *);
 static bool list_rules(struct table *);
 static bool mark_rules(struct table *);
@@ -72,7 +83,7 @@ static unsigned new_offset_of(const struct table *, unsigned);
 static unsigned compact_rules(struct table *);
 static void restore_counters(const struct table *, struct xt_counters_info *);
 static bool write_table(struct table *);
-static int remove_from(const char *, const char *, bool);
+static enum removal remove_from(const char *, const char *, bool);
 static enum foreign_link link_of(const char *, bool, const char *);
 static void describe_rule(
     const struct table *, unsigned, struct foreign_rule *);
@@ -103,7 +114,7 @@ legacy_appeared(int fd)
 	if (legacy.socket != -1)
 		close(legacy.socket);
 	legacy.socket = fd;
-	legacy.has[0] = true;
+	legacy.has[FILTER] = true;
 }
 
 static struct ipt_entry *
@@ -184,7 +195,7 @@ drops_by_default(const struct table *table, unsigned hook)
 	const int *verdict =
 	    verdict_of(entry_at(table, table->info.underflow[hook]));
 
-	return verdict != NULL && *verdict == -NF_DROP - 1;
+	return verdict != NULL && *verdict == STORED_DROP;
 }
 
 static bool
@@ -210,38 +221,62 @@ has_only_output(const struct table *table, const struct ipt_entry *entry)
 
 /*
  * Returns true for a rule that Weave Net added to a chain of somebody else: a
- * jump to one of its own chains, or a rule that logs or drops the packets that
- * its own chains have not accepted. If the chain drops by default, changes that
- * dropping rule instead, and returns false.
+ * jump to one of its own chains, or a rule that logs the packets that its own
+ * chains have not accepted. With table->all, any forward or input rule about
+ * the bridge counts. is_final_drop() recognizes the remaining rule.
  */
 static bool
-rewrite_or_must_remove(const struct table *table, const struct rule *rule)
+must_remove(const struct table *table, const struct rule *rule)
 {
 	struct ipt_entry *entry = entry_at(table, rule->offset);
 	bool forward = is_in_hook(table, rule, NF_INET_FORWARD);
 	const struct rule *to;
-	int *verdict = verdict_of(entry);
+	const int *verdict = verdict_of(entry);
 
-	if (is_jump(table, entry, rule->offset))
-		return (to = find_rule(table, (unsigned)*verdict)) != NULL &&
-		    to->in_weave_chain;
+	if (is_jump(table, entry, rule->offset)) {
+		to = find_rule(table, (unsigned)*verdict);
+		return to != NULL && to->in_weave_chain;
+	}
 	if (table->all &&
 	    (forward || is_in_hook(table, rule, NF_INET_LOCAL_IN)))
 		return names_bridge(table, entry);
 	if (!forward || !has_only_output(table, entry))
 		return false;
-	if (verdict == NULL)
-		return strcmp(target_of(entry)->u.user.name, "NFLOG") == 0;
-	/* Only a DROP without further matches is that of Weave Net. */
-	if (entry->target_offset != sizeof(*entry) || *verdict != -NF_DROP - 1)
+	return verdict == NULL &&
+	    strcmp(target_of(entry)->u.user.name, "NFLOG") == 0;
+}
+
+/*
+ * Returns true for the rule with which Weave Net drops the packets that its own
+ * chains have not accepted. That DROP has no match but the output interface.
+ */
+static bool
+is_final_drop(const struct table *table, const struct rule *rule)
+{
+	struct ipt_entry *entry = entry_at(table, rule->offset);
+	const int *verdict = verdict_of(entry);
+	const bool has_matches = entry->target_offset != sizeof(*entry);
+
+	if (!is_in_hook(table, rule, NF_INET_FORWARD) ||
+	    !has_only_output(table, entry))
 		return false;
-	if (!drops_by_default(table, NF_INET_FORWARD))
-		return true;
-	/*
-	 * Turn Weave Net's final DROP into ACCEPT; see legacy_remove_weave().
-	 */
-	*verdict = -NF_ACCEPT - 1;
-	return false;
+	return !has_matches && verdict != NULL && *verdict == STORED_DROP;
+}
+
+/*
+ * Sets rule->gone if the rule must be removed. If the chain drops by default,
+ * Weave Net's final DROP becomes ACCEPT instead; see legacy_remove_weave().
+ */
+static void
+mark_rule(const struct table *table, struct rule *rule)
+{
+	rule->gone = rule->in_weave_chain || must_remove(table, rule);
+	if (rule->gone || !is_final_drop(table, rule))
+		return;
+	if (drops_by_default(table, NF_INET_FORWARD))
+		*verdict_of(entry_at(table, rule->offset)) = STORED_ACCEPT;
+	else
+		rule->gone = true;
 }
 
 /* Returns false with errno if the kernel refuses. */
@@ -307,9 +342,10 @@ mark_rules(struct table *table)
 		table->rules[i].in_weave_chain = weave;
 		found |= weave;
 	}
-	for (size_t i = 0; (found || table->all) && i < table->nrules; i++) {
-		table->rules[i].gone = table->rules[i].in_weave_chain ||
-		    rewrite_or_must_remove(table, &table->rules[i]);
+	if (!found && !table->all)
+		return false;
+	for (size_t i = 0; i < table->nrules; i++) {
+		mark_rule(table, &table->rules[i]);
 		marked |= table->rules[i].gone;
 	}
 	return marked;
@@ -422,21 +458,18 @@ write_table(struct table *table)
 	return done;
 }
 
-/*
- * Returns 1 if rules were removed, 0 if there were none, or -1 with errno on
- * failure.
- */
-static int
+/* Makes one attempt. Sets errno if the result is REMOVAL_FAILED. */
+static enum removal
 remove_from(const char *name, const char *bridge, bool all)
 {
 	struct table table = {.bridge = bridge, .all = all};
-	int result = -1;
+	enum removal result = REMOVAL_FAILED;
 
 	if (read_table(&table, name) && list_rules(&table)) {
 		if (!mark_rules(&table))
-			result = 0;
+			result = REMOVAL_NEEDLESS;
 		else if (write_table(&table))
-			result = 1;
+			result = REMOVAL_DONE;
 	}
 	free(table.rules);
 	free(table.entries);
@@ -447,25 +480,25 @@ bool
 legacy_remove_weave(const char *bridge, bool all)
 {
 	bool removed = false;
-	int result = 0;
+	enum removal result;
 
 	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
 		if (!legacy.has[i] || legacy.socket == -1)
 			continue;
-		for (int n = 0; n < TRIES; n++)
-			if ((result = remove_from(tables[i], bridge, all)) !=
-				-1 ||
-			    errno != EAGAIN)
+		for (int n = 0; n < TRIES; n++) {
+			result = remove_from(tables[i], bridge, all);
+			if (result != REMOVAL_FAILED || errno != EAGAIN)
 				break;
-		if (result == 1)
+		}
+		if (result == REMOVAL_DONE)
 			log_info("removed the rules of Weave Net from table %s "
 				 "of iptables-legacy",
 			    tables[i]);
-		else if (result == -1)
+		else if (result == REMOVAL_FAILED)
 			log_warn_errno("cannot remove the rules of Weave Net "
 				       "from table %s of iptables-legacy",
 			    tables[i]);
-		removed |= result == 1;
+		removed |= result == REMOVAL_DONE;
 	}
 	return removed;
 }
@@ -518,9 +551,9 @@ describe_rule(
 	if (verdict == NULL) {
 		if (strcmp(target_of(entry)->u.user.name, "REJECT") == 0)
 			rule->verdict = VERDICT_REJECT;
-	} else if (*verdict == -NF_ACCEPT - 1)
+	} else if (*verdict == STORED_ACCEPT)
 		rule->verdict = VERDICT_ACCEPT;
-	else if (*verdict == -NF_DROP - 1)
+	else if (*verdict == STORED_DROP)
 		rule->verdict = VERDICT_DROP;
 	else if (*verdict == XT_RETURN)
 		rule->verdict = VERDICT_RETURN;
@@ -558,7 +591,7 @@ legacy_scan(
 	    NFPROTO_IPV4, "filter", "FORWARD", .hook = NF_INET_FORWARD};
 	struct table table = {.bridge = needs->bridge};
 
-	if (!legacy.has[0] || legacy.socket == -1)
+	if (!legacy.has[FILTER] || legacy.socket == -1)
 		return false;
 	if (read_table(&table, chain.table) && list_rules(&table)) {
 		chain.drops = drops_by_default(&table, NF_INET_FORWARD);

@@ -73,7 +73,7 @@ static const struct {
 static struct {
 	struct mnl_socket *socket, *monitor;
 	bool usable;
-	bool same_hooks; /* see nft_same_hooks() */
+	bool same_hooks; /* see nft_recheck_hooks() */
 } nft;
 
 static void set_buffer(struct mnl_socket *, int, int, int);
@@ -87,6 +87,7 @@ static void name_features(
 static void change_cb(const struct nlmsghdr *, void *);
 static struct answer query(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
     const char *, visitor *, void *);
+static const char *comment_of(struct nftnl_set_elem *);
 static int report_element(struct nftnl_set_elem *, void *);
 static void time_cb(const struct nft_element *, void *);
 static void report_elements(const struct nlmsghdr *, void *);
@@ -340,7 +341,7 @@ nft_external_changes(const char *const *tables, size_t n, bool *lost)
 }
 
 bool
-nft_same_hooks(void)
+nft_recheck_hooks(void)
 {
 	char unread;
 	bool same = nft.same_hooks &&
@@ -360,13 +361,15 @@ query(uint16_t type, uint16_t flags, uint8_t family, const char *table,
 	    nftnl_nlmsg_build_hdr(buf, type, family, flags, 0);
 	struct answer answer = {found, arg};
 
-	if (nft.usable &&
-	    (table == NULL ||
-		mnl_attr_put_strz_check(
-		    hdr, sizeof(buf), NFTA_TABLE_NAME, table)) &&
-	    (name == NULL ||
-		mnl_attr_put_strz_check(hdr, sizeof(buf), attribute, name)))
-		transact(hdr, hdr->nlmsg_len, &answer);
+	if (!nft.usable)
+		return answer;
+	if (table != NULL &&
+	    !mnl_attr_put_strz_check(hdr, sizeof(buf), NFTA_TABLE_NAME, table))
+		return answer;
+	if (name != NULL &&
+	    !mnl_attr_put_strz_check(hdr, sizeof(buf), attribute, name))
+		return answer;
+	transact(hdr, hdr->nlmsg_len, &answer);
 	return answer;
 }
 
@@ -395,6 +398,21 @@ nft_dump(uint16_t type, uint8_t family, const char *table, const char *chain,
 	return answer.succeeded && !answer.interrupted;
 }
 
+/* Returns the element's comment, or NULL. */
+static const char *
+comment_of(struct nftnl_set_elem *elem)
+{
+	const size_t head = 2; /* user data begins with a type and a length */
+	uint32_t len;
+	const char *data =
+	    nftnl_set_elem_get(elem, NFTNL_SET_ELEM_USERDATA, &len);
+
+	if (data == NULL || len <= head || data[0] != NFT_COMMENT)
+		return NULL;
+	return memchr(data + head, '\0', len - head) != NULL ? data + head
+							     : NULL;
+}
+
 static int
 report_element(struct nftnl_set_elem *elem, void *arg)
 {
@@ -408,11 +426,7 @@ report_element(struct nftnl_set_elem *elem, void *arg)
 	if (data == NULL || len > sizeof(element.key.data))
 		return 0;
 	nft_key_add(&element.key, data, len);
-	/* User data has a byte for its type and one for its length. */
-	data = nftnl_set_elem_get(elem, NFTNL_SET_ELEM_USERDATA, &len);
-	if (data != NULL && len > 2 && data[0] == NFT_COMMENT &&
-	    memchr(data + 2, '\0', len - 2) != NULL)
-		element.comment = data + 2;
+	element.comment = comment_of(elem);
 	counter = nftnl_set_elem_get(elem, NFTNL_SET_ELEM_EXPR, &len);
 	if (counter != NULL &&
 	    strcmp(nftnl_expr_get_str(counter, NFTNL_EXPR_NAME), "counter") ==
@@ -475,14 +489,15 @@ nft_time_left(uint8_t family, const char *table, const char *set,
 	    nftnl_nlmsg_build_hdr(buf, NFT_MSG_GETSETELEM, family, 0, 0);
 	uint64_t left = 0;
 	struct element_visitor visit = {time_cb, &left};
-	struct nlattr *nests[3];
+	struct nlattr *nests[sizeof(path) / sizeof(path[0])];
+	const size_t depth = sizeof(nests) / sizeof(nests[0]);
 
 	mnl_attr_put_strz(hdr, NFTA_SET_ELEM_LIST_TABLE, table);
 	mnl_attr_put_strz(hdr, NFTA_SET_ELEM_LIST_SET, set);
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < depth; i++)
 		nests[i] = mnl_attr_nest_start(hdr, path[i]);
 	mnl_attr_put(hdr, NFTA_DATA_VALUE, key->len, key->data);
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < depth; i++)
 		mnl_attr_nest_end(hdr, nests[i]);
 	transact(
 	    hdr, hdr->nlmsg_len, &(struct answer){report_elements, &visit});
