@@ -55,14 +55,20 @@ static const struct type types[] = {
 };
 
 static bool check_alloc(struct nft_batch *, bool);
+static struct nlmsghdr *last_message(const struct nft_batch *);
 static bool finish_message(struct nft_batch *);
 static struct nlmsghdr *begin_message(struct nft_batch *, uint16_t, uint16_t);
 static void flush_elements(struct nft_batch *);
 static void put_named(struct nft_batch *, uint16_t, uint16_t, const char *);
+static const struct type *find_type(const char *, size_t);
 static bool read_type(const char **, struct type *);
 static bool describe_set(struct nftnl_set *, const char *, uint32_t);
+static bool has_pending(const struct nft_batch *, uint16_t, const char *);
+static bool begin_elements(struct nft_batch *, uint16_t, const char *);
 static struct nftnl_set_elem *new_element(
     struct nft_batch *, uint16_t, const char *, const struct nft_key *, bool);
+static void set_comment(
+    struct nft_batch *, struct nftnl_set_elem *, const char *);
 
 void
 nft_fail(struct nft_batch *batch, const char *what, const char *text)
@@ -81,6 +87,12 @@ check_alloc(struct nft_batch *batch, bool allocated)
 	return allocated;
 }
 
+static struct nlmsghdr *
+last_message(const struct nft_batch *batch)
+{
+	return (void *)(batch->messages + batch->last);
+}
+
 /*
  * Ends the last message and grows the buffer for the next. Returns false if the
  * transaction has failed.
@@ -94,16 +106,15 @@ finish_message(struct nft_batch *batch)
 	if (batch->failure.cause != CAUSE_NONE)
 		return false;
 	if (batch->messages != NULL) {
-		const struct nlmsghdr *last =
-		    (void *)(batch->messages + batch->last);
+		const struct nlmsghdr *last = last_message(batch);
 
 		batch->len = batch->last + last->nlmsg_len;
 	}
 	if (batch->capacity - batch->len >= MESSAGE_MAX)
 		return true;
 	capacity = 2 * batch->len + MESSAGE_MAX + MESSAGE_MAX / 8;
-	if (!check_alloc(
-		batch, (messages = realloc(batch->messages, capacity)) != NULL))
+	messages = realloc(batch->messages, capacity);
+	if (!check_alloc(batch, messages != NULL))
 		return false;
 	batch->messages = messages;
 	batch->capacity = capacity;
@@ -175,7 +186,7 @@ nft_commit(struct nft_batch *batch, struct reason *why)
 		done = true;
 	else {
 		/* The kernel confirms this after it has applied all changes. */
-		hdr = (void *)(batch->messages + batch->last);
+		hdr = last_message(batch);
 		hdr->nlmsg_flags |= NLM_F_ACK;
 		hdr = nftnl_batch_end(batch->messages + batch->len, 0);
 		done = nft_send(batch, batch->len + hdr->nlmsg_len, why);
@@ -224,8 +235,8 @@ nft_replace_owned_table(struct nft_batch *batch)
 {
 	nft_replace_table(batch);
 	if (batch->failure.cause == CAUSE_NONE)
-		mnl_attr_put_u32((void *)(batch->messages + batch->last),
-		    NFTA_TABLE_FLAGS, htonl(TABLE_OWNED));
+		mnl_attr_put_u32(
+		    last_message(batch), NFTA_TABLE_FLAGS, htonl(TABLE_OWNED));
 }
 
 bool
@@ -261,8 +272,7 @@ nft_add_hook(struct nft_batch *batch, const char *name, const char *type,
 	    batch, nftnl_chain_set_str(chain, NFTNL_CHAIN_TYPE, type) == 0);
 	nft_add_chain(batch, name);
 	if (batch->failure.cause == CAUSE_NONE)
-		nftnl_chain_nlmsg_build_payload(
-		    (void *)(batch->messages + batch->last), chain);
+		nftnl_chain_nlmsg_build_payload(last_message(batch), chain);
 	nftnl_chain_free(chain);
 	if (strcmp(type, "nat") == 0)
 		nft_record_features(batch, "nat hook");
@@ -290,7 +300,7 @@ nft_put_rule(struct nft_batch *batch, uint16_t type, uint16_t flags,
 		return;
 	put_named(batch, type, NFTA_RULE_CHAIN, chain);
 	if (batch->failure.cause == CAUSE_NONE) {
-		hdr = (void *)(batch->messages + batch->last);
+		hdr = last_message(batch);
 		hdr->nlmsg_flags |= flags;
 		nftnl_rule_nlmsg_build_payload(hdr, rule);
 	}
@@ -307,22 +317,27 @@ nft_delete_rule(struct nft_batch *batch, const char *chain, uint64_t handle)
 	nft_put_rule(batch, NFT_MSG_DELRULE, 0, chain, rule);
 }
 
+/* Returns the type with this name of "len" bytes, or NULL. */
+static const struct type *
+find_type(const char *name, size_t len)
+{
+	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+		if (strncmp(types[i].name, name, len) == 0 &&
+		    types[i].name[len] == '\0')
+			return &types[i];
+	return NULL;
+}
+
 /* Reads a type such as "ipv4_addr . inet_service", and advances *text. */
 static bool
 read_type(const char **text, struct type *type)
 {
-	const struct type *end = types + sizeof(types) / sizeof(types[0]);
-
 	*type = (struct type){0};
-	for (;; *text += 3) {
+	for (;; *text += strlen(" . ")) {
 		size_t len = strcspn(*text, " ");
-		const struct type *part = types;
+		const struct type *part = find_type(*text, len);
 
-		while (part < end &&
-		    (strncmp(part->name, *text, len) != 0 ||
-			part->name[len] != '\0'))
-			part++;
-		if (part == end)
+		if (part == NULL)
 			return false;
 		if (type->number == 0)
 			*type = *part;
@@ -349,7 +364,7 @@ describe_set(struct nftnl_set *set, const char *text, uint32_t flags)
 	nftnl_set_set_u32(set, NFTNL_SET_KEY_TYPE, key.number);
 	nftnl_set_set_u32(set, NFTNL_SET_KEY_LEN, key.len);
 	if (strncmp(text, " : ", 3) == 0) {
-		text += 3;
+		text += strlen(" : ");
 		if (!read_type(&text, &value))
 			return false;
 		nftnl_set_set_u32(set, NFTNL_SET_DATA_TYPE, value.number);
@@ -386,7 +401,7 @@ nft_add_set(struct nft_batch *batch, const char *name, const char *type,
 	put_named(batch, NFT_MSG_NEWSET, NFTA_SET_NAME, name);
 	nftnl_set_set_u32(set, NFTNL_SET_ID, ++batch->nsets);
 	if (batch->failure.cause == CAUSE_NONE) {
-		hdr = (void *)(batch->messages + batch->last);
+		hdr = last_message(batch);
 		hdr->nlmsg_flags |= NLM_F_CREATE;
 		nftnl_set_nlmsg_build_payload(hdr, set);
 	}
@@ -427,6 +442,37 @@ nft_ipv4(uint32_t addr)
 	return key;
 }
 
+/* Returns true if elements wait for a message of this type about this set. */
+static bool
+has_pending(const struct nft_batch *batch, uint16_t type, const char *name)
+{
+	return batch->elements != NULL && batch->elements_type == type &&
+	    strcmp(nftnl_set_get_str(batch->elements, NFTNL_SET_NAME), name) ==
+	    0;
+}
+
+/* Begins a list of pending elements. Returns false if there is no memory. */
+static bool
+begin_elements(struct nft_batch *batch, uint16_t type, const char *name)
+{
+	struct nftnl_set *set = nftnl_set_alloc();
+	bool named;
+
+	if (!check_alloc(batch, set != NULL))
+		return false;
+	named = nftnl_set_set_str(set, NFTNL_SET_NAME, name) == 0 &&
+	    nftnl_set_set_str(set, NFTNL_SET_TABLE, batch->table) == 0;
+	if (!check_alloc(batch, named)) {
+		nftnl_set_free(set);
+		return false;
+	}
+	if (strcmp(name, NFT_ANONYMOUS) == 0)
+		nftnl_set_set_u32(set, NFTNL_SET_ID, batch->nsets);
+	batch->elements = set;
+	batch->elements_type = type;
+	return true;
+}
+
 /*
  * Adds an element to those that wait for their message. The end of an interval
  * stays in the message that has its start, because the kernel checks them
@@ -436,36 +482,42 @@ static struct nftnl_set_elem *
 new_element(struct nft_batch *batch, uint16_t type, const char *name,
     const struct nft_key *key, bool end)
 {
-	struct nftnl_set *set = batch->elements;
+	const bool is_full = batch->nelements >= ELEMENTS_MAX && !end;
 	struct nftnl_set_elem *elem;
 
-	if (set == NULL || batch->elements_type != type ||
-	    (batch->nelements >= ELEMENTS_MAX && !end) ||
-	    strcmp(nftnl_set_get_str(set, NFTNL_SET_NAME), name) != 0) {
+	if (is_full || !has_pending(batch, type, name)) {
 		flush_elements(batch);
-		if (!check_alloc(batch, (set = nftnl_set_alloc()) != NULL))
+		if (!begin_elements(batch, type, name))
 			return NULL;
-		if (!check_alloc(batch,
-			nftnl_set_set_str(set, NFTNL_SET_NAME, name) == 0 &&
-			    nftnl_set_set_str(
-				set, NFTNL_SET_TABLE, batch->table) == 0)) {
-			nftnl_set_free(set);
-			return NULL;
-		}
-		if (strcmp(name, NFT_ANONYMOUS) == 0)
-			nftnl_set_set_u32(set, NFTNL_SET_ID, batch->nsets);
-		batch->elements = set;
-		batch->elements_type = type;
 	}
-	if (!check_alloc(batch, (elem = nftnl_set_elem_alloc()) != NULL))
+	elem = nftnl_set_elem_alloc();
+	if (!check_alloc(batch, elem != NULL))
 		return NULL;
 	nftnl_set_elem_set(elem, NFTNL_SET_ELEM_KEY, key->data, key->len);
 	if (end)
 		nftnl_set_elem_set_u32(
 		    elem, NFTNL_SET_ELEM_FLAGS, NFT_SET_ELEM_INTERVAL_END);
-	nftnl_set_elem_add(set, elem);
+	nftnl_set_elem_add(batch->elements, elem);
 	batch->nelements++;
 	return elem;
+}
+
+static void
+set_comment(
+    struct nft_batch *batch, struct nftnl_set_elem *elem, const char *text)
+{
+	struct user_data {
+		uint8_t type, len;
+		char text[NAME_MAX_LEN + 1];
+	} data = {NFT_COMMENT};
+	uint32_t size;
+
+	strlcpy(data.text, text, sizeof(data.text));
+	data.len = (uint8_t)(strlen(data.text) + 1);
+	size = offsetof(struct user_data, text) + data.len;
+	check_alloc(batch,
+	    nftnl_set_elem_set(elem, NFTNL_SET_ELEM_USERDATA, &data, size) ==
+		0);
 }
 
 void
@@ -474,8 +526,6 @@ nft_add_element(
 {
 	struct nftnl_set_elem *elem =
 	    new_element(batch, NFT_MSG_NEWSETELEM, set, &element->key, false);
-	/* user data: a byte for the type, one for the length, and the text */
-	char comment[2 + NAME_MAX_LEN + 1] = {NFT_COMMENT};
 
 	if (elem == NULL)
 		return;
@@ -496,16 +546,8 @@ nft_add_element(
 	if (element->value != NULL)
 		nftnl_set_elem_set(elem, NFTNL_SET_ELEM_DATA, element->value,
 		    sizeof(*element->value));
-	if (element->comment != NULL) {
-		uint32_t len;
-
-		strlcpy(comment + 2, element->comment, sizeof(comment) - 2);
-		len = (uint32_t)strlen(comment + 2) + 1;
-		comment[1] = (char)len;
-		check_alloc(batch,
-		    nftnl_set_elem_set(
-			elem, NFTNL_SET_ELEM_USERDATA, comment, 2 + len) == 0);
-	}
+	if (element->comment != NULL)
+		set_comment(batch, elem, element->comment);
 }
 
 /*
@@ -519,6 +561,7 @@ nft_add_range(struct nft_batch *batch, const char *set,
 	struct nft_key end = *last;
 
 	new_element(batch, NFT_MSG_NEWSETELEM, set, first, false);
+	/* Add 1 to the big-endian number, with carry. */
 	for (uint32_t i = end.len; i-- > 0;)
 		if (++end.data[i] != 0) {
 			new_element(batch, NFT_MSG_NEWSETELEM, set, &end, true);

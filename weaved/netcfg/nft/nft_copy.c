@@ -14,6 +14,8 @@
 #include <linux/netfilter/nfnetlink.h>
 
 #define BIT(attribute) (1u << (attribute))
+#define ATTRIBUTES 32 /* bits in an entry of copied_attributes */
+#define TIMEOUT_MIN_MS 20 /* less than a jiffy would mean "never expires" */
 
 struct set {
 	char name[32];
@@ -96,11 +98,12 @@ send_back(const struct nlmsghdr *from, void *arg)
 	struct nlmsghdr *to;
 
 	if (type > NFT_MSG_NEWSETELEM || attr == NULL ||
-	    strcmp(mnl_attr_get_str(attr), copy->batch.table) != 0 ||
-	    (to = nft_put(&copy->batch, type, NLM_F_CREATE | NLM_F_APPEND)) ==
-		NULL)
+	    strcmp(mnl_attr_get_str(attr), copy->batch.table) != 0)
 		return;
-	for (uint16_t i = 0; i < 32; i++)
+	to = nft_put(&copy->batch, type, NLM_F_CREATE | NLM_F_APPEND);
+	if (to == NULL)
+		return;
+	for (uint16_t i = 0; i < ATTRIBUTES; i++)
 		if ((copied_attributes[type] & BIT(i)) &&
 		    (attr = attribute(from, i)) != NULL)
 			mnl_attr_put(to, attr->nla_type,
@@ -127,13 +130,13 @@ keep_bound(const struct nft_element *element, void *arg)
 /*
  * Copies an element, with its remaining time as its timeout: an update can give
  * it more time than its first timeout, which the kernel would refuse. Uses at
- * least 20 ms, because less than a jiffy would mean "never expires".
+ * least TIMEOUT_MIN_MS.
  */
 static void
 copy_fresh(const struct nft_element *element, void *arg)
 {
 	struct copy *copy = arg;
-	const uint64_t ms = MAX(element->expires, 20);
+	const uint64_t ms = MAX(element->expires, TIMEOUT_MIN_MS);
 
 	nft_add_element(&copy->batch, copy->set,
 	    &(struct nft_element){element->key, .expires = ms, .timeout = ms});

@@ -17,6 +17,8 @@
 #define ORIGINAL (1 + IP_CT_DIR_ORIGINAL)
 #define REPLY (1 + IP_CT_DIR_REPLY)
 
+static bool parse_numbers(const struct field *, char *, struct nft_key *);
+
 const struct field nft_fields[] = {
     {"iif", META, NFT_META_IIF, 0, 4, NATIVE},
     {"oif", META, NFT_META_OIF, 0, 4, NATIVE},
@@ -121,12 +123,34 @@ nft_parse_number(const char *text, uint64_t *number)
 	return text[0] >= '0' && text[0] <= '9' && *end == '\0';
 }
 
+/*
+ * Parses a number, or flags that are joined by commas. Returns false if the
+ * result does not fit in the field. Only the form NUMBER is big-endian.
+ */
+static bool
+parse_numbers(const struct field *field, char *text, struct nft_key *value)
+{
+	const char *separators = field->form == FLAGS ? "," : "";
+	uint64_t number = 0, part;
+	uint32_t native;
+
+	while (text != NULL) {
+		if (!nft_parse_number(strsep(&text, separators), &part))
+			return false;
+		number |= part;
+	}
+	native = (uint32_t)number;
+	for (uint32_t i = field->len; i-- > 0; number >>= 8)
+		value->data[i] = (uint8_t)number;
+	if (field->form != NUMBER)
+		memcpy(value->data, &native, sizeof(native));
+	return number == 0;
+}
+
 bool
 nft_parse_value(const struct field *field, char *text, struct nft_key *value)
 {
 	size_t len = strlen(text);
-	uint64_t number = 0, part;
-	uint32_t native;
 
 	*value = (struct nft_key){.len = field->len};
 	if (field->form == NAME) {
@@ -141,16 +165,5 @@ nft_parse_value(const struct field *field, char *text, struct nft_key *value)
 	if (field->form == ADDRESS)
 		return inet_pton(field->len == 4 ? AF_INET : AF_INET6, text,
 			   value->data) == 1;
-	while (text != NULL) {
-		if (!nft_parse_number(
-			strsep(&text, field->form == FLAGS ? "," : ""), &part))
-			return false;
-		number |= part;
-	}
-	native = (uint32_t)number;
-	for (uint32_t i = field->len; i-- > 0; number >>= 8)
-		value->data[i] = (uint8_t)number;
-	if (field->form != NUMBER)
-		memcpy(value->data, &native, sizeof(native));
-	return number == 0;
+	return parse_numbers(field, text, value);
 }

@@ -29,6 +29,9 @@
 #define PARTS_MAX 4 /* fields in one key */
 #define LIST_MAX 16 /* values between "{" and "}" */
 #define REGISTER NFT_REG32_00
+#define XT_REVISION 3 /* of xt_conntrack_mtinfo3 and xt_NFQ_info_v3 */
+#define MSS_OFFSET 2 /* of the value in the TCP option, bytes */
+#define MSS_LEN 2
 
 struct rule {
 	struct nft_batch *batch;
@@ -53,6 +56,7 @@ static bool take(struct rule *, const char *);
 static bool take_word(struct rule *, char[WORD_MAX]);
 static bool take_number(struct rule *, const char *, uint32_t *);
 static bool take_duration(struct rule *, uint64_t *);
+static bool take_raw_field(struct rule *, struct field *);
 static bool take_field(struct rule *, struct field *);
 static bool take_key(struct rule *, struct key *);
 static bool take_range(struct rule *, const struct field *, struct range *);
@@ -63,26 +67,34 @@ static void add_bitwise(struct rule *, const struct nft_key *, const uint8_t *);
 static void add_mask(struct rule *, const struct nft_key *);
 static void load_field(struct rule *, const struct field *, uint32_t);
 static void load_meta(struct rule *, uint32_t);
+static void require_network(struct rule *, uint16_t);
+static void require_transport(struct rule *, uint8_t);
 static void load_key(struct rule *, const struct key *);
 static struct nftnl_expr *add_lookup(struct rule *, const char *, bool);
 static bool lookup_map(struct rule *, uint32_t);
 static bool match_list(struct rule *, const struct field *, bool);
 static bool match_prefix(struct rule *, const struct field *, bool);
+static void note_protocol(struct rule *, const struct field *, const uint8_t *);
 static bool match_value(struct rule *, const struct field *, bool, bool);
 static bool set_bits(struct rule *, const struct field *);
 static bool keep_bits(struct rule *, const struct field *);
 static bool take_transform(struct rule *, const struct field *);
 static bool take_assignment(struct rule *, const struct field *);
+static bool next_word_has_slash(const struct rule *);
 static bool field_statement(struct rule *);
+static bool take_byte_rate(struct rule *, uint32_t *, uint32_t *);
+static bool take_packet_rate(struct rule *, uint32_t *, uint32_t *);
 static struct nftnl_expr *take_stateful(struct rule *);
 static bool update_statement(struct rule *);
 static bool match_states(struct rule *, uint16_t);
 static bool add_numbered_expr(struct rule *, const char *, uint16_t);
 static bool xt_queue(struct rule *);
+static struct nftnl_expr *add_verdict_expr(struct rule *, int);
+static bool add_verdict(struct rule *, int);
+static bool add_jump(struct rule *, int);
 static void load_value(struct rule *, const struct nft_key *, uint32_t);
 static bool snat(struct rule *, uint32_t);
 static bool clamp_mss(struct rule *);
-static bool add_verdict(struct rule *, int, bool);
 static bool statement(struct rule *);
 static void put_rule(struct nft_batch *, const char *, uint16_t, const char *,
     va_list) __attribute__((format(printf, 4, 0)));
@@ -145,9 +157,9 @@ take_duration(struct rule *rule, uint64_t *ms)
 	return unit != word;
 }
 
-/* Parses a named field, or a raw one such as "@th,OFFSET,LENGTH" in bits. */
+/* Parses a field such as "@th,OFFSET,LENGTH", with both numbers in bits. */
 static bool
-take_field(struct rule *rule, struct field *field)
+take_raw_field(struct rule *rule, struct field *field)
 {
 	static const char *const headers[] = {[NFT_PAYLOAD_LL_HEADER] = "@ll,",
 	    [NFT_PAYLOAD_NETWORK_HEADER] = "@nh,",
@@ -155,23 +167,33 @@ take_field(struct rule *rule, struct field *field)
 	char word[WORD_MAX], *end;
 	unsigned long at, len;
 
+	for (uint32_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
+		const size_t prefix = strlen(headers[i]);
+
+		if (strncmp(rule->rest, headers[i], prefix) != 0 ||
+		    !take_word(rule, word))
+			continue;
+		at = strtoul(word + prefix, &end, 10);
+		len = *end == ',' ? strtoul(end + 1, &end, 10) : 0;
+		*field = (struct field){
+		    "", PACKET, i, (uint32_t)at / 8, (uint32_t)len / 8};
+		if (*end != '\0' || at % 8 != 0 || len % 8 != 0)
+			return false;
+		return len > 0 && len / 8 <= VALUE_MAX;
+	}
+	return false;
+}
+
+/* Parses a named or a raw field. */
+static bool
+take_field(struct rule *rule, struct field *field)
+{
 	for (size_t i = 0; i < nft_nfields; i++)
 		if (take(rule, nft_fields[i].name)) {
 			*field = nft_fields[i];
 			return true;
 		}
-	for (uint32_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
-		if (strncmp(rule->rest, headers[i], 4) != 0 ||
-		    !take_word(rule, word))
-			continue;
-		at = strtoul(word + 4, &end, 10);
-		len = *end == ',' ? strtoul(end + 1, &end, 10) : 0;
-		*field = (struct field){
-		    "", PACKET, i, (uint32_t)at / 8, (uint32_t)len / 8};
-		return *end == '\0' && at % 8 == 0 && len % 8 == 0 && len > 0 &&
-		    len / 8 <= VALUE_MAX;
-	}
-	return false;
+	return take_raw_field(rule, field);
 }
 
 /* Parses one field, or several that are joined by ".". */
@@ -313,6 +335,37 @@ load_meta(struct rule *rule, uint32_t key)
 	load_field(rule, &(struct field){.source = META, .key = key}, REGISTER);
 }
 
+/* Tests for this EtherType, unless it is 0 or the rule has tested for it. */
+static void
+require_network(struct rule *rule, uint16_t network)
+{
+	const uint16_t type = htons(network);
+	const uint8_t family =
+	    network == ETHERTYPE_IP ? NFPROTO_IPV4 : NFPROTO_IPV6;
+
+	if (network == 0 || network == rule->network)
+		return;
+	rule->network = network;
+	if (rule->batch->family == NFPROTO_BRIDGE) {
+		load_meta(rule, NFT_META_PROTOCOL);
+		add_compare(rule, NFT_CMP_EQ, &type, sizeof(type));
+	} else {
+		load_meta(rule, NFT_META_NFPROTO);
+		add_compare(rule, NFT_CMP_EQ, &family, sizeof(family));
+	}
+}
+
+/* Like require_network(), for a transport protocol. */
+static void
+require_transport(struct rule *rule, uint8_t transport)
+{
+	if (transport == 0 || transport == rule->transport)
+		return;
+	rule->transport = transport;
+	load_meta(rule, NFT_META_L4PROTO);
+	add_compare(rule, NFT_CMP_EQ, &transport, sizeof(transport));
+}
+
 /* Tests for the protocols that the key's fields imply, then loads the key. */
 static void
 load_key(struct rule *rule, const struct key *key)
@@ -320,29 +373,8 @@ load_key(struct rule *rule, const struct key *key)
 	uint32_t to = REGISTER;
 
 	for (size_t i = 0; i < key->n; i++) {
-		const struct field *field = &key->parts[i];
-		const uint16_t type = htons(field->network);
-		const uint8_t family = field->network == ETHERTYPE_IP
-		    ? NFPROTO_IPV4
-		    : NFPROTO_IPV6;
-
-		if (field->network != 0 && field->network != rule->network) {
-			rule->network = field->network;
-			if (rule->batch->family == NFPROTO_BRIDGE) {
-				load_meta(rule, NFT_META_PROTOCOL);
-				add_compare(
-				    rule, NFT_CMP_EQ, &type, sizeof(type));
-			} else {
-				load_meta(rule, NFT_META_NFPROTO);
-				add_compare(rule, NFT_CMP_EQ, &family, 1);
-			}
-		}
-		if (field->transport != 0 &&
-		    field->transport != rule->transport) {
-			rule->transport = field->transport;
-			load_meta(rule, NFT_META_L4PROTO);
-			add_compare(rule, NFT_CMP_EQ, &field->transport, 1);
-		}
+		require_network(rule, key->parts[i].network);
+		require_transport(rule, key->parts[i].transport);
 	}
 	for (size_t i = 0; i < key->n; i++) {
 		load_field(rule, &key->parts[i], to);
@@ -431,6 +463,21 @@ match_prefix(struct rule *rule, const struct field *field, bool negated)
 	return true;
 }
 
+/* Remembers a tested protocol, so that load_key() does not test it again. */
+static void
+note_protocol(
+    struct rule *rule, const struct field *field, const uint8_t *value)
+{
+	if (strcmp(field->name, "ether type") == 0 ||
+	    strcmp(field->name, "meta protocol") == 0)
+		rule->network = (uint16_t)(value[0] << 8 | value[1]);
+	else if (strcmp(field->name, "meta nfproto") == 0)
+		rule->network =
+		    value[0] == NFPROTO_IPV4 ? ETHERTYPE_IP : ETHERTYPE_IPV6;
+	else if (field->type != NULL && strcmp(field->type, "inet_proto") == 0)
+		rule->transport = value[0];
+}
+
 /*
  * Parses and matches a value or a range. "plain" is true if the rule has
  * neither a mask nor an operator; flags then match if any of them is set. A
@@ -458,19 +505,8 @@ match_value(
 	}
 	add_compare(
 	    rule, negated ? NFT_CMP_NEQ : NFT_CMP_EQ, value, field->len);
-	/*
-	 * Remember a tested protocol, so that load_key() does not repeat that.
-	 */
-	if (!plain)
-		return true;
-	if (strcmp(field->name, "ether type") == 0 ||
-	    strcmp(field->name, "meta protocol") == 0)
-		rule->network = (uint16_t)(value[0] << 8 | value[1]);
-	else if (strcmp(field->name, "meta nfproto") == 0)
-		rule->network =
-		    value[0] == NFPROTO_IPV4 ? ETHERTYPE_IP : ETHERTYPE_IPV6;
-	else if (field->type != NULL && strcmp(field->type, "inet_proto") == 0)
-		rule->transport = value[0];
+	if (plain)
+		note_protocol(rule, field, value);
 	return true;
 }
 
@@ -539,6 +575,12 @@ take_assignment(struct rule *rule, const struct field *field)
 	return field->source == META;
 }
 
+static bool
+next_word_has_slash(const struct rule *rule)
+{
+	return rule->rest[strcspn(rule->rest, "/ ")] == '/';
+}
+
 /* Parses a statement that begins with a field. */
 static bool
 field_statement(struct rule *rule)
@@ -560,7 +602,8 @@ field_statement(struct rule *rule)
 			return false;
 		plain = false;
 	}
-	if ((negated = take(rule, "!=")) || take(rule, "=="))
+	negated = take(rule, "!=");
+	if (negated || take(rule, "=="))
 		plain = false;
 	if (rule->rest[0] == '@' && take_word(rule, word)) {
 		add_lookup(rule, word + 1, negated);
@@ -570,10 +613,26 @@ field_statement(struct rule *rule)
 		return false;
 	if (take(rule, "{"))
 		return match_list(rule, field, negated);
-	if (field->form == ADDRESS &&
-	    rule->rest[strcspn(rule->rest, "/ ")] == '/')
+	if (field->form == ADDRESS && next_word_has_slash(rule))
 		return match_prefix(rule, field, negated);
 	return match_value(rule, field, negated, plain);
+}
+
+/* Parses "RATE bytes/second burst BURST bytes". */
+static bool
+take_byte_rate(struct rule *rule, uint32_t *rate, uint32_t *burst)
+{
+	return take_number(rule, "", rate) && take(rule, "bytes/second") &&
+	    take(rule, "burst") && take_number(rule, "", burst) &&
+	    take(rule, "bytes");
+}
+
+/* Parses "RATE/second burst BURST packets". */
+static bool
+take_packet_rate(struct rule *rule, uint32_t *rate, uint32_t *burst)
+{
+	return take_number(rule, "/second", rate) && take(rule, "burst") &&
+	    take_number(rule, "", burst) && take(rule, "packets");
 }
 
 /*
@@ -586,18 +645,18 @@ take_stateful(struct rule *rule)
 	const char *start = rule->rest;
 	struct nftnl_expr *expr;
 	uint32_t rate, burst;
-	bool over, bytes;
+	bool over, bytes, parsed;
 
 	if (take(rule, "counter"))
 		return new_expr("counter");
 	if (!take(rule, "limit rate"))
 		return NULL;
 	over = take(rule, "over");
+	/* Only a rate in bytes has a space after its number. */
 	bytes = rule->rest[strspn(rule->rest, "0123456789")] == ' ';
-	if (!take_number(rule, bytes ? "" : "/second", &rate) ||
-	    (bytes && !take(rule, "bytes/second")) || !take(rule, "burst") ||
-	    !take_number(rule, "", &burst) ||
-	    !take(rule, bytes ? "bytes" : "packets")) {
+	parsed = bytes ? take_byte_rate(rule, &rate, &burst)
+		       : take_packet_rate(rule, &rate, &burst);
+	if (!parsed) {
 		rule->rest = start;
 		return NULL;
 	}
@@ -655,7 +714,7 @@ match_states(struct rule *rule, uint16_t states)
 	info->match_flags = XT_CONNTRACK_STATE;
 	info->state_mask = states;
 	nftnl_expr_set_str(expr, NFTNL_EXPR_MT_NAME, "conntrack");
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_MT_REV, 3);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_MT_REV, XT_REVISION);
 	/* The expression now owns the memory. */
 	nftnl_expr_set(expr, NFTNL_EXPR_MT_INFO, info, size);
 	return true;
@@ -684,24 +743,40 @@ xt_queue(struct rule *rule)
 
 	if (!take_number(rule, "", &number) || (info = calloc(1, size)) == NULL)
 		return false;
-	*info = (struct xt_NFQ_info_v3){(uint16_t)number, 1};
+	*info = (struct xt_NFQ_info_v3){
+	    .queuenum = (uint16_t)number, .queues_total = 1};
 	nftnl_expr_set_str(expr, NFTNL_EXPR_TG_NAME, "NFQUEUE");
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_TG_REV, 3);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_TG_REV, XT_REVISION);
 	nftnl_expr_set(expr, NFTNL_EXPR_TG_INFO, info, size);
 	return true;
 }
 
-static bool
-add_verdict(struct rule *rule, int code, bool has_chain)
+static struct nftnl_expr *
+add_verdict_expr(struct rule *rule, int code)
 {
 	struct nftnl_expr *expr = add_expr(rule, "immediate");
-	char chain[WORD_MAX];
 
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, NFT_REG_VERDICT);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_VERDICT, (uint32_t)code);
-	return !has_chain ||
-	    (take_word(rule, chain) &&
-		nftnl_expr_set_str(expr, NFTNL_EXPR_IMM_CHAIN, chain) == 0);
+	return expr;
+}
+
+static bool
+add_verdict(struct rule *rule, int code)
+{
+	add_verdict_expr(rule, code);
+	return true;
+}
+
+/* Parses the chain that follows "jump" or "goto". */
+static bool
+add_jump(struct rule *rule, int code)
+{
+	struct nftnl_expr *expr = add_verdict_expr(rule, code);
+	char chain[WORD_MAX];
+
+	return take_word(rule, chain) &&
+	    nftnl_expr_set_str(expr, NFTNL_EXPR_IMM_CHAIN, chain) == 0;
 }
 
 static void
@@ -726,7 +801,8 @@ snat(struct rule *rule, uint32_t family)
 	if (!take_range(rule, &field, &address))
 		return false;
 	load_value(rule, &address.first, NFT_REG_1);
-	if ((has_ports = take(rule, ":"))) {
+	has_ports = take(rule, ":");
+	if (has_ports) {
 		if (!take_range(rule, &(struct field){.len = 2}, &ports))
 			return false;
 		load_value(rule, &ports.first, NFT_REG_2);
@@ -760,13 +836,13 @@ clamp_mss(struct rule *rule)
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_SREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_DREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_OP, NFT_BYTEORDER_HTON);
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_LEN, 2);
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_SIZE, 2);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_LEN, MSS_LEN);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_SIZE, MSS_LEN);
 	expr = add_expr(rule, "exthdr");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT);
 	nftnl_expr_set_u8(expr, NFTNL_EXPR_EXTHDR_TYPE, TCPOPT_MAXSEG);
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_OFFSET, 2);
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_LEN, 2);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_OFFSET, MSS_OFFSET);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_LEN, MSS_LEN);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_SREG, REGISTER);
 	return true;
 }
@@ -778,15 +854,15 @@ statement(struct rule *rule)
 	struct nftnl_expr *stateful;
 
 	if (take(rule, "accept"))
-		return add_verdict(rule, NF_ACCEPT, false);
+		return add_verdict(rule, NF_ACCEPT);
 	if (take(rule, "drop"))
-		return add_verdict(rule, NF_DROP, false);
+		return add_verdict(rule, NF_DROP);
 	if (take(rule, "return"))
-		return add_verdict(rule, NFT_RETURN, false);
+		return add_verdict(rule, NFT_RETURN);
 	if (take(rule, "jump"))
-		return add_verdict(rule, NFT_JUMP, true);
+		return add_jump(rule, NFT_JUMP);
 	if (take(rule, "goto"))
-		return add_verdict(rule, NFT_GOTO, true);
+		return add_jump(rule, NFT_GOTO);
 	if (take(rule, "update"))
 		return update_statement(rule);
 	if (take(rule, "xt ct state established,related"))
