@@ -28,6 +28,7 @@
 /* the largest datagram, in fragments for the smallest MTU */
 #define DATAGRAM_FRAMES 128
 #define DATAGRAM_BYTES (DATAGRAM_FRAMES * 576)
+#define CAP_DATAGRAMS 4 /* how far later fragments may exceed a budget */
 #define CUT_MAX 131072 /* refused datagrams that are remembered at a time */
 /* life of a debt, and of an entry for a refused datagram */
 #define SHORT_TIMEOUT "timeout 1s"
@@ -55,6 +56,18 @@
 /* type and length of the first option, and the MAC address in it */
 #define OPTION "@nh,512,16"
 #define OPTION_MAC "@nh,528,48"
+/* the MAC address in a DHCP request */
+#define DHCP_CHADDR "@th,288,48"
+/* the type of the header after the first extension header of IPv6 */
+#define SECOND_HEADER "@nh,320,8"
+/* fields of a fragment header that directly follows the IPv6 header */
+#define FRAGMENT_OFFSET "@nh,336,16 & 0xfff8"
+#define FRAGMENT_ID "@nh,352,32"
+/* the scope of an IPv6 multicast destination; 2 is link-local */
+#define GROUP_SCOPE "@nh,200,8 & 0x0f"
+/* like OPTION_MAC and OPTION, in a router solicitation */
+#define SOLICIT_OPTION_MAC "@nh,400,48"
+#define SOLICIT_OPTION "@nh,384,16"
 
 /* What a port may send of one kind of frames, in each protocol. */
 struct budget {
@@ -80,6 +93,8 @@ static void add_fragments(struct nft_batch *, const struct budget *);
 static void add_budget(struct nft_batch *, const struct budget *);
 static struct budget frame_budget(const char *, uint32_t);
 static void add_budgets(struct nft_batch *, const struct settings *);
+static void add_refuse_chain(struct nft_batch *);
+static void add_guarded_chain(struct nft_batch *);
 static void add_hook(struct nft_batch *);
 static void write_element(
     struct nft_batch *, const char *, const struct nft_element *, bool);
@@ -88,22 +103,25 @@ static void write_address(
 static void read_refused(const struct nft_element *, void *);
 static void read_claimed(const struct nft_element *, void *);
 
-/* The sets that netcfg fills, and those that the rules fill. */
-static const struct {
+struct set {
 	const char *name;
 	const char *type;
-} granted[] =
-    {
-	{"ports", "iface_index"},
-	{"macs", "iface_index . ether_addr"},
-	{"ipv4", "iface_index . ether_addr . ipv4_addr"},
-	{"ipv6", "iface_index . ether_addr . ipv6_addr"},
-},
-  recorded[] = {
-      {"refused", "iface_index . mark"},
-      {"noting", "iface_index"},
-      {"claimed4", "iface_index . ipv4_addr"},
-      {"claimed6", "iface_index . ipv6_addr"},
+};
+
+/* The sets that netcfg fills. */
+static const struct set granted[] = {
+    {"ports", "iface_index"},
+    {"macs", "iface_index . ether_addr"},
+    {"ipv4", "iface_index . ether_addr . ipv4_addr"},
+    {"ipv6", "iface_index . ether_addr . ipv6_addr"},
+};
+
+/* The sets that the rules fill. */
+static const struct set recorded[] = {
+    {"refused", "iface_index . mark"},
+    {"noting", "iface_index"},
+    {"claimed4", "iface_index . ipv4_addr"},
+    {"claimed6", "iface_index . ipv6_addr"},
 };
 
 /*
@@ -117,9 +135,9 @@ static const struct {
 } fragments[] = {
     {"ip frag-off & 0x3fff == 0x2000", "ip frag-off & 0x1fff != 0", "cut4",
 	"iface_index . ipv4_addr . inet_service", "iif . ip daddr . ip id"},
-    {"ip6 nexthdr 44 @nh,336,16 & 0xfff8 == 0",
-	"ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0", "cut6",
-	"iface_index . ipv4_addr", "iif . @nh,352,32"},
+    {"ip6 nexthdr 44 " FRAGMENT_OFFSET " == 0",
+	"ip6 nexthdr 44 " FRAGMENT_OFFSET " != 0", "cut6",
+	"iface_index . ipv4_addr", "iif . " FRAGMENT_ID},
 };
 
 const char *
@@ -169,7 +187,7 @@ add_ipv4(struct nft_batch *batch)
 	/* A DHCP client has no address yet; check its chaddr instead. */
 	nft_add_rule(batch, "from_ipv4",
 	    "ip saddr 0.0.0.0 ip frag-off & 0x3fff == 0 ip protocol 17 "
-	    "th sport 68 th dport 67 iif . @th,288,48 @macs accept");
+	    "th sport 68 th dport 67 iif . " DHCP_CHADDR " @macs accept");
 	add_claim_rule(batch, "from_ipv4", "", "claimed4", "ip saddr");
 	add_refusal(batch, "from_ipv4", "", CTL_REFUSED_ADDRESS);
 }
@@ -219,8 +237,8 @@ add_discovery(struct nft_batch *batch)
 	    CTL_REFUSED_NEIGHBOUR);
 	nft_add_rule(batch, chain, "icmpv6 type 133 ip6 length 8 accept");
 	nft_add_rule(batch, chain,
-	    "icmpv6 type 133 ip6 length 16 @nh,384,16 0x0101 "
-	    "iif . @nh,400,48 @macs accept");
+	    "icmpv6 type 133 ip6 length 16 " SOLICIT_OPTION " 0x0101 "
+	    "iif . " SOLICIT_OPTION_MAC " @macs accept");
 	nft_add_rule(batch, chain, "icmpv6 type != 133 ip6 length 24 accept");
 	nft_add_rule(batch, chain,
 	    "icmpv6 type 135 ip6 length 32 " OPTION " 0x0101 iif . " OPTION_MAC
@@ -244,17 +262,17 @@ add_ipv6(struct nft_batch *batch)
 	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]);
 	    i++) {
 		snprintf(second, sizeof(second),
-		    "ip6 nexthdr { 0, 43, 44, 60 } @nh,320,8 %d",
+		    "ip6 nexthdr { 0, 43, 44, 60 } " SECOND_HEADER " %d",
 		    extensions[i]);
 		add_refusal(batch, chain, second, CTL_REFUSED_PROTOCOL);
 	}
 	/* A fragment other than the first has no header of ICMPv6. */
 	nft_add_rule(batch, chain,
-	    "ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0 " OWN_IPV6 " accept");
+	    "ip6 nexthdr 44 " FRAGMENT_OFFSET " != 0 " OWN_IPV6 " accept");
 	/* Router advertisement and redirect. */
 	add_refusal(
 	    batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
-	/* MLD reports count whichever link-local address they have, if any. */
+	/* Accept MLD reports from any link-local or unspecified address. */
 	nft_add_rule(batch, chain, "ip6 saddr :: " GUARD_MLD_REPORT " accept");
 	nft_add_rule(
 	    batch, chain, "ip6 saddr fe80::/10 " GUARD_MLD_REPORT " accept");
@@ -329,7 +347,7 @@ add_fragments(struct nft_batch *batch, const struct budget *budget)
 	}
 	snprintf(action, sizeof(action), "meta mark set %d goto refuse",
 	    budget->kind);
-	add_limits(batch, budget, chain, "_cap", 4, action);
+	add_limits(batch, budget, chain, "_cap", CAP_DATAGRAMS, action);
 	snprintf(action, sizeof(action),
 	    "update @%s_debt { iif . ether type " SHORT_TIMEOUT " }",
 	    budget->name);
@@ -406,9 +424,46 @@ add_budgets(struct nft_batch *batch, const struct settings *set)
 		nft_add_rule(batch, "budgets",
 		    "ip daddr 224.0.0.0/4 ip daddr != 224.0.0.0/24 goto multicast");
 		nft_add_rule(batch, "budgets",
-		    "ip6 daddr ff00::/8 @nh,200,8 & 0x0f == 3-15 goto multicast");
+		    "ip6 daddr ff00::/8 " GROUP_SCOPE
+		    " == 3-15 goto multicast");
 	}
 	nft_add_rule(batch, "budgets", "goto broadcasts");
+}
+
+static void
+add_refuse_chain(struct nft_batch *batch)
+{
+	nft_add_chain(batch, "refuse");
+	nft_add_rule(batch, "refuse",
+	    "ip protocol igmp update @" GUARD_LOST
+	    " { meta protocol counter }");
+	nft_add_rule(batch, "refuse",
+	    GUARD_MLD_REPORT " update @" GUARD_LOST
+			     " { meta protocol counter }");
+	nft_add_rule(batch, "refuse",
+	    "update @refused { iif . meta mark " RECORD_TIMEOUT " counter }");
+	nft_add_rule(batch, "refuse", "drop");
+}
+
+static void
+add_guarded_chain(struct nft_batch *batch)
+{
+	nft_add_chain(batch, "guarded");
+	add_refusal(
+	    batch, "guarded", "iif . ether saddr != @macs", CTL_REFUSED_MAC);
+	/*
+	 * Refuse other EtherTypes first, because each would get its own budget.
+	 */
+	add_refusal(batch, "guarded", "ether type != { ip, arp, ip6 }",
+	    CTL_REFUSED_PROTOCOL);
+	/* 01:80:c2:00:00:0X is for bridges; see port_pin(). */
+	add_refusal(batch, "guarded",
+	    "ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00",
+	    CTL_REFUSED_PROTOCOL);
+	nft_add_rule(batch, "guarded", TO_MULTICAST " jump budgets");
+	nft_add_rule(batch, "guarded", "ether type ip goto from_ipv4");
+	nft_add_rule(batch, "guarded", "ether type arp goto from_arp");
+	nft_add_rule(batch, "guarded", "goto from_ipv6");
 }
 
 static void
@@ -437,37 +492,13 @@ guard_table_make(struct nft_batch *batch, const struct settings *set)
 		nft_add_set(batch, recorded[i].name, recorded[i].type,
 		    NFT_SET_EVAL | NFT_SET_TIMEOUT, RECORDS_MAX);
 	nft_add_set(batch, GUARD_LOST, "ether_type", NFT_SET_EVAL, 2);
-	nft_add_chain(batch, "refuse");
-	nft_add_rule(batch, "refuse",
-	    "ip protocol igmp update @" GUARD_LOST
-	    " { meta protocol counter }");
-	nft_add_rule(batch, "refuse",
-	    GUARD_MLD_REPORT " update @" GUARD_LOST
-			     " { meta protocol counter }");
-	nft_add_rule(batch, "refuse",
-	    "update @refused { iif . meta mark " RECORD_TIMEOUT " counter }");
-	nft_add_rule(batch, "refuse", "drop");
+	add_refuse_chain(batch);
 	add_ipv4(batch);
 	add_arp(batch);
 	add_discovery(batch);
 	add_ipv6(batch);
 	add_budgets(batch, set);
-	nft_add_chain(batch, "guarded");
-	add_refusal(
-	    batch, "guarded", "iif . ether saddr != @macs", CTL_REFUSED_MAC);
-	/*
-	 * Refuse other EtherTypes first, because each would get its own budget.
-	 */
-	add_refusal(batch, "guarded", "ether type != { ip, arp, ip6 }",
-	    CTL_REFUSED_PROTOCOL);
-	/* 01:80:c2:00:00:0X is for bridges; see port_pin(). */
-	add_refusal(batch, "guarded",
-	    "ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00",
-	    CTL_REFUSED_PROTOCOL);
-	nft_add_rule(batch, "guarded", TO_MULTICAST " jump budgets");
-	nft_add_rule(batch, "guarded", "ether type ip goto from_ipv4");
-	nft_add_rule(batch, "guarded", "ether type arp goto from_arp");
-	nft_add_rule(batch, "guarded", "goto from_ipv6");
+	add_guarded_chain(batch);
 	add_hook(batch);
 }
 
@@ -527,11 +558,14 @@ static void
 read_refused(const struct nft_element *element, void *arg)
 {
 	const struct guard_table_ops *ops = arg;
-	uint32_t key[2];
+	struct {
+		int index;
+		uint32_t kind;
+	} key;
 
-	memcpy(key, element->key.data, sizeof(key));
-	if (key[1] < GUARD_REFUSALS)
-		ops->refused((int)key[0], key[1], element->packets);
+	memcpy(&key, element->key.data, sizeof(key));
+	if (key.kind < GUARD_REFUSALS)
+		ops->refused(key.index, key.kind, element->packets);
 }
 
 static void
