@@ -1,3 +1,4 @@
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -23,6 +24,12 @@ static const struct sum {
 	bool client, server;
 } sums[] = {{"excess", true, true}, {"excess_from", true, false},
     {"excess_to", false, true}};
+
+/* The end of a set's key. The kernel pads each part to 4 bytes. */
+struct key_tail {
+	uint8_t protocol, pad1[3];
+	uint16_t port, pad2;
+};
 
 struct listener {
 	void (*found)(const struct policy_denied *);
@@ -92,21 +99,20 @@ report(const struct nft_element *element, void *arg)
 {
 	const struct listener *listener = arg;
 	struct policy_denied denied = {.packets = element->packets};
-	/*
-	 * The key is client . server . protocol . port; the last two take 4
-	 * bytes each.
-	 */
-	const size_t len = (element->key.len - 8) / 2;
-	const uint8_t *key = element->key.data, *rest;
+	/* The key has the client's and the server's address, then the tail. */
+	struct key_tail tail;
+	const size_t len = (element->key.len - sizeof(tail)) / 2;
+	const uint8_t *key = element->key.data;
 
-	if (len != 4 && len != 16)
+	if (len != sizeof(struct in_addr) && len != sizeof(struct in6_addr))
 		return;
 	denied.client = denied.server = ipaddr_from_ipv4(0);
-	memcpy(denied.client.bytes + 16 - len, key, len);
-	memcpy(denied.server.bytes + 16 - len, key + len, len);
-	rest = key + 2 * len;
-	denied.protocol = rest[0];
-	denied.port = (uint16_t)(rest[4] << 8 | rest[5]);
+	memcpy(denied.client.bytes + sizeof(struct ipaddr) - len, key, len);
+	memcpy(
+	    denied.server.bytes + sizeof(struct ipaddr) - len, key + len, len);
+	memcpy(&tail, key + 2 * len, sizeof(tail));
+	denied.protocol = tail.protocol;
+	denied.port = ntohs(tail.port);
 	if (element->expires / 1000 < listener->seconds)
 		denied.ago =
 		    listener->seconds - (uint32_t)(element->expires / 1000);

@@ -47,8 +47,11 @@
 #include <linux/netfilter/nfnetlink.h>
 
 #define NAME_SIZE 32
+#define FAMILIES 2 /* IPv4 and IPv6 */
+#define LOG_GROUPS 2 /* nflog groups, from DOMAIN_GROUP on */
 #define ADDRESSES_MAX 65536 /* elements in each set */
 #define PODS_MAX 4096
+#define TIMEOUT_MIN_MS 20 /* less than a jiffy would mean "never expires" */
 #define KEPT_MINUTES 7200 /* as long as conntrack keeps an idle connection */
 /* flags of a set that rules fill, and whose elements expire */
 #define DYNAMIC (NFT_SET_EVAL | NFT_SET_TIMEOUT)
@@ -69,6 +72,11 @@
 #define WAS_HELD "0x40"
 #define WAITED "0x6783" /* priority of a datagram that has been queued */
 #define FILL "fill_" /* prefix of the chains that fill the fresh sets */
+/* Fields of a struct fill, as offset and length in bits from the UDP header. */
+#define FILL_KEY "@th,64,128"
+#define FILL_BITS "@th,192,8"
+#define FILL_IPV6 "@th,224,128"
+#define FILL_IPV4 "@th,320,32"
 #define FILL_MARK 0x67830000u /* socket mark of a struct fill */
 #define FILL_PRIORITY (-500) /* before other programs can set that mark */
 #define LIFETIME_BITS_MAX 20 /* 2^20 s is more than any TTL and grace */
@@ -95,7 +103,13 @@ struct successor {
 
 static const struct {
 	const char *ip, *type, *suffix;
-} families[2] = {{"ip", "ipv4_addr", ""}, {"ip6", "ipv6_addr", "_6"}};
+} families[FAMILIES] = {{"ip", "ipv4_addr", ""}, {"ip6", "ipv6_addr", "_6"}};
+
+/* The sets of each pattern. */
+static const struct {
+	bool kept, ipv6;
+} pattern_sets[DOMAIN_SETS] = {
+    {false, false}, {false, true}, {true, false}, {true, true}};
 
 static const char *set_name(
     const struct domain_id *, const char *, bool, char[NAME_SIZE]);
@@ -135,7 +149,7 @@ write_limited(struct nft_batch *batch, const char *chain, const char *pod_field,
 	char set[NAME_SIZE];
 
 	nft_add_chain(batch, chain);
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < FAMILIES; i++) {
 		snprintf(
 		    set, sizeof(set), "%s_budget%s", chain, families[i].suffix);
 		nft_add_set(batch, set, families[i].type, DYNAMIC, PODS_MAX);
@@ -158,11 +172,11 @@ write_shared(struct nft_batch *batch, const char *queue)
 	write_limited(batch, "copies", "daddr",
 	    "update @" DOMAIN_FLOOD " " COUNT_PACKET " return");
 	/* In a hand-over, the old and the new daemon each have one group. */
-	for (int i = 0; i < 2; i++)
+	for (int i = 0; i < LOG_GROUPS; i++)
 		nft_add_rule(batch, "copies", "log group %d", DOMAIN_GROUP + i);
 	write_limited(batch, "hold", "saddr", "return");
 	nft_add_rule(batch, "hold", "ct label set " WAS_HELD);
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < FAMILIES; i++) {
 		const char *ip = families[i].ip;
 		char set[NAME_SIZE], type[64];
 
@@ -184,7 +198,7 @@ domain_probe(struct reason *why)
 	static const char *const queues[] = {"queue", "xt queue"};
 	struct nft_batch batch;
 
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < sizeof(queues) / sizeof(queues[0]); i++) {
 		nft_begin(&batch, NFPROTO_INET, "weaved-test-of-names");
 		nft_replace_table(&batch);
 		write_shared(&batch, queues[i]);
@@ -258,9 +272,9 @@ domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	nft_add_hook(
 	    batch, "filling", "filter", NF_INET_LOCAL_OUT, FILL_PRIORITY);
-	/* "@th,64,128" is the 16 bytes after the UDP header: the map's key. */
 	nft_add_rule(batch, "filling",
-	    "meta mark %u ip daddr 127.0.0.1 meta l4proto udp @th,64,128 vmap @fill",
+	    "meta mark %u ip daddr 127.0.0.1 meta l4proto udp " FILL_KEY
+	    " vmap @fill",
 	    FILL_MARK);
 	write_limited(batch, "follow", "saddr", "return");
 	nft_add_rule(batch, "follow", "meta priority set " WAITED " %s num %d",
@@ -272,7 +286,7 @@ domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 	    batch, "following", "iifname != \"%s\" accept", conf->bridge);
 	nft_add_rule(batch, "following",
 	    "meta priority " WAITED " meta priority set 0 accept");
-	for (int i = 0; i < 2; i++)
+	for (int i = 0; i < FAMILIES; i++)
 		nft_add_rule(batch, "following",
 		    "meta priority 0 %s saddr . %s daddr . th sport @holding%s goto follow",
 		    families[i].ip, families[i].ip, families[i].suffix);
@@ -280,9 +294,7 @@ domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 
 /*
  * Adds or removes a pattern's chain fill_ID, and its entry in the map "fill".
- * The chain has a rule for each lifetime. It reads a struct fill behind a UDP
- * header, and the offsets count bits from that header: 192 is "bits", 224 is
- * "addr", and 320 is the IPv4 part of "addr".
+ * The chain has a rule for each lifetime.
  */
 static void
 write_fill(
@@ -301,9 +313,9 @@ write_fill(
 	nft_add_chain(batch, chain);
 	for (int bits = 1; bits <= LIFETIME_BITS_MAX; bits++)
 		nft_add_rule(batch, chain,
-		    "@th,192,8 %d update @%s { %s timeout %ds } drop", bits,
+		    FILL_BITS " %d update @%s { %s timeout %ds } drop", bits,
 		    set_name(id, NFT_FRESH, ipv6, set),
-		    ipv6 ? "@th,224,128" : "@th,320,32", 1 << bits);
+		    ipv6 ? FILL_IPV6 : FILL_IPV4, 1 << bits);
 	/* A datagram gets here if the update has failed: the set is full. */
 	nft_add_rule(batch, chain, "update @" DOMAIN_FULL " " COUNT_PACKET);
 	nft_add_rule(batch, chain, "drop");
@@ -317,7 +329,8 @@ domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
 	char name[NAME_SIZE];
 
 	for (int i = 0; i < DOMAIN_SETS; i++) {
-		const bool kept = i / 2, ipv6 = i % 2;
+		const bool kept = pattern_sets[i].kept,
+			   ipv6 = pattern_sets[i].ipv6;
 
 		set_name(id, kept ? NFT_KEPT : NFT_FRESH, ipv6, name);
 		if (add)
@@ -330,16 +343,13 @@ domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
 	}
 }
 
-/*
- * Copies an element. A timeout of less than a jiffy would mean "never expires",
- * so use at least 20 ms.
- */
+/* Copies an element with its remaining time. */
 static void
 copy_element(const struct nft_element *element, void *arg)
 {
 	const struct successor *successor = arg;
 	struct nft_element copy = {
-	    element->key, .expires = MAX(element->expires, 20)};
+	    element->key, .expires = MAX(element->expires, TIMEOUT_MIN_MS)};
 
 	copy.timeout = copy.expires;
 	if (successor->kept)
@@ -357,7 +367,8 @@ domain_inherit(struct nft_batch *batch, const char *table,
 	char set[NAME_SIZE];
 
 	for (int i = 0; i < DOMAIN_SETS; i++) {
-		const bool kept = i / 2, ipv6 = i % 2;
+		const bool kept = pattern_sets[i].kept,
+			   ipv6 = pattern_sets[i].ipv6;
 		const char *prefix = kept ? NFT_KEPT : NFT_FRESH;
 		struct successor successor = {batch, kept, &counts[i]};
 
@@ -438,7 +449,7 @@ domain_write_learn(struct nft_batch *batch, const char *chain)
 	    "ct direction != original meta l4proto { tcp, udp } ct original proto-dst 53 jump " DOMAIN_CHAIN);
 	snprintf(open_chain, sizeof(open_chain), "%s_open", chain);
 	nft_add_chain(batch, open_chain);
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < FAMILIES; i++) {
 		snprintf(
 		    set, sizeof(set), "%s_open%s", chain, families[i].suffix);
 		snprintf(text, sizeof(text), "%s . inet_proto . inet_service",
@@ -532,16 +543,17 @@ send_fill(const struct domain_id *id, struct ipaddr addr, uint64_t ms)
 }
 
 /*
- * Adds each address by send_fill(), or else by a transaction. That is needed
- * only for the table of weaved 0.5, which has no fill chains, or if the
- * datagram cannot be sent. An update would also shorten a lifetime, so read
- * that first.
+ * Adds each address by send_fill(). A transaction is the fallback if the
+ * datagram cannot be sent, and for the table of weaved 0.5, which has no fill
+ * chains. Skips an address whose element lasts long enough, because an update
+ * would shorten its lifetime.
  */
 bool
 domain_admit(const char *table, const struct domain_id *id,
     const struct learned *learned, uint64_t ms)
 {
 	char set[NAME_SIZE];
+	const bool pods_have_ipv6 = child_settings()->ip6map.prefix.family != 0;
 	const bool has_fill_chain =
 	    nft_has_chain(NFPROTO_INET, table, set_name(id, FILL, false, set));
 	struct nft_batch batch;
@@ -555,18 +567,20 @@ domain_admit(const char *table, const struct domain_id *id,
 	nft_begin(&batch, NFPROTO_INET, table);
 	for (size_t i = 0; i < learned->naddrs; i++) {
 		const struct ipaddr *addr = &learned->addrs[i];
-		const size_t len = ipaddr_is_ipv4(*addr) ? 4 : 16;
+		const bool ipv6 = !ipaddr_is_ipv4(*addr);
+		const size_t len =
+		    ipv6 ? sizeof(struct in6_addr) : sizeof(struct in_addr);
 		struct nft_element element = {0};
 
-		nft_key_add(&element.key, addr->bytes + 16 - len, len);
-		set_name(id, NFT_FRESH, len == 16, set);
-		/* Skip what is unusable, lasts long enough, or was sent. */
-		if (!ipaddr_is_dialable(*addr) ||
-		    (len == 16 &&
-			child_settings()->ip6map.prefix.family == 0) ||
-		    nft_time_left(NFPROTO_INET, table, set, &element.key) >=
-			MAX(ms, 1) ||
-		    (has_fill_chain && send_fill(id, *addr, ms)))
+		nft_key_add(
+		    &element.key, addr->bytes + sizeof(*addr) - len, len);
+		set_name(id, NFT_FRESH, ipv6, set);
+		if (!ipaddr_is_dialable(*addr) || (ipv6 && !pods_have_ipv6))
+			continue;
+		if (nft_time_left(NFPROTO_INET, table, set, &element.key) >=
+		    MAX(ms, 1))
+			continue;
+		if (has_fill_chain && send_fill(id, *addr, ms))
 			continue;
 		/*
 		 * Add, delete, add: the element may expire at any moment, and

@@ -58,6 +58,7 @@ static size_t npatterns;
 static void set_socket(int);
 static void notify_parent(void);
 static void add_pattern(const struct domain_id *);
+static void copy_patterns(const struct mirror *);
 static void send_patterns(void);
 static struct nlmsghdr *begin_request(uint16_t);
 static void bind_queue(void);
@@ -66,6 +67,7 @@ static void handle_learned(void *, struct imsg *);
 static void handle_held(void *, struct imsg *);
 static void handle_bound(void *, struct imsg *);
 static void handle_lost(void *, struct imsg *);
+static void check_socket(struct finding_slot *, uint64_t);
 static void collect_findings(struct finding_slot *, const char *);
 
 static const struct dispatch_entry table[] = {
@@ -115,6 +117,16 @@ add_pattern(const struct domain_id *id)
 	*pattern = (struct domain_pattern){*id};
 }
 
+static void
+copy_patterns(const struct mirror *mirror)
+{
+	for (size_t i = 0; npatterns < mirror->domains; i++)
+		if (mirror->sets[i].kind == POLICY_DOMAIN) {
+			add_pattern(&mirror->sets[i].domain.id);
+			patterns[npatterns - 1] = mirror->sets[i].domain;
+		}
+}
+
 /* Sends the whole list in parts; an empty list is one empty part. */
 static void
 send_patterns(void)
@@ -147,11 +159,8 @@ domains_changed(const struct mirror *mirror)
 	npatterns = 0;
 	if (mirror == NULL && ruleset_sync_table() != NULL)
 		domain_each(ruleset_sync_table(), add_pattern);
-	for (size_t i = 0; mirror != NULL && npatterns < mirror->domains; i++)
-		if (mirror->sets[i].kind == POLICY_DOMAIN) {
-			add_pattern(&mirror->sets[i].domain.id);
-			patterns[npatterns - 1] = mirror->sets[i].domain;
-		}
+	if (mirror != NULL)
+		copy_patterns(mirror);
 	if (nbefore != npatterns ||
 	    (nbefore > 0 &&
 		memcmp(before, patterns, nbefore * sizeof(*before)) != 0))
@@ -304,19 +313,11 @@ handle_lost(void *arg, struct imsg *imsg)
 	learner.lost_until = proc_now() + WARN_MS;
 }
 
-/*
- * Adds the findings about the table "live", and asks again for a socket or
- * queue that is missing. A recent overflow of the socket counts as one lost
- * answer, because the real number is unknown.
- */
+/* Adds a finding if the socket or the queue is missing, and asks again. */
 static void
-collect_findings(struct finding_slot *slot, const char *live)
+check_socket(struct finding_slot *slot, uint64_t now)
 {
-	const uint64_t now = proc_now(),
-		       lost = denied_count(NFPROTO_INET, live, DOMAIN_FLOOD) +
-	    (now < learner.lost_until);
 	struct reason why = {0};
-	char server[IPADDR_STRLEN];
 
 	if (learner.socket == -1 && now > learner.asked_at + TIMEOUT_MS) {
 		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
@@ -330,6 +331,21 @@ collect_findings(struct finding_slot *slot, const char *live)
 	finding_add(slot, &why);
 	if (learner.socket != -1 && !learner.bound)
 		bind_queue();
+}
+
+/* Adds the findings about the table "live". */
+static void
+collect_findings(struct finding_slot *slot, const char *live)
+{
+	const uint64_t now = proc_now();
+	uint64_t lost = denied_count(NFPROTO_INET, live, DOMAIN_FLOOD);
+	struct reason why = {0};
+	char server[IPADDR_STRLEN];
+
+	/* The size of a socket overflow is unknown, so count one answer. */
+	if (now < learner.lost_until)
+		lost++;
+	check_socket(slot, now);
 	if (child_settings()->npolicy_dns == 0)
 		finding_add(slot, REASON(DOMAINS_NO_SERVER));
 	else if (!child_settings()->guard)

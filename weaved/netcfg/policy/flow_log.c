@@ -53,6 +53,13 @@ static struct {
 	struct policy_flow_log part;
 } flow_log;
 
+/* Which ends of a connection are pods. */
+enum pod_ends {
+	BOTH_ARE_PODS,
+	SERVER_IS_POD,
+	CLIENT_IS_POD
+};
+
 /* Each set exists for both families, with a suffix to its name. */
 static const struct family {
 	const char *suffix, *ip, *type;
@@ -61,10 +68,14 @@ static const struct family {
 static const char *table_name(const char *, char[RULESET_TABLE_MAX]);
 static void add_set(struct nft_batch *, const char *, const struct family *,
     const char *, uint32_t);
+static void write_loser(
+    struct nft_batch *, const struct family *, const char *, enum pod_ends);
 static void write_family(
     struct nft_batch *, const struct family *, const char *);
 static void write_exempt(struct nft_batch *);
 static void skip_probes(struct nft_batch *);
+static void write_pods(struct nft_batch *);
+static void write_hooks(struct nft_batch *, const struct ruleset_conf *);
 static bool make_table(const struct ruleset_conf *);
 static void send_part(void);
 static bool is_unreported(const struct policy_denied *);
@@ -97,6 +108,28 @@ add_set(struct nft_batch *batch, const char *set, const struct family *family,
 	    rest != NULL ? rest : "");
 	nft_add_set(batch, name, rest != NULL ? type : family->type,
 	    NFT_SET_EVAL | NFT_SET_TIMEOUT, size);
+}
+
+/*
+ * Adds a rule that records the pods of a lost packet. The pod's address
+ * replaces that of an end that is not a pod. The protocol replaces the port.
+ */
+static void
+write_loser(struct nft_batch *batch, const struct family *family,
+    const char *range, enum pod_ends ends)
+{
+	const bool client_is_pod = ends != SERVER_IS_POD;
+	const bool server_is_pod = ends != CLIENT_IS_POD;
+	char client[32], server[32];
+
+	snprintf(client, sizeof(client), "ct original %s saddr", family->ip);
+	snprintf(server, sizeof(server), "ct reply %s saddr", family->ip);
+	nft_add_rule(batch, "lose",
+	    "%s %s %s %s %s %s update @losers%s "
+	    "{ %s . %s . meta l4proto . meta l4proto timeout 1m } accept",
+	    client, client_is_pod ? "==" : "!=", range, server,
+	    server_is_pod ? "==" : "!=", range, family->suffix,
+	    client_is_pod ? client : server, server_is_pod ? server : client);
 }
 
 /*
@@ -135,18 +168,9 @@ write_family(
 	    key, suffix, suffix, server);
 	nft_add_rule(batch, "full", "update @spare%s { %s timeout 1m } accept",
 	    suffix, key);
-	/*
-	 * Three rules: both ends are pods (0), only the server is (1), only the
-	 * client is (2). The pod's address replaces that of an end that is no
-	 * pod, and the protocol is repeated in place of the port.
-	 */
-	for (int i = 0; i < 3; i++)
-		nft_add_rule(batch, "lose",
-		    "%s %s %s %s %s %s update @losers%s "
-		    "{ %s . %s . meta l4proto . meta l4proto timeout 1m } accept",
-		    client, i == 1 ? "!=" : "==", range, server,
-		    i == 2 ? "!=" : "==", range, suffix,
-		    i == 1 ? server : client, i == 2 ? client : server);
+	write_loser(batch, family, range, BOTH_ARE_PODS);
+	write_loser(batch, family, range, SERVER_IS_POD);
+	write_loser(batch, family, range, CLIENT_IS_POD);
 	/* Without the incoming interface, recognize pods by their address. */
 	if (!ruleset_knows_iif())
 		nft_add_rule(
@@ -171,8 +195,8 @@ write_exempt(struct nft_batch *batch)
 }
 
 /*
- * Keeps doctor's probes out of the log. A reset for a closed socket has the
- * usual TTL, and no connection is known only by its reset.
+ * Keeps doctor's probes out of the log. The reset for a closed socket lacks the
+ * probes' TTL, so skip all resets; a real connection has other packets, too.
  */
 static void
 skip_probes(struct nft_batch *batch)
@@ -188,9 +212,41 @@ skip_probes(struct nft_batch *batch)
 }
 
 /*
- * The rules log the same addresses that policies evaluate. TCP counts only once
- * it is established, so that a port scan leaves no entries.
+ * Makes the chain "pods", which selects the packets to record. TCP counts only
+ * once it is established, so that a port scan leaves no entries.
  */
+static void
+write_pods(struct nft_batch *batch)
+{
+	nft_add_chain(batch, "pods");
+	nft_add_rule(batch, "pods", "ct direction != original accept");
+	nft_add_chain(batch, "exempt");
+	write_exempt(batch);
+	nft_add_rule(batch, "pods", "jump exempt");
+	skip_probes(batch);
+	nft_add_rule(
+	    batch, "pods", "meta l4proto tcp ct state established goto note");
+	nft_add_rule(batch, "pods",
+	    "meta l4proto { udp, sctp } ct state new,established goto note");
+}
+
+static void
+write_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
+{
+	nft_add_hook(
+	    batch, "passing", "filter", NF_INET_POST_ROUTING, PRIORITY);
+	nft_add_rule(
+	    batch, "passing", "oifname \"%s\" goto pods", conf->bridge);
+	if (ruleset_knows_iif())
+		nft_add_rule(
+		    batch, "passing", "iifname \"%s\" goto pods", conf->bridge);
+	nft_add_hook(batch, "arriving", "filter", NF_INET_LOCAL_IN,
+	    RULESET_PRIORITY_INPUT + 1);
+	nft_add_rule(
+	    batch, "arriving", "iifname \"%s\" goto pods", conf->bridge);
+}
+
+/* The rules log the same addresses that policies evaluate. */
 static bool
 make_table(const struct ruleset_conf *conf)
 {
@@ -206,27 +262,8 @@ make_table(const struct ruleset_conf *conf)
 	nft_add_chain(&batch, "note");
 	nft_add_chain(&batch, "full");
 	nft_add_chain(&batch, "lose");
-	nft_add_chain(&batch, "pods");
-	nft_add_rule(&batch, "pods", "ct direction != original accept");
-	nft_add_chain(&batch, "exempt");
-	write_exempt(&batch);
-	nft_add_rule(&batch, "pods", "jump exempt");
-	skip_probes(&batch);
-	nft_add_rule(
-	    &batch, "pods", "meta l4proto tcp ct state established goto note");
-	nft_add_rule(&batch, "pods",
-	    "meta l4proto { udp, sctp } ct state new,established goto note");
-	nft_add_hook(
-	    &batch, "passing", "filter", NF_INET_POST_ROUTING, PRIORITY);
-	nft_add_rule(
-	    &batch, "passing", "oifname \"%s\" goto pods", conf->bridge);
-	if (ruleset_knows_iif())
-		nft_add_rule(&batch, "passing", "iifname \"%s\" goto pods",
-		    conf->bridge);
-	nft_add_hook(&batch, "arriving", "filter", NF_INET_LOCAL_IN,
-	    RULESET_PRIORITY_INPUT + 1);
-	nft_add_rule(
-	    &batch, "arriving", "iifname \"%s\" goto pods", conf->bridge);
+	write_pods(&batch);
+	write_hooks(&batch, conf);
 
 	/*
 	 * An expired counter occupies a slot until the kernel has removed it.
@@ -340,7 +377,7 @@ flow_log_report(
 {
 	struct policy_flow_log_end end = {0};
 	char table[RULESET_TABLE_MAX];
-	uint64_t lost, now = proc_now();
+	uint64_t lost, newly_lost, now = proc_now();
 	bool exists;
 
 	table_name(conf->bridge, table);
@@ -355,8 +392,9 @@ flow_log_report(
 	send_part();
 	lost = exists ? denied_count(NFPROTO_INET, table, "lost") : 0;
 	/* A counter that has decreased has expired, and began again at 0. */
-	end.lost = report_losses(table,
-	    lost - (lost >= flow_log.lost_total ? flow_log.lost_total : 0));
+	newly_lost =
+	    lost >= flow_log.lost_total ? lost - flow_log.lost_total : lost;
+	end.lost = report_losses(table, newly_lost);
 	/*
 	 * The table was removed, or its elements have expired unread. The size
 	 * of that loss is unknown, so count one packet.

@@ -8,6 +8,8 @@
 static bool find_by_number(const void *, size_t, size_t, uint32_t, size_t *);
 static void *reserve(void *, size_t *, size_t, size_t, size_t);
 static uint64_t member_key(uint32_t, const struct policy_member *);
+static uint32_t range_first(uint64_t);
+static uint32_t range_last(uint64_t);
 static size_t find_key(const struct mirror_set *, uint64_t);
 static bool may_insert(const struct mirror_set *, uint64_t);
 static int add_set(struct mirror *, const struct policy_set *);
@@ -16,10 +18,13 @@ static int add_members(
     struct mirror *, struct mirror_set *, const struct policy_members *);
 static int remove_members(
     struct mirror *, struct mirror_set *, const struct policy_members *);
+static bool member_fits(uint32_t, const struct policy_member *);
 static int change_members(struct mirror *, const struct policy_members *);
 static int add_ranges(struct mirror *, const struct policy_ranges *);
 static bool rule_is_valid(const struct mirror *, const struct policy_rule *);
 static void adjust_refs(struct mirror *, const struct policy_rule *, int);
+static bool rules_fit(const struct mirror *, const struct mirror_chain *,
+    const struct policy_rules *);
 static int add_rules(struct mirror *, const struct policy_rules *);
 static int remove_chain(struct mirror *, uint32_t);
 static bool is_chain_for(const struct mirror *, uint32_t, uint32_t);
@@ -107,6 +112,19 @@ mirror_member(const struct mirror_set *set, size_t i)
 	return member;
 }
 
+/* Returns the first address in the member_key() of a network. */
+static uint32_t
+range_first(uint64_t key)
+{
+	return (uint32_t)(key >> 32);
+}
+
+static uint32_t
+range_last(uint64_t key)
+{
+	return (uint32_t)key;
+}
+
 /* Returns the index of the first member that is not below this key. */
 static size_t
 find_key(const struct mirror_set *set, uint64_t wanted)
@@ -129,10 +147,9 @@ may_insert(const struct mirror_set *set, uint64_t wanted)
 
 	if (set->kind != POLICY_NETWORKS)
 		return i == set->n || set->members[i] != wanted;
-	return (i == set->n ||
-		   (uint32_t)wanted < (uint32_t)(set->members[i] >> 32)) &&
-	    (i == 0 ||
-		(uint32_t)set->members[i - 1] < (uint32_t)(wanted >> 32));
+	if (i < set->n && range_last(wanted) >= range_first(set->members[i]))
+		return false;
+	return i == 0 || range_last(set->members[i - 1]) < range_first(wanted);
 }
 
 const struct mirror_set *
@@ -277,6 +294,16 @@ remove_members(struct mirror *mirror, struct mirror_set *set,
 	return 0;
 }
 
+/* Only networks have ranges, and only POLICY_ADDRESS_PORTS has ports. */
+static bool
+member_fits(uint32_t kind, const struct policy_member *member)
+{
+	if (kind != POLICY_NETWORKS && member->first != member->last)
+		return false;
+	return kind == POLICY_ADDRESS_PORTS ? member->port != 0
+					    : member->port == 0;
+}
+
 static int
 change_members(struct mirror *mirror, const struct policy_members *message)
 {
@@ -289,15 +316,9 @@ change_members(struct mirror *mirror, const struct policy_members *message)
 	set = &mirror->sets[i];
 	if (set->kind == POLICY_NETWORKS6 || set->kind == POLICY_DOMAIN)
 		return EINVAL;
-	for (i = 0; i < message->n; i++) {
-		const struct policy_member *member = &message->members[i];
-
-		/* Only networks have ranges; only address-ports have a port. */
-		if ((set->kind != POLICY_NETWORKS &&
-			member->first != member->last) ||
-		    (set->kind == POLICY_ADDRESS_PORTS) != (member->port != 0))
+	for (size_t j = 0; j < message->n; j++)
+		if (!member_fits(set->kind, &message->members[j]))
 			return EINVAL;
-	}
 	return message->gone ? remove_members(mirror, set, message)
 			     : add_members(mirror, set, message);
 }
@@ -368,10 +389,25 @@ adjust_refs(struct mirror *mirror, const struct policy_rule *rule, int n)
 	    rule->peers, rule->servers, rule->except, rule->domain};
 	size_t at;
 
-	for (size_t i = 0; i < 4; i++)
+	for (size_t i = 0; i < sizeof(sets) / sizeof(sets[0]); i++)
 		if (find_by_number(mirror->sets, mirror->nsets,
 			sizeof(*mirror->sets), sets[i], &at))
 			mirror->sets[at].refs += (size_t)n;
+}
+
+/* Returns true if the rules may be added. "chain" is NULL for a new chain. */
+static bool
+rules_fit(const struct mirror *mirror, const struct mirror_chain *chain,
+    const struct policy_rules *message)
+{
+	for (size_t i = 0; i < message->n; i++)
+		if (!rule_is_valid(mirror, &message->rules[i]))
+			return false;
+	if (message->tiered && !mirror->tiered)
+		return false;
+	return chain == NULL ||
+	    (chain->egress == message->egress &&
+		chain->tiered == message->tiered);
 }
 
 /* Appends rules to a chain, and makes the chain if it is new. */
@@ -385,13 +421,7 @@ add_rules(struct mirror *mirror, const struct policy_rules *message)
 
 	known = find_by_number(mirror->chains, mirror->nchains, sizeof(*chains),
 	    message->chain, &i);
-	for (size_t j = 0; j < message->n; j++)
-		if (!rule_is_valid(mirror, &message->rules[j]))
-			return EINVAL;
-	if ((message->tiered && !mirror->tiered) ||
-	    (known &&
-		(mirror->chains[i].egress != message->egress ||
-		    mirror->chains[i].tiered != message->tiered)))
+	if (!rules_fit(mirror, known ? &mirror->chains[i] : NULL, message))
 		return EINVAL;
 	if (mirror->rules + message->n > POLICY_TOTAL_RULES_MAX ||
 	    (!known && mirror->nchains == POLICY_CHAINS_MAX))

@@ -78,6 +78,7 @@ static void collect_port(void *, const struct netlink_link *);
 static const struct veth_port *find_port(const struct scan *, int);
 static void collect_address(void *, const struct ipnet *);
 static bool read_port(struct netlink *, struct scan *, struct veth_port *);
+static struct veth_port *last_of_sandbox(struct scan *, size_t, uint32_t);
 static void link_siblings(struct scan *);
 static void write_own(
     struct nft_batch *, const char *, const char *, const char *);
@@ -92,6 +93,8 @@ static void add_port_address(
     struct entry *, struct policy_pod, struct policy_pod);
 static void fill_entry(
     struct entry *, const struct veth_port *, ports_chains *);
+static void report_changes(
+    struct scan *, const struct scan *, ports_listener *);
 
 static void
 collect_port(void *arg, const struct netlink_link *link)
@@ -148,9 +151,10 @@ static bool
 read_port(struct netlink *netlink, struct scan *scan, struct veth_port *port)
 {
 	const struct veth_port *known = find_port(&table.last, port->index);
-	struct policy_port *reported = scan->port = &port->reported;
+	struct policy_port *reported = &port->reported;
 	struct port_label label;
 
+	scan->port = reported; /* for collect_address() */
 	if (link_cache_label(port->index, &label) == -1) {
 		if (known != NULL)
 			*reported = known->reported;
@@ -180,29 +184,63 @@ read_port(struct netlink *netlink, struct scan *scan, struct veth_port *port)
 	return true;
 }
 
+/* Returns the sandbox's last port among the first n, or NULL. */
+static struct veth_port *
+last_of_sandbox(struct scan *scan, size_t n, uint32_t sandbox)
+{
+	if (sandbox == 0)
+		return NULL;
+	for (size_t i = n; i-- > 0;)
+		if (scan->ports[i].reported.sandbox == sandbox)
+			return &scan->ports[i];
+	return NULL;
+}
+
 /* Links the ports that lead into the same sandbox to a ring. */
 static void
 link_siblings(struct scan *scan)
 {
 	/*
-	 * indexed by sandbox, modulo the array's size: 1 + the index of the
-	 * sandbox's last port
+	 * Where to search backwards from: the position after the last port that
+	 * used the slot. Sandboxes can share a slot.
 	 */
-	uint16_t last[POD_PORTS_MAX + 1] = {0};
+	uint16_t ends[POD_PORTS_MAX + 1] = {0};
 
 	for (size_t i = 0; i < scan->n; i++) {
-		const uint32_t sandbox = scan->ports[i].reported.sandbox;
-		uint16_t *slot = &last[sandbox % (POD_PORTS_MAX + 1)];
-		/* 1 + the index of the previous sibling, or 0 for none */
-		size_t j = sandbox == 0 ? 0 : *slot;
+		struct veth_port *port = &scan->ports[i];
+		const uint32_t sandbox = port->reported.sandbox;
+		uint16_t *end = &ends[sandbox % (POD_PORTS_MAX + 1)];
+		struct veth_port *previous =
+		    last_of_sandbox(scan, *end, sandbox);
 
-		/* Sandboxes can share a slot, so search backwards from it. */
-		while (j > 0 && scan->ports[j - 1].reported.sandbox != sandbox)
-			j--;
-		scan->ports[i].sibling = j > 0 ? scan->ports[j - 1].sibling : i;
-		if (j > 0)
-			scan->ports[j - 1].sibling = i;
-		*slot = (uint16_t)(i + 1);
+		port->sibling = i;
+		if (previous != NULL) {
+			port->sibling = previous->sibling;
+			previous->sibling = i;
+		}
+		*end = (uint16_t)(i + 1);
+	}
+}
+
+/* Reports the ports that have gone, and then the new and changed ones. */
+static void
+report_changes(
+    struct scan *before, const struct scan *scan, ports_listener *changed)
+{
+	const struct veth_port *known;
+
+	for (size_t i = 0; i < before->n; i++)
+		if (find_port(scan, before->ports[i].index) == NULL) {
+			before->ports[i].reported.gone = 1;
+			changed(&before->ports[i].reported, false);
+		}
+	for (size_t i = 0; i < scan->n; i++) {
+		const struct policy_port *reported = &scan->ports[i].reported;
+
+		known = find_port(before, scan->ports[i].index);
+		if (known == NULL ||
+		    memcmp(&known->reported, reported, sizeof(*reported)) != 0)
+			changed(reported, known == NULL && table.scanned);
 	}
 }
 
@@ -212,7 +250,6 @@ ports_scan(struct netlink *netlink, const struct ruleset_conf *conf,
 {
 	struct scan scan = {conf}, before = table.last;
 	struct netlink_link bridge;
-	const struct veth_port *known;
 	size_t n = 0;
 
 	if (netlink_get_link(netlink, conf->bridge, &bridge) == -1)
@@ -228,19 +265,7 @@ ports_scan(struct netlink *netlink, const struct ruleset_conf *conf,
 	scan.n = n;
 	link_siblings(&scan);
 	table.last = scan;
-	for (size_t i = 0; i < before.n; i++)
-		if (find_port(&scan, before.ports[i].index) == NULL) {
-			before.ports[i].reported.gone = 1;
-			changed(&before.ports[i].reported, false);
-		}
-	for (size_t i = 0; i < scan.n; i++) {
-		const struct policy_port *reported = &scan.ports[i].reported;
-
-		known = find_port(&before, scan.ports[i].index);
-		if (known == NULL ||
-		    memcmp(&known->reported, reported, sizeof(*reported)) != 0)
-			changed(reported, known == NULL && table.scanned);
-	}
+	report_changes(&before, &scan, changed);
 	free(before.ports);
 	table.scanned = true;
 	return true;

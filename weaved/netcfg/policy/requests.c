@@ -1,3 +1,5 @@
+#include <sys/param.h>
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,6 +74,9 @@ static struct {
 static void kube_ended(void *, enum pipe_end);
 static void forget_change(void);
 static bool check_message(bool, const struct imsg *);
+static bool may_begin(const struct policy_begin *);
+static size_t staged_size(size_t);
+static size_t weight_of(const struct imsg *);
 static int stage(const struct imsg *);
 static int apply_staged(struct nft_batch *);
 static void commit(void);
@@ -193,26 +198,63 @@ check_message(bool expected, const struct imsg *imsg)
 }
 
 /*
- * Begins a change. A partial one needs both sides in sync. A whole one may also
- * replace a change that is still arriving.
+ * A partial change needs both sides in sync. A whole change may also replace a
+ * change that is still arriving.
  */
+static bool
+may_begin(const struct policy_begin *begin)
+{
+	if (kube.change_state == CHANGE_NONE)
+		return begin->whole || kube.in_sync;
+	return kube.change_state == CHANGE_RECEIVING && begin->whole;
+}
+
 static void
 handle_begin(void *arg, struct imsg *imsg)
 {
 	const struct policy_begin *begin = imsg->data;
-	const bool expected = kube.change_state == CHANGE_NONE
-	    ? begin->whole || kube.in_sync
-	    : kube.change_state == CHANGE_RECEIVING && begin->whole;
 
-	if (!check_message(expected, imsg))
+	if (!check_message(may_begin(begin), imsg))
 		return;
 	forget_change();
 	kube.change_state = CHANGE_RECEIVING;
 	kube.serial = begin->serial;
-	if (begin->whole && (kube.next = mirror_new()) == NULL)
+	if (!begin->whole)
+		return;
+	if ((kube.next = mirror_new()) == NULL)
 		kube.error = ENOMEM;
-	else if (begin->whole)
+	else
 		kube.next->tiered = begin->tiered;
+}
+
+/* Returns the bytes that a stored message takes, with head and padding. */
+static size_t
+staged_size(size_t data_len)
+{
+	return sizeof(struct staged) + roundup(data_len, sizeof(uint64_t));
+}
+
+/* Returns how much the message counts towards CHANGE_WEIGHT_MAX. */
+static size_t
+weight_of(const struct imsg *imsg)
+{
+	const struct policy_members *members = imsg->data;
+	const struct policy_ranges *ranges = imsg->data;
+	const struct policy_rules *rules = imsg->data;
+	const struct policy_set *set = imsg->data;
+
+	switch (imsg->hdr.type) {
+	case POLICY_SET:
+		return set->kind == POLICY_DOMAIN ? 1 + DOMAIN_RULES : 1;
+	case POLICY_MEMBERS:
+		return members->n;
+	case POLICY_RANGES:
+		return ranges->n;
+	case POLICY_RULES:
+		return rules->n;
+	default:
+		return 1;
+	}
 }
 
 /* Keeps the message until the change is complete. Returns 0 or an errno. */
@@ -220,12 +262,7 @@ static int
 stage(const struct imsg *imsg)
 {
 	const struct staged head = {imsg->hdr.type, (uint32_t)imsg->len};
-	const struct policy_members *members = imsg->data;
-	const struct policy_ranges *ranges = imsg->data;
-	const struct policy_rules *rules = imsg->data;
-	const struct policy_set *set = imsg->data;
-	/* Keep the next message aligned. */
-	size_t len = sizeof(head) + (imsg->len + 7) / 8 * 8;
+	const size_t len = staged_size(imsg->len);
 	uint8_t *staged;
 
 	if (kube.len + len > STAGED_MAX)
@@ -239,16 +276,7 @@ stage(const struct imsg *imsg)
 	memcpy(kube.staged + kube.len, &head, sizeof(head));
 	memcpy(kube.staged + kube.len + sizeof(head), imsg->data, imsg->len);
 	kube.len += len;
-	if (imsg->hdr.type == POLICY_SET && set->kind == POLICY_DOMAIN)
-		kube.weight += DOMAIN_RULES;
-	if (imsg->hdr.type == POLICY_MEMBERS)
-		kube.weight += members->n;
-	else if (imsg->hdr.type == POLICY_RANGES)
-		kube.weight += ranges->n;
-	else if (imsg->hdr.type == POLICY_RULES)
-		kube.weight += rules->n;
-	else
-		kube.weight++;
+	kube.weight += weight_of(imsg);
 	return 0;
 }
 
@@ -295,7 +323,7 @@ apply_staged(struct nft_batch *batch)
 	int error = 0;
 
 	for (size_t at = 0; at < kube.len && error == 0;
-	    at += sizeof(head) + (head.len + 7) / 8 * 8) {
+	    at += staged_size(head.len)) {
 		const void *data = kube.staged + at + sizeof(head);
 		const struct policy_number *known = data;
 		const struct policy_set *set = data;

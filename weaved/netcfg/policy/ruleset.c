@@ -55,6 +55,10 @@
 #define IS_TO "meta priority & 0xf8000000 == 0xe0000000" /* see RULESET_FROM */
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
 #define NAME_SIZE 24 /* size of a set's or chain's name, bytes */
+/* sizes of the parts of a rule's text, bytes */
+#define PORTS_SIZE (32 + POLICY_PORTS_MAX * sizeof("65535-65535, "))
+#define MATCH_SIZE 512
+#define VERDICT_SIZE (NAME_SIZE + 8)
 
 /* The forms in which a set can have a pod's key. */
 enum form {
@@ -77,6 +81,7 @@ static const struct {
     {"_from", "classid"},
 };
 
+static bool is_port_form(enum form);
 static bool has_form(const struct ruleset_conf *, enum form);
 static bool encode_key(
     const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
@@ -89,6 +94,7 @@ static const char *lower_name(uint32_t, char[NAME_SIZE]);
 static void write_sets(struct nft_batch *, enum form);
 static void write_refuse(struct nft_batch *, enum form);
 static void write_neighbours(struct nft_batch *, const char *, const char *);
+static void begin_stateless(struct nft_batch *);
 static void write_stateless(struct nft_batch *, enum form);
 static void write_port_chains(struct nft_batch *);
 static void write_routed(struct nft_batch *, const struct ruleset_conf *);
@@ -97,16 +103,32 @@ static void write_set_member(struct nft_batch *, const struct ruleset_conf *,
     const struct mirror_set *, enum form, struct policy_member, bool);
 static void write_range6(struct nft_batch *, const struct ruleset_conf *,
     uint32_t, const struct policy_range *);
+static void format_ports(const struct policy_rule *, char[PORTS_SIZE]);
+static void format_match(const struct mirror_chain *,
+    const struct policy_rule *, enum form, char[MATCH_SIZE]);
+static void format_verdict(const struct mirror_chain *,
+    const struct policy_rule *, char[VERDICT_SIZE]);
 static void write_rule(struct nft_batch *, const struct mirror *,
     const struct mirror_chain *, const struct policy_rule *, enum form);
+static bool uses_set(const struct policy_rule *);
 static bool rule_has_form(const struct ruleset_conf *, const struct mirror *,
     const struct policy_rule *, enum form);
 static void write_element(
     struct nft_batch *, const char *, enum form, struct nft_key, bool);
 static void write_map_entry(struct nft_batch *, const char *, enum form,
     struct nft_key, uint32_t, uint32_t);
-static void change_set(struct nft_batch *, const struct ruleset_conf *,
+static void append_rules(struct nft_batch *, const struct ruleset_conf *,
+    const struct mirror *, const struct mirror_chain *, size_t, size_t);
+static void insert_rules(struct nft_batch *, const struct ruleset_conf *,
+    const struct mirror *, const struct mirror_chain *, size_t, size_t);
+static void delete_set(
+    struct nft_batch *, const struct ruleset_conf *, const struct mirror_set *);
+static void change_members(struct nft_batch *, const struct ruleset_conf *,
     const struct mirror_set *, const struct policy_members *);
+static void add_rules(struct nft_batch *, const struct ruleset_conf *,
+    const struct mirror *, const struct policy_rules *);
+static void delete_chain(struct nft_batch *, const struct ruleset_conf *,
+    const struct mirror *, uint32_t);
 
 const char *
 ruleset_table_name(
@@ -121,13 +143,19 @@ ruleset_table_name(
 	return buf;
 }
 
+static bool
+is_port_form(enum form form)
+{
+	return form == FORM_TO || form == FORM_FROM;
+}
+
 /* Returns true if the table has sets of this form. */
 static bool
 has_form(const struct ruleset_conf *conf, enum form form)
 {
-	return form == FORM_IPV4 ||
-	    (form == FORM_IP6 ? conf->ip6map.prefix.family != 0
-			      : !conf->lacks_port_rules);
+	if (is_port_form(form))
+		return !conf->lacks_port_rules;
+	return form == FORM_IPV4 || conf->ip6map.prefix.family != 0;
 }
 
 /*
@@ -145,10 +173,13 @@ encode_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
 	*key = (struct nft_key){0};
 	if (form == FORM_IPV4)
 		*key = nft_ipv4(addr);
-	else if (form >= FAMILIES)
+	else if (is_port_form(form))
 		nft_key_add(key, &priority, sizeof(priority));
-	else if ((addr6 = ip6_embed(&conf->ip6map, addr, 32)).family != 0)
-		nft_key_add(key, addr6.bytes, sizeof(addr6.bytes));
+	else {
+		addr6 = ip6_embed(&conf->ip6map, addr, 32);
+		if (addr6.family != 0)
+			nft_key_add(key, addr6.bytes, sizeof(addr6.bytes));
+	}
 	return key->len > 0 && has_form(conf, form);
 }
 
@@ -160,7 +191,7 @@ static bool
 encode_pod_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
     struct nft_key *key)
 {
-	return POLICY_IS_PORT(addr) == (form >= FAMILIES) &&
+	return POLICY_IS_PORT(addr) == is_port_form(form) &&
 	    encode_key(conf, form, addr, key);
 }
 
@@ -220,7 +251,7 @@ write_sets(struct nft_batch *batch, enum form form)
 	snprintf(text, sizeof(text), "%s : verdict", type);
 	nft_add_set(batch, form_name("ingress", form, name), text, 0, 0);
 	nft_add_set(batch, form_name("egress", form, name), text, 0, 0);
-	if (form >= FAMILIES)
+	if (is_port_form(form))
 		return;
 	nft_add_set(batch, form_name("isolated", form, name), type, 0, 0);
 	snprintf(text, sizeof(text), "%s . %s", type, type);
@@ -254,6 +285,28 @@ write_neighbours(
 	    "icmpv6 type { 130-132, 143 } ip6 daddr ff00::/8 %s", verdict);
 	nft_add_rule(
 	    batch, chain, "ip protocol igmp ip daddr 224.0.0.0/4 %s", verdict);
+}
+
+/* Makes the chain "stateless", with the rules for both families. */
+static void
+begin_stateless(struct nft_batch *batch)
+{
+	nft_add_chain(batch, "stateless");
+	nft_add_rule(batch, "stateless", "ct state related accept");
+	nft_add_rule(batch, "stateless", "fib saddr type local accept");
+	/*
+	 * The chain "link" lets UDP and TCP skip its four rules. A set lookup
+	 * would cost as much as those rules.
+	 */
+	nft_add_chain(batch, "link");
+	nft_add_rule(batch, "stateless",
+	    "meta l4proto != 17 meta l4proto != 6 jump link");
+	write_neighbours(batch, "link", "accept");
+	/*
+	 * Drop neighbour discovery that a host has routed, because anybody may
+	 * have sent it.
+	 */
+	nft_add_rule(batch, "link", "icmpv6 type 133-137 drop");
 }
 
 /* Drops packets without a connection from and to isolated or new pods. */
@@ -344,22 +397,7 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_chain(batch, "refuse");
 	nft_add_rule(batch, "refuse", RULESET_IS_FROM " goto deny");
 	nft_add_rule(batch, "refuse", "fib saddr type local return");
-	nft_add_chain(batch, "stateless");
-	nft_add_rule(batch, "stateless", "ct state related accept");
-	nft_add_rule(batch, "stateless", "fib saddr type local accept");
-	/*
-	 * The chain "link" lets UDP and TCP skip its four rules. A set lookup
-	 * would cost as much as those rules.
-	 */
-	nft_add_chain(batch, "link");
-	nft_add_rule(batch, "stateless",
-	    "meta l4proto != 17 meta l4proto != 6 jump link");
-	write_neighbours(batch, "link", "accept");
-	/*
-	 * Drop neighbour discovery that a host has routed, because anybody may
-	 * have sent it.
-	 */
-	nft_add_rule(batch, "link", "icmpv6 type 133-137 drop");
+	begin_stateless(batch);
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	    form++) {
 		write_refuse(batch, form);
@@ -488,8 +526,13 @@ ruleset_block_all(struct nft_batch *batch, const char *bridge)
 static bool
 set_has_form(const struct ruleset_conf *conf, uint32_t kind, enum form form)
 {
-	return has_form(conf, form) && kind != POLICY_DOMAIN &&
-	    kind != (form == FORM_IPV4 ? POLICY_NETWORKS6 : POLICY_NETWORKS);
+	if (!has_form(conf, form) || kind == POLICY_DOMAIN)
+		return false;
+	if (kind == POLICY_NETWORKS)
+		return form == FORM_IPV4;
+	if (kind == POLICY_NETWORKS6)
+		return form != FORM_IPV4;
+	return true;
 }
 
 void
@@ -568,55 +611,84 @@ ruleset_members(struct nft_batch *batch, const struct ruleset_conf *conf,
 			    mirror_member(set, i), true);
 }
 
-/*
- * Writes one rule of a pod's chain for one address family. Each of the texts
- * below is an optional match, and stays empty if the rule lacks it.
- */
+/* Formats the match of the server's port, or "" if the rule has no ports. */
 static void
-write_rule(struct nft_batch *batch, const struct mirror *mirror,
-    const struct mirror_chain *chain, const struct policy_rule *rule,
-    enum form form)
+format_ports(const struct policy_rule *rule, char text[PORTS_SIZE])
 {
+	const bool is_list = rule->nports > 1;
+	size_t len;
+
+	text[0] = '\0';
+	if (rule->nports == 0)
+		return;
+	len = (size_t)snprintf(
+	    text, PORTS_SIZE, "ct reply proto-src %s", is_list ? "{ " : "");
+	for (size_t i = 0; i < rule->nports; i++)
+		len += (size_t)snprintf(text + len, PORTS_SIZE - len, "%u-%u%s",
+		    rule->ports[i].first, rule->ports[i].last,
+		    i + 1 < rule->nports ? ", " : " ");
+	if (is_list)
+		strlcat(text, "} ", PORTS_SIZE);
+}
+
+/* Formats the rule's matches. A match that the rule lacks stays empty. */
+static void
+format_match(const struct mirror_chain *chain, const struct policy_rule *rule,
+    enum form form, char match[MATCH_SIZE])
+{
+	const char *peer_direction = chain->egress ? "reply" : "original";
+	const char *ip = forms[form].ip;
 	char protocol[24] = "", peers[48] = "", servers[64] = "";
-	char except[128] = "";
-	char ports[32 + POLICY_PORTS_MAX * sizeof("65535-65535, ")] = "";
-	char name[NAME_SIZE], verdict[NAME_SIZE + 8] = "return";
-	const struct mirror_set *domain = mirror_set(mirror, rule->domain);
-	char match[512];
-	bool list = rule->nports > 1;
+	char except[128] = "", ports[PORTS_SIZE], name[NAME_SIZE];
 
 	if (rule->protocol != 0)
 		snprintf(protocol, sizeof(protocol), "meta l4proto %u ",
 		    rule->protocol);
 	if (rule->peers != 0)
 		snprintf(peers, sizeof(peers), "ct %s %s saddr @%s ",
-		    chain->egress ? "reply" : "original", forms[form].ip,
-		    set_name(rule->peers, form, name));
+		    peer_direction, ip, set_name(rule->peers, form, name));
 	if (rule->except != 0)
 		snprintf(except, sizeof(except),
 		    "ct %s %s saddr != @%s fib saddr type != local "
 		    "fib daddr type != local ",
-		    chain->egress ? "reply" : "original", forms[form].ip,
-		    set_name(rule->except, form, name));
+		    peer_direction, ip, set_name(rule->except, form, name));
 	if (rule->servers != 0)
 		snprintf(servers, sizeof(servers),
-		    "ct reply %s saddr . ct reply proto-src @%s ",
-		    forms[form].ip, set_name(rule->servers, form, name));
-	if (rule->nports > 0)
-		snprintf(ports, sizeof(ports), "ct reply proto-src %s",
-		    list ? "{ " : "");
-	for (size_t i = 0, len = strlen(ports); i < rule->nports; i++)
-		len += (size_t)snprintf(ports + len, sizeof(ports) - len,
-		    "%u-%u%s", rule->ports[i].first, rule->ports[i].last,
-		    i + 1 < rule->nports ? ", " : " ");
+		    "ct reply %s saddr . ct reply proto-src @%s ", ip,
+		    set_name(rule->servers, form, name));
+	format_ports(rule, ports);
+	snprintf(match, MATCH_SIZE, "%s%s%s%s%s", protocol, peers, except,
+	    servers, ports);
+}
+
+static void
+format_verdict(const struct mirror_chain *chain, const struct policy_rule *rule,
+    char verdict[VERDICT_SIZE])
+{
+	char name[NAME_SIZE];
+
 	if (rule->action == POLICY_PASS && !rule->lower)
-		snprintf(verdict, sizeof(verdict), "goto %s",
+		snprintf(verdict, VERDICT_SIZE, "goto %s",
 		    lower_name(chain->number, name));
-	else if (rule->action == POLICY_DENY || rule->action == POLICY_REFUSE)
-		snprintf(verdict, sizeof(verdict), "goto %s",
-		    rule->action == POLICY_DENY ? "deny" : "refuse");
-	snprintf(match, sizeof(match), "%s%s%s%s%s%s", protocol, peers, except,
-	    servers, ports, list ? "} " : "");
+	else if (rule->action == POLICY_DENY)
+		strlcpy(verdict, "goto deny", VERDICT_SIZE);
+	else if (rule->action == POLICY_REFUSE)
+		strlcpy(verdict, "goto refuse", VERDICT_SIZE);
+	else
+		strlcpy(verdict, "return", VERDICT_SIZE);
+}
+
+/* Writes one rule of a pod's chain for one address family. */
+static void
+write_rule(struct nft_batch *batch, const struct mirror *mirror,
+    const struct mirror_chain *chain, const struct policy_rule *rule,
+    enum form form)
+{
+	const struct mirror_set *domain = mirror_set(mirror, rule->domain);
+	char name[NAME_SIZE], verdict[VERDICT_SIZE], match[MATCH_SIZE];
+
+	format_match(chain, rule, form, match);
+	format_verdict(chain, rule, verdict);
 	if (rule->lower)
 		lower_name(chain->number, name);
 	else
@@ -632,6 +704,12 @@ write_rule(struct nft_batch *batch, const struct mirror *mirror,
 		nft_insert_rule(batch, name, "%s%s", match, verdict);
 }
 
+static bool
+uses_set(const struct policy_rule *rule)
+{
+	return rule->peers != 0 || rule->servers != 0;
+}
+
 /*
  * Returns true if the rule must be written for this family. A rule without a
  * set applies to both families, and is written only once, as FORM_IPV4.
@@ -645,43 +723,59 @@ rule_has_form(const struct ruleset_conf *conf, const struct mirror *mirror,
 	if (conf->queue == NULL &&
 	    (rule->domain != 0 || rule->action == POLICY_LEARN))
 		return false;
-	if (rule->peers == 0 && rule->servers == 0)
+	if (!uses_set(rule))
 		return form == FORM_IPV4;
 	return set_has_form(
 	    conf, peers != NULL ? peers->kind : POLICY_ADDRESSES, form);
 }
 
-/*
- * The rules of a tiered chain keep their order. Others are inserted at the
- * start of the chain, because its last rule refuses all other packets. Rules
- * without a set take the least time. They are inserted last, so that they are
- * evaluated first.
- */
-void
-ruleset_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
+/* Writes rules of a tiered chain, which keep their order. */
+static void
+append_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
     size_t end)
 {
 	const struct policy_rule *rules = chain->rules;
 
-	if (chain->tiered) {
-		for (size_t i = from; i < end; i++)
-			for (enum form form = 0; form < FAMILIES; form++)
-				if (rule_has_form(
-					conf, mirror, &rules[i], form))
-					write_rule(batch, mirror, chain,
-					    &rules[i], form);
-		return;
-	}
+	for (size_t i = from; i < end; i++)
+		for (enum form form = 0; form < FAMILIES; form++)
+			if (rule_has_form(conf, mirror, &rules[i], form))
+				write_rule(
+				    batch, mirror, chain, &rules[i], form);
+}
+
+/*
+ * Inserts rules at the start of a chain without tiers, because its last rule
+ * refuses all other packets. Rules without a set take the least time. They are
+ * inserted last, so that they are evaluated first.
+ */
+static void
+insert_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
+    size_t end)
+{
+	const struct policy_rule *rules = chain->rules;
+
 	for (enum form form = FAMILIES; form-- > 0;)
 		for (size_t i = from; i < end; i++)
-			if ((rules[i].peers != 0 || rules[i].servers != 0) &&
+			if (uses_set(&rules[i]) &&
 			    rule_has_form(conf, mirror, &rules[i], form))
 				write_rule(
 				    batch, mirror, chain, &rules[i], form);
 	for (size_t i = from; i < end; i++)
-		if (rules[i].peers == 0 && rules[i].servers == 0)
+		if (!uses_set(&rules[i]))
 			write_rule(batch, mirror, chain, &rules[i], FORM_IPV4);
+}
+
+void
+ruleset_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
+    size_t end)
+{
+	if (chain->tiered)
+		append_rules(batch, conf, mirror, chain, from, end);
+	else
+		insert_rules(batch, conf, mirror, chain, from, end);
 }
 
 /*
@@ -754,7 +848,7 @@ ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
 		    after->ingress);
 		write_map_entry(
 		    batch, "egress", form, key, before->egress, after->egress);
-		if (was_isolated == is_isolated || form >= FAMILIES)
+		if (was_isolated == is_isolated || is_port_form(form))
 			continue;
 		self_pair = key;
 		nft_key_add(&self_pair, key.data, key.len);
@@ -788,8 +882,10 @@ ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
 	if (others)
 		return;
 	nft_flush_chain(batch, "wait");
-	for (enum form form = 0;
-	    closed && form < FAMILIES && has_form(conf, form); form++) {
+	if (!closed)
+		return;
+	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
+	    form++) {
 		form_name("waiting", form, name);
 		nft_add_rule(batch, "wait",
 		    "ct original %s saddr @%s jump refuse", forms[form].ip,
@@ -799,24 +895,66 @@ ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
 	}
 }
 
-/* Changes these members of the set, or deletes it if "members" is NULL. */
 static void
-change_set(struct nft_batch *batch, const struct ruleset_conf *conf,
-    const struct mirror_set *set, const struct policy_members *members)
+delete_set(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror_set *set)
 {
 	char name[NAME_SIZE];
 
-	if (set != NULL && set->kind == POLICY_DOMAIN && members == NULL &&
-	    conf->queue != NULL)
+	if (set == NULL)
+		return;
+	if (set->kind == POLICY_DOMAIN && conf->queue != NULL)
 		domain_sets(batch, conf, &set->domain.id, false);
-	for (enum form form = 0; set != NULL && form < FAMILIES; form++) {
-		if (members == NULL && set_has_form(conf, set->kind, form))
+	for (enum form form = 0; form < FAMILIES; form++)
+		if (set_has_form(conf, set->kind, form))
 			nft_delete_set(
 			    batch, set_name(set->number, form, name));
-		for (size_t i = 0; members != NULL && i < members->n; i++)
+}
+
+static void
+change_members(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror_set *set, const struct policy_members *members)
+{
+	if (set == NULL)
+		return;
+	for (enum form form = 0; form < FAMILIES; form++)
+		for (size_t i = 0; i < members->n; i++)
 			write_set_member(batch, conf, set, form,
 			    members->members[i], !members->gone);
-	}
+}
+
+/* Adds rules to a chain, and makes the chain if it is new. */
+static void
+add_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror *mirror, const struct policy_rules *rules)
+{
+	const struct mirror_chain chain = {rules->chain, rules->egress,
+	    rules->n, (struct policy_rule *)(uintptr_t)rules->rules,
+	    rules->tiered};
+
+	if (mirror_chain(mirror, rules->chain) == NULL)
+		ruleset_chain(batch, rules->chain, rules->tiered);
+	ruleset_rules(batch, conf, mirror, &chain, 0, rules->n);
+}
+
+/* Deletes a pod's chain, and the chains and sets that belong to it. */
+static void
+delete_chain(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror *mirror, uint32_t number)
+{
+	const struct mirror_chain *chain = mirror_chain(mirror, number);
+	char name[NAME_SIZE];
+
+	nft_delete_chain(batch, chain_name(number, name));
+	if (chain == NULL)
+		return;
+	if (chain->tiered)
+		nft_delete_chain(batch, lower_name(number, name));
+	if (conf->queue == NULL)
+		return;
+	for (size_t i = 0; i < chain->n; i++)
+		if (chain->rules[i].action == POLICY_LEARN)
+			domain_delete_learn(batch, chain_name(number, name));
 }
 
 void
@@ -826,22 +964,17 @@ ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
 	const struct policy_members *members = data;
 	const struct policy_ranges *ranges = data;
 	const struct policy_number *number = data;
-	const struct policy_rules *rules = data;
 	const struct policy_pod *pod = data;
-	const struct mirror_chain *gone;
-	struct mirror_chain chain;
-	char name[NAME_SIZE];
 
 	switch (type) {
 	case POLICY_SET:
 		ruleset_set(batch, conf, data);
 		break;
 	case POLICY_SET_GONE:
-		change_set(
-		    batch, conf, mirror_set(mirror, number->number), NULL);
+		delete_set(batch, conf, mirror_set(mirror, number->number));
 		break;
 	case POLICY_MEMBERS:
-		change_set(
+		change_members(
 		    batch, conf, mirror_set(mirror, members->set), members);
 		break;
 	case POLICY_RANGES:
@@ -850,24 +983,10 @@ ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
 			    batch, conf, ranges->set, &ranges->ranges[i]);
 		break;
 	case POLICY_RULES:
-		if (mirror_chain(mirror, rules->chain) == NULL)
-			ruleset_chain(batch, rules->chain, rules->tiered);
-		chain = (struct mirror_chain){rules->chain, rules->egress,
-		    rules->n, (struct policy_rule *)(uintptr_t)rules->rules,
-		    rules->tiered};
-		ruleset_rules(batch, conf, mirror, &chain, 0, rules->n);
+		add_rules(batch, conf, mirror, data);
 		break;
 	case POLICY_CHAIN_GONE:
-		gone = mirror_chain(mirror, number->number);
-		nft_delete_chain(batch, chain_name(number->number, name));
-		if (gone != NULL && gone->tiered)
-			nft_delete_chain(
-			    batch, lower_name(number->number, name));
-		for (size_t i = 0;
-		    gone != NULL && conf->queue != NULL && i < gone->n; i++)
-			if (gone->rules[i].action == POLICY_LEARN)
-				domain_delete_learn(
-				    batch, chain_name(number->number, name));
+		delete_chain(batch, conf, mirror, number->number);
 		break;
 	default: /* the message is a struct policy_pod */
 		ruleset_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);

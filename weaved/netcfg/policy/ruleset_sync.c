@@ -124,6 +124,8 @@ static struct {
 	size_t nwaiting;
 } syncer;
 
+static bool policies_are_on(void);
+static int other_slot(int);
 static const char *table_name(int, char[RULESET_TABLE_MAX]);
 static void begin(struct nft_batch *, int);
 static bool remove_table(int);
@@ -131,22 +133,31 @@ static bool has_chain(int, const char *);
 static void block_all_pods(void);
 static bool copy_tables(bool, struct reason *);
 static void take_over(void);
-static void record_waiting(const struct nft_element *, void *);
+static void inherit_key(const struct nft_element *, uint32_t);
+static void inherit_address(const struct nft_element *, void *);
+static void inherit_port(const struct nft_element *, void *);
 static size_t find_waiting(uint32_t);
 static void build_after(uint64_t);
 static void write_set(struct nft_batch *, size_t *);
 static void write_chain(struct nft_batch *, size_t *);
 static void prepare_domains(bool);
 static void update_domains(void);
+static void write_base(struct nft_batch *);
+static void write_hooks(struct nft_batch *);
 static void write_slice(struct nft_batch *);
+static void step_without_policies(void);
 static void step(evutil_socket_t, short, void *);
 static void build_done(int);
 static void build_failed(void);
-static bool set_waiting(uint32_t, bool, struct reason *);
 static ports_chains chains_of;
 static ports_listener port_changed;
 static void write_ports(bool);
 static void scan_ports(evutil_socket_t, short, void *);
+static bool is_waiting(uint32_t);
+static bool is_filtering(void);
+static bool block_key(uint32_t, struct reason *);
+static bool unblock_key(uint32_t, struct reason *);
+static bool commit_change(struct nft_batch *);
 
 void
 ruleset_sync_init(struct event_base *base, const struct ruleset_sync_ops *ops)
@@ -154,6 +165,18 @@ ruleset_sync_init(struct event_base *base, const struct ruleset_sync_ops *ops)
 	syncer.ops = ops;
 	syncer.step = timer_new(base, step, NULL);
 	syncer.ports = timer_new(base, scan_ports, NULL);
+}
+
+static bool
+policies_are_on(void)
+{
+	return syncer.conf.bridge[0] != '\0';
+}
+
+static int
+other_slot(int slot)
+{
+	return slot == 0 ? 1 : 0;
 }
 
 static const char *
@@ -207,20 +230,33 @@ block_all_pods(void)
 }
 
 /*
- * Takes over a key that an earlier process has blocked. "is_address" is not
- * NULL for addresses, which are in network byte order. Skips elements with a
+ * Takes over a key that an earlier process has blocked. Skips elements with a
  * comment: those are addresses of pods that had gone, which an older weaved
  * blocked, too.
  */
 static void
-record_waiting(const struct nft_element *element, void *is_address)
+inherit_key(const struct nft_element *element, uint32_t key)
+{
+	if (syncer.nwaiting < WAITING_MAX && element->comment == NULL)
+		syncer.waiting[syncer.nwaiting++] = key;
+}
+
+static void
+inherit_address(const struct nft_element *element, void *arg)
+{
+	uint32_t addr;
+
+	memcpy(&addr, element->key.data, sizeof(addr));
+	inherit_key(element, ntohl(addr));
+}
+
+static void
+inherit_port(const struct nft_element *element, void *arg)
 {
 	uint32_t key;
 
 	memcpy(&key, element->key.data, sizeof(key));
-	if (syncer.nwaiting < WAITING_MAX && element->comment == NULL)
-		syncer.waiting[syncer.nwaiting++] =
-		    is_address != NULL ? ntohl(key) : key;
+	inherit_key(element, key);
 }
 
 /*
@@ -237,46 +273,75 @@ find_waiting(uint32_t addr)
 	return i;
 }
 
+static bool
+is_waiting(uint32_t key)
+{
+	return find_waiting(key) < syncer.nwaiting;
+}
+
+/* Returns true if a table is in force or is being built. */
+static bool
+is_filtering(void)
+{
+	return syncer.state != TABLE_NONE || syncer.building;
+}
+
 /*
- * If "block" is true, blocks the key in the table in force and adds it to
- * syncer.waiting; otherwise undoes both. If a new table is being built, its
- * last transaction blocks all keys in syncer.waiting. Until then, the table in
- * force may still block keys that are no longer in syncer.waiting.
+ * Adds the key to syncer.waiting, and blocks it in the table in force. The last
+ * transaction of a new table blocks all keys in syncer.waiting.
  */
 static bool
-set_waiting(uint32_t key, bool block, struct reason *why)
+block_key(uint32_t key, struct reason *why)
 {
-	const bool outdated =
-	    syncer.building || syncer.problem.cause != CAUSE_NONE;
-	size_t i = find_waiting(key);
-	const bool is_blocked = i < syncer.nwaiting;
+	const size_t limit =
+	    WAITING_MAX + (POLICY_IS_PORT(key) ? POD_PORTS_MAX : 0);
 	struct nft_batch batch;
 
 	reason_set(why, CAUSE_NONE);
-	if ((syncer.state == TABLE_NONE && !syncer.building) ||
-	    block == is_blocked)
+	if (!is_filtering() || is_waiting(key))
 		return true;
-	if (block &&
-	    syncer.nwaiting >=
-		WAITING_MAX + (POLICY_IS_PORT(key) ? POD_PORTS_MAX : 0)) {
+	if (syncer.nwaiting >= limit) {
 		reason_set(why, CAUSE_NO_MEMORY);
 		return false;
 	}
 	if (syncer.state == TABLE_POLICIES) {
-		const bool has_other_keys = block
-		    ? syncer.nwaiting > 0
-		    : outdated || syncer.nwaiting > 1;
+		const bool has_other_keys = syncer.nwaiting > 0;
 
 		begin(&batch, syncer.live_slot);
 		ruleset_waiting(
-		    &batch, &syncer.live_conf, key, block, has_other_keys);
+		    &batch, &syncer.live_conf, key, true, has_other_keys);
 		if (!nft_commit(&batch, why))
 			return false;
 	}
-	if (block)
-		syncer.waiting[syncer.nwaiting++] = key;
-	else
-		syncer.waiting[i] = syncer.waiting[--syncer.nwaiting];
+	syncer.waiting[syncer.nwaiting++] = key;
+	return true;
+}
+
+/*
+ * Undoes block_key(). An outdated table in force may still block keys that are
+ * no longer in syncer.waiting.
+ */
+static bool
+unblock_key(uint32_t key, struct reason *why)
+{
+	const bool outdated =
+	    syncer.building || syncer.problem.cause != CAUSE_NONE;
+	const size_t i = find_waiting(key);
+	struct nft_batch batch;
+
+	reason_set(why, CAUSE_NONE);
+	if (!is_filtering() || i == syncer.nwaiting)
+		return true;
+	if (syncer.state == TABLE_POLICIES) {
+		const bool has_other_keys = outdated || syncer.nwaiting > 1;
+
+		begin(&batch, syncer.live_slot);
+		ruleset_waiting(
+		    &batch, &syncer.live_conf, key, false, has_other_keys);
+		if (!nft_commit(&batch, why))
+			return false;
+	}
+	syncer.waiting[i] = syncer.waiting[--syncer.nwaiting];
 	return true;
 }
 
@@ -295,7 +360,7 @@ ruleset_sync_block_pod(uint32_t addr, struct reason *why)
 		return false;
 	}
 	reason_set(why, CAUSE_NONE);
-	return POLICY_IS_PORT(addr) || set_waiting(addr, true, why);
+	return POLICY_IS_PORT(addr) || block_key(addr, why);
 }
 
 bool
@@ -303,7 +368,7 @@ ruleset_sync_unblock_pod(uint32_t addr, struct reason *why)
 {
 	ruleset_sync_ports_changed();
 	reason_set(why, CAUSE_NONE);
-	return POLICY_IS_PORT(addr) || set_waiting(addr, false, why);
+	return POLICY_IS_PORT(addr) || unblock_key(addr, why);
 }
 
 void
@@ -337,10 +402,12 @@ copy_tables(bool owned, struct reason *why)
 	for (int i = 0; i < COPY_TRIES && !done; i++)
 		done = nft_copy(NFPROTO_INET,
 		    table_name(syncer.live_slot, table), owned, why);
-	return done &&
-	    (!nft_has_chain(
-		 NFPROTO_BRIDGE, table_name(RULESET_PORTS, table), "frames") ||
-		nft_copy(NFPROTO_BRIDGE, table, owned, why));
+	if (!done)
+		return false;
+	table_name(RULESET_PORTS, table);
+	if (!nft_has_chain(NFPROTO_BRIDGE, table, "frames"))
+		return true;
+	return nft_copy(NFPROTO_BRIDGE, table, owned, why);
 }
 
 /*
@@ -355,14 +422,16 @@ take_over(void)
 	struct reason why;
 
 	table_name(syncer.live_slot, table);
-	nft_each_element(NFPROTO_INET, table, "waiting", record_waiting, table);
-	nft_each_element(
-	    NFPROTO_INET, table, "waiting_to", record_waiting, NULL);
+	nft_each_element(NFPROTO_INET, table, "waiting", inherit_address, NULL);
+	nft_each_element(NFPROTO_INET, table, "waiting_to", inherit_port, NULL);
 	live->lacks_port_rules = !has_chain(syncer.live_slot, "senders");
 	if (!has_chain(syncer.live_slot, "twins"))
 		live->ip6map = (struct ip6map){0};
 	ports_inherit(live->bridge);
-	if (syncer.conf.owned && !(live->owned = copy_tables(true, &why)))
+	if (!syncer.conf.owned)
+		return;
+	live->owned = copy_tables(true, &why);
+	if (!live->owned)
 		log_warn("other programs can remove the rules for network "
 			 "policies until weaved has read the policies: %s",
 		    reason_text(&why, text));
@@ -403,11 +472,11 @@ ruleset_sync_start(const struct ruleset_conf *conf, struct netlink *netlink)
 void
 ruleset_sync_end(void)
 {
-	if (!syncer.conf.owned || syncer.conf.bridge[0] == '\0' ||
+	if (!syncer.conf.owned || !policies_are_on() ||
 	    syncer.state != TABLE_POLICIES)
 		return;
 	/* The other table may be partly built. */
-	remove_table(!syncer.live_slot);
+	remove_table(other_slot(syncer.live_slot));
 	copy_tables(false, &syncer.problem);
 }
 
@@ -417,7 +486,7 @@ chains_of(uint32_t key)
 {
 	const struct policy_pod *pod;
 
-	if (syncer.state != TABLE_NONE && find_waiting(key) < syncer.nwaiting)
+	if (syncer.state != TABLE_NONE && is_waiting(key))
 		return (struct policy_pod){key, CHAIN_WAITING, CHAIN_WAITING};
 	if (syncer.state == TABLE_NONE || syncer.mirror == NULL)
 		return (struct policy_pod){0};
@@ -452,13 +521,14 @@ port_changed(const struct policy_port *port, bool fresh)
 {
 	struct reason why;
 
-	for (size_t i = 0; i < port->n && port->labelled; i++)
-		if (port->gone)
-			set_waiting(port->addrs[i], false, &why);
-		else if (syncer.mirror == NULL)
-			fresh |= find_waiting(port->addrs[i]) < syncer.nwaiting;
-	if (fresh && port->namespace[0] != '\0' &&
-	    !set_waiting(port->key, true, &why))
+	if (port->labelled && port->gone) {
+		for (size_t i = 0; i < port->n; i++)
+			unblock_key(port->addrs[i], &why);
+	} else if (port->labelled && syncer.mirror == NULL) {
+		for (size_t i = 0; i < port->n; i++)
+			fresh |= is_waiting(port->addrs[i]);
+	}
+	if (fresh && port->namespace[0] != '\0' && !block_key(port->key, &why))
 		ruleset_sync_external_change(true);
 	syncer.ops->port(port);
 }
@@ -468,7 +538,7 @@ ruleset_sync_ports_changed(void)
 {
 	struct reason why;
 
-	if (syncer.conf.bridge[0] == '\0')
+	if (!policies_are_on())
 		return;
 	event_after(syncer.ports, PORTS_MS);
 	if (!ports_scan(syncer.netlink, &syncer.conf, port_changed))
@@ -476,7 +546,7 @@ ruleset_sync_ports_changed(void)
 	for (size_t i = syncer.nwaiting; i-- > 0;)
 		if (POLICY_IS_PORT(syncer.waiting[i]) &&
 		    !ports_have(syncer.waiting[i]))
-			set_waiting(syncer.waiting[i], false, &why);
+			unblock_key(syncer.waiting[i], &why);
 	write_ports(false);
 }
 
@@ -536,7 +606,7 @@ build_after(uint64_t ms)
 {
 	syncer.building = true;
 	syncer.cursor = (struct cursor){0};
-	if (syncer.conf.bridge[0] != '\0')
+	if (policies_are_on())
 		event_after(syncer.step, ms);
 }
 
@@ -642,6 +712,39 @@ ruleset_sync_servers_changed(void)
 		build_after(0);
 }
 
+/* Writes the empty table, and the chains that all pods share. */
+static void
+write_base(struct nft_batch *batch)
+{
+	prepare_domains(syncer.mirror->domains > 0);
+	ruleset_table(batch, &syncer.conf);
+	if (syncer.conf.queue != NULL)
+		domain_write_base(batch, &syncer.conf);
+	if (syncer.mirror->tiered)
+		ruleset_exempt_node(batch);
+}
+
+/* Blocks the waiting pods, and adds the hooks that put the table in force. */
+static void
+write_hooks(struct nft_batch *batch)
+{
+	const struct mirror *mirror = syncer.mirror;
+
+	for (size_t i = 0; i < syncer.nwaiting; i++)
+		ruleset_waiting(
+		    batch, &syncer.conf, syncer.waiting[i], true, i > 0);
+	if (syncer.conf.queue != NULL) {
+		for (size_t i = 0; i < mirror->nsets; i++)
+			if (mirror->sets[i].kind == POLICY_DOMAIN)
+				domains_inherit(
+				    batch, &mirror->sets[i].domain.id);
+		domain_hooks(batch, &syncer.conf);
+	}
+	ruleset_enforce(batch, &syncer.conf);
+	if (mirror->tiered)
+		ruleset_enforce_node(batch, &syncer.conf);
+}
+
 /* Writes the next of the transactions that build the new table. */
 static void
 write_slice(struct nft_batch *batch)
@@ -651,13 +754,8 @@ write_slice(struct nft_batch *batch)
 	size_t left = SLICE_MAX;
 
 	if (cursor->at == CURSOR_TABLE) {
-		prepare_domains(mirror->domains > 0);
-		ruleset_table(batch, &syncer.conf);
-		if (syncer.conf.queue != NULL)
-			domain_write_base(batch, &syncer.conf);
-		if (mirror->tiered)
-			ruleset_exempt_node(batch);
-		cursor->at++;
+		write_base(batch);
+		cursor->at = CURSOR_SETS;
 	}
 	/*
 	 * Sets, chains and pods also count towards SLICE_MAX, because each
@@ -688,19 +786,26 @@ write_slice(struct nft_batch *batch)
 		cursor->i++;
 	}
 	/* Only the last transaction puts the table in force. */
-	if (cursor->at != CURSOR_END)
-		return;
-	for (size_t i = 0; i < syncer.nwaiting; i++)
-		ruleset_waiting(
-		    batch, &syncer.conf, syncer.waiting[i], true, i > 0);
-	for (size_t i = 0; syncer.conf.queue != NULL && i < mirror->nsets; i++)
-		if (mirror->sets[i].kind == POLICY_DOMAIN)
-			domains_inherit(batch, &mirror->sets[i].domain.id);
-	if (syncer.conf.queue != NULL)
-		domain_hooks(batch, &syncer.conf);
-	ruleset_enforce(batch, &syncer.conf);
-	if (mirror->tiered)
-		ruleset_enforce_node(batch, &syncer.conf);
+	if (cursor->at == CURSOR_END)
+		write_hooks(batch);
+}
+
+/*
+ * Until the first policies come, the previous daemon's table or the block-all
+ * table stays in force. If another program has removed that table, blocks all
+ * pods now, so that they do not stay open.
+ */
+static void
+step_without_policies(void)
+{
+	syncer.building = false;
+	if (syncer.state == TABLE_NONE ||
+	    !has_chain(syncer.live_slot, "enforce"))
+		block_all_pods();
+	ports_inherit(syncer.conf.bridge);
+	write_ports(false);
+	/* Policies that have come meanwhile can be applied now. */
+	syncer.ops->idle(0);
 }
 
 /*
@@ -710,30 +815,15 @@ write_slice(struct nft_batch *batch)
 static void
 step(evutil_socket_t fd, short what, void *arg)
 {
-	int next = syncer.state == TABLE_NONE ? 0 : !syncer.live_slot;
+	int next =
+	    syncer.state == TABLE_NONE ? 0 : other_slot(syncer.live_slot);
 	struct nft_batch batch;
 
-	syncer.building = true;
 	if (syncer.mirror == NULL) {
-		/*
-		 * There are no policies yet from which to build a table. Until
-		 * they come, the previous daemon's table or the block-all table
-		 * stays in force. If another program has removed that table,
-		 * block all pods now, so that they do not stay open.
-		 */
-		syncer.building = false;
-		if (syncer.state == TABLE_NONE ||
-		    !has_chain(syncer.live_slot, "enforce"))
-			block_all_pods();
-		ports_inherit(syncer.conf.bridge);
-		write_ports(false);
-		/*
-		 * Report that we are idle again. The first policies may have
-		 * come meanwhile, and can be applied now.
-		 */
-		syncer.ops->idle(0);
+		step_without_policies();
 		return;
 	}
+	syncer.building = true;
 	begin(&batch, next);
 	write_slice(&batch);
 	if (!nft_commit(&batch, &syncer.problem))
@@ -761,7 +851,7 @@ build_done(int live)
 	/*
 	 * Until it is removed, the old table refuses what the new one allows.
 	 */
-	if (!remove_table(!live)) {
+	if (!remove_table(other_slot(live))) {
 		build_failed();
 		return;
 	}
@@ -818,26 +908,38 @@ ruleset_sync_mirror(void)
 	return syncer.mirror;
 }
 
-void
-ruleset_sync_change(struct nft_batch *batch)
+/*
+ * Commits a change to the table in force, or cancels the change if the kernel
+ * refused the previous one. Returns true if the change is in force.
+ */
+static bool
+commit_change(struct nft_batch *batch)
 {
 	char text[CAUSE_TEXT_MAX];
 
-	if (batch != NULL && syncer.problem.cause != CAUSE_NONE)
+	if (syncer.problem.cause != CAUSE_NONE) {
 		nft_cancel(batch);
-	else if (batch != NULL) {
-		if (nft_commit(batch, &syncer.problem)) {
-			update_domains();
-			write_ports(false);
-			syncer.ops->idle(0);
-			return;
-		}
-		syncer.nrefused++;
-		log_warn("the kernel refused a change of the rules for network "
-			 "policies (%s); rebuilding the ruleset",
-		    reason_text(&syncer.problem, text));
+		return false;
 	}
-	build_after(0);
+	if (nft_commit(batch, &syncer.problem))
+		return true;
+	syncer.nrefused++;
+	log_warn("the kernel refused a change of the rules for network "
+		 "policies (%s); rebuilding the ruleset",
+	    reason_text(&syncer.problem, text));
+	return false;
+}
+
+void
+ruleset_sync_change(struct nft_batch *batch)
+{
+	if (batch == NULL || !commit_change(batch)) {
+		build_after(0);
+		return;
+	}
+	update_domains();
+	write_ports(false);
+	syncer.ops->idle(0);
 }
 
 const char *
@@ -868,7 +970,7 @@ ruleset_sync_external_change(bool confirmed)
 {
 	uint64_t now = proc_now();
 
-	if (syncer.conf.bridge[0] == '\0' || syncer.state == TABLE_NONE)
+	if (!policies_are_on() || syncer.state == TABLE_NONE)
 		return;
 	/* Other programs cannot change owned tables. */
 	if (!confirmed && syncer.live_conf.owned)
