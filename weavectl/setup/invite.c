@@ -42,9 +42,11 @@ static const char *choose_range(const char *);
 static bool generate_password(struct service *);
 static bool choose_password(struct service *);
 static bool start_mesh(struct service *, const char *);
+static bool may_reach_others(const struct ifaddrs *, const char *);
 static void add_own_addresses(
     struct token *, const struct report *, const char *, int);
 static const char *password_path(const struct report *, const json_t *);
+static void add_peer_addresses(struct token *, const struct report *);
 static bool fill_token(
     struct token *, const struct report *, const json_t *, const char *);
 static bool print_token(struct call *, const char *);
@@ -142,10 +144,11 @@ start_mesh(struct service *service, const char *range)
 	const bool left = membership_has_left(state, NULL);
 
 	if (range == NULL && !service->was_running &&
-	    service_get(service->settings, key)[0] == '\0' &&
-	    (range = choose_range(service_get(service->settings, "bridge"))) ==
-		NULL)
-		return false;
+	    service_get(service->settings, key)[0] == '\0') {
+		range = choose_range(service_get(service->settings, "bridge"));
+		if (range == NULL)
+			return false;
+	}
 	if (!service_set(service, &key, &range, 1) || !choose_password(service))
 		return false;
 	membership_unmark_left(state);
@@ -174,10 +177,20 @@ setup_init(struct call *call)
 		service_enable();
 	else
 		service_undo(&service);
-	if ((done = done && print_token(call, address)))
+	done = done && print_token(call, address);
+	if (done)
 		service_print_next(&service);
 	service_close(&service);
 	return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* Returns false for a link that is down, and for bridges of pods. */
+static bool
+may_reach_others(const struct ifaddrs *ifa, const char *bridge)
+{
+	return (ifa->ifa_flags & IFF_UP) != 0 &&
+	    strcmp(ifa->ifa_name, bridge) != 0 &&
+	    fnmatch(LOCAL_LINKS, ifa->ifa_name, FNM_EXTMATCH) != 0;
 }
 
 /*
@@ -202,9 +215,7 @@ add_own_addresses(struct token *token, const struct report *report,
 	    ifa != NULL && token->naddresses < OWN_MAX; ifa = ifa->ifa_next) {
 		if (ifa->ifa_addr == NULL ||
 		    ifa->ifa_addr->sa_family != family ||
-		    (ifa->ifa_flags & IFF_UP) == 0 ||
-		    strcmp(ifa->ifa_name, report->status.bridge) == 0 ||
-		    fnmatch(LOCAL_LINKS, ifa->ifa_name, FNM_EXTMATCH) == 0)
+		    !may_reach_others(ifa, report->status.bridge))
 			continue;
 		memcpy(&own, ifa->ifa_addr,
 		    family == AF_INET ? sizeof(own.sin) : sizeof(own.sin6));
@@ -235,14 +246,28 @@ password_path(const struct report *report, const json_t *settings)
 	    : NULL;
 }
 
+/* Adds the neighbours. One that has dialled us is assumed to use our port. */
+static void
+add_peer_addresses(struct token *token, const struct report *report)
+{
+	const struct ctl_connection *row;
+	struct endpoint at;
+
+	REPORT_FOREACH(row, report, CTL_CONNECTION)
+		if (row->state == CTL_ESTABLISHED &&
+		    endpoint_parse(row->address, &at) &&
+		    ipaddr_is_dialable(at.addr))
+			token_add_address(token,
+			    (struct endpoint){at.addr,
+				row->outbound ? at.port : report->status.port});
+}
+
 static bool
 fill_token(struct token *token, const struct report *report,
     const json_t *settings, const char *address)
 {
 	const char *listen = service_get(settings, "listen");
 	const char *path = password_path(report, settings);
-	const struct ctl_connection *row;
-	struct endpoint at;
 
 	if (path == NULL ||
 	    strcmp(service_get(settings, "host-ranges"), "no") != 0) {
@@ -261,13 +286,7 @@ fill_token(struct token *token, const struct report *report,
 	}
 	add_own_addresses(token, report, listen, AF_INET);
 	add_own_addresses(token, report, listen, AF_INET6);
-	REPORT_FOREACH(row, report, CTL_CONNECTION)
-		if (row->state == CTL_ESTABLISHED &&
-		    endpoint_parse(row->address, &at) &&
-		    ipaddr_is_dialable(at.addr))
-			token_add_address(token,
-			    (struct endpoint){at.addr,
-				row->outbound ? at.port : report->status.port});
+	add_peer_addresses(token, report);
 	if (token->naddresses > 0)
 		return service_read_password(path, token->password);
 	print_error("this host has no address at which others could reach it; "

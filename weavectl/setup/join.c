@@ -59,15 +59,21 @@ static bool compare_password(struct join *);
 static bool refresh_report(struct join *);
 static bool is_at(const struct ctl_connection *, struct endpoint);
 static const struct ctl_connection *find_connection(const struct join *);
+static bool connects_to_token(
+    const struct join *, const struct ctl_connection *);
 static bool reaches_issuer(const struct join *);
 static bool may_catch_up(const struct join *);
 static bool configure(struct join *);
 static bool take_step(struct join *, enum ctl_rotate_action, char *);
 static bool recheck_caught_up(struct join *);
+static bool password_is_known(const struct join *);
 static bool invite(struct join *, size_t);
+static bool is_final(enum cause);
 static size_t record_failures(struct join *);
 static bool is_own_token(const struct join *);
+static bool is_name_collision(enum cause);
 static void print_failures(const struct join *);
+static bool invite_due(struct join *, uint64_t);
 static bool await_mesh(struct join *);
 static bool catch_up(struct join *);
 static bool add_target(struct join *, const char *);
@@ -162,6 +168,18 @@ find_connection(const struct join *join)
 	return NULL;
 }
 
+/* Returns true if the connection is established with a host of the token. */
+static bool
+connects_to_token(const struct join *join, const struct ctl_connection *row)
+{
+	if (row->state != CTL_ESTABLISHED)
+		return false;
+	for (size_t i = 0; i < join->token.naddresses; i++)
+		if (is_at(row, join->token.addresses[i]))
+			return true;
+	return false;
+}
+
 /* Returns true if a host of the token accepts this host's own password. */
 static bool
 reaches_issuer(const struct join *join)
@@ -174,11 +192,9 @@ reaches_issuer(const struct join *join)
 	if (report_warning(&join->report, CAUSE_REAUTH_REFUSED) != NULL)
 		return false;
 	REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
-		for (size_t i = 0; i < join->token.naddresses; i++)
-			if (row->state == CTL_ESTABLISHED &&
-			    row->slot == CTL_SLOT_PRIMARY &&
-			    is_at(row, join->token.addresses[i]))
-				return true;
+		if (row->slot == CTL_SLOT_PRIMARY &&
+		    connects_to_token(join, row))
+			return true;
 	return false;
 }
 
@@ -225,11 +241,12 @@ configure(struct join *join)
 		values[i] = join->token.values[i];
 	if (values[TOKEN_KEY_SUBNET][0] == '\0')
 		values[TOKEN_KEY_SUBNET] = NULL;
-	return (join->member ||
-		   service_set(
-		       &join->service, token_keys, values, TOKEN_KEYS)) &&
-	    (join->relation != PASSWORD_MISSING ||
-		service_write_password(&join->service, join->token.password));
+	if (!join->member &&
+	    !service_set(&join->service, token_keys, values, TOKEN_KEYS))
+		return false;
+	if (join->relation != PASSWORD_MISSING)
+		return true;
+	return service_write_password(&join->service, join->token.password);
 }
 
 /* Takes a step of a rotation to the token's password, on this host. */
@@ -263,6 +280,14 @@ recheck_caught_up(struct join *join)
 	    join->relation == PASSWORD_SAME;
 }
 
+/* Returns true if the token's password is, or once was, that of this host. */
+static bool
+password_is_known(const struct join *join)
+{
+	return join->relation == PASSWORD_SAME ||
+	    join->relation == PASSWORD_OUTDATED;
+}
+
 /*
  * Makes the daemon dial the token's i-th address. A member that is trying a new
  * password accepts only hosts that it knows, so that it stays in its mesh.
@@ -272,12 +297,19 @@ invite(struct join *join, size_t i)
 {
 	const struct endpoint at = join->token.addresses[i];
 	struct ctl_invite request = {.port = at.port,
-	    .anybody = !join->member || join->relation == PASSWORD_SAME ||
-		join->relation == PASSWORD_OUTDATED};
+	    .anybody = !join->member || password_is_known(join)};
 
 	memcpy(request.addr, at.addr.bytes, sizeof(request.addr));
 	return call_query(
 	    join->call, CTL_INVITE, &request, sizeof(request), NULL);
+}
+
+/* Returns true if another dial would fail in the same way. */
+static bool
+is_final(enum cause cause)
+{
+	return cause_kind(cause) == CAUSE_PASSWORD || cause == CAUSE_OURSELF ||
+	    cause == CAUSE_NAME_UNKNOWN;
 }
 
 /*
@@ -301,10 +333,7 @@ record_failures(struct join *join)
 				continue;
 			failure->cause = report_cause(&join->report, row);
 			strlcpy(failure->text, row->cause, CTL_CAUSE_MAX);
-			failure->final =
-			    cause_kind(failure->cause) == CAUSE_PASSWORD ||
-			    failure->cause == CAUSE_OURSELF ||
-			    failure->cause == CAUSE_NAME_UNKNOWN;
+			failure->final = is_final(failure->cause);
 		}
 		if (!failure->final)
 			nretry++;
@@ -319,10 +348,15 @@ is_own_token(const struct join *join)
 	for (size_t i = 0; i < join->token.naddresses; i++)
 		if (join->failures[i].cause != CAUSE_OURSELF)
 			return false;
-	return (join->relation == PASSWORD_SAME ||
-		   join->relation == PASSWORD_OUTDATED) &&
-	    !join->member &&
+	return password_is_known(join) && !join->member &&
 	    !membership_has_left(join->service.state_directory, NULL);
+}
+
+static bool
+is_name_collision(enum cause cause)
+{
+	return cause == CAUSE_NAME || cause == CAUSE_NAME_HELLO ||
+	    cause == CAUSE_NAME_PEER || cause == CAUSE_NAME_TWICE;
 }
 
 static void
@@ -350,10 +384,7 @@ print_failures(const struct join *join)
 			what = "a host refuses the token's password";
 			advice = "to get the current token, run on a member: "
 				 "weavectl peer token";
-		} else if (failure->cause == CAUSE_NAME ||
-		    failure->cause == CAUSE_NAME_HELLO ||
-		    failure->cause == CAUSE_NAME_PEER ||
-		    failure->cause == CAUSE_NAME_TWICE) {
+		} else if (is_name_collision(failure->cause)) {
 			what = "a member has this host's peer ID";
 			advice = cause_advice(CAUSE_NAME);
 		} else if (failure->cause == CAUSE_NAME_UNKNOWN) {
@@ -366,6 +397,19 @@ print_failures(const struct join *join)
 	print_error("%s (%s); %s", what, list, advice);
 }
 
+/* Dials each address whose turn has come, "age" ms after the first dial. */
+static bool
+invite_due(struct join *join, uint64_t age)
+{
+	for (size_t i = 0; i < join->token.naddresses; i++) {
+		if (join->failures[i].final || age < i * STAGGER_MS)
+			continue;
+		if (!invite(join, i))
+			return false;
+	}
+	return true;
+}
+
 /*
  * Dials the token's addresses until one connects or the time is up. Only
  * refusals end the wait early, because a silent member may still be booting.
@@ -376,21 +420,26 @@ await_mesh(struct join *join)
 	const uint64_t begun = now_ms();
 
 	for (uint64_t age = 0; !interrupted; age = now_ms() - begun) {
-		for (size_t i = 0; i < join->token.naddresses; i++)
-			if (!join->failures[i].final && age >= i * STAGGER_MS &&
-			    !invite(join, i))
-				return false;
+		/* A member's address book may still lead to the mesh. */
+		const bool recalling = join->member && age < RECALL_MS;
+		size_t nretry;
+
+		if (!invite_due(join, age))
+			return false;
 		usleep(POLL_MS * 1000);
 		if (!refresh_report(join))
 			return false;
 		if (find_connection(join) != NULL || recheck_caught_up(join) ||
 		    is_own_token(join))
 			return true;
-		if (age >= (uint64_t)join->call->seconds * 1000 ||
-		    (record_failures(join) == 0 && !is_own_token(join) &&
-			(!join->member || age >= RECALL_MS))) {
+		if (age >= (uint64_t)join->call->seconds * 1000) {
 			print_failures(join);
-			break;
+			return false;
+		}
+		nretry = record_failures(join);
+		if (nretry == 0 && !is_own_token(join) && !recalling) {
+			print_failures(join);
+			return false;
 		}
 	}
 	return false;
@@ -469,12 +518,10 @@ keep_dns_name(struct join *join)
 	if (given == NULL || endpoint_parse(given, &literal))
 		return;
 	REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
-		for (size_t i = 0; i < join->token.naddresses; i++)
-			if (row->state == CTL_ESTABLISHED &&
-			    is_at(row, join->token.addresses[i])) {
-				add_target(join, given);
-				return;
-			}
+		if (connects_to_token(join, row)) {
+			add_target(join, given);
+			return;
+		}
 }
 
 /*
@@ -505,9 +552,10 @@ join_mesh(struct join *join)
 	if (join->relation == PASSWORD_OTHER)
 		return may_catch_up(join) && service_start(service, false) &&
 		    catch_up(join);
-	return find_connection(join) != NULL ||
-	    (configure(join) && service_start(service, false) &&
-		await_mesh(join) && persist_membership(join));
+	if (find_connection(join) != NULL)
+		return true;
+	return configure(join) && service_start(service, false) &&
+	    await_mesh(join) && persist_membership(join);
 }
 
 /* Runs "weavectl test". A failure only warns, and does not undo the join. */
@@ -529,8 +577,12 @@ setup_refuses_token(char *const *argv)
 	bool after_join = false;
 
 	for (; *argv != NULL; argv++) {
-		if (after_join ? strstr(*argv, TOKEN_PREFIX) != NULL
-			       : token_is_in(*argv)) {
+		/* After "join", even a short piece of a token is refused. */
+		const bool has_token = after_join
+		    ? strstr(*argv, TOKEN_PREFIX) != NULL
+		    : token_is_in(*argv);
+
+		if (has_token) {
 			print_error("other users can see arguments; run "
 				    "weavectl join without the token, and "
 				    "paste it at the prompt");

@@ -17,9 +17,35 @@
 
 #define TEXT_MAX (1 << 20) /* bytes of the settings, or of the arguments */
 
+static void exec_child(const char *const *, FILE *, bool);
 static bool run(const char *const *, char *, bool);
 static struct json_t *ask(const char *, const char *const *, bool);
 static pid_t find_parent(const char *);
+
+/* Runs in the child process, and does not return. */
+static void
+exec_child(const char *const *argv, FILE *out, bool quiet)
+{
+	const char *inherited = getenv("PATH");
+	char path[PATH_MAX];
+	sigset_t none;
+
+	/* After su(1) without "-", PATH lacks the directories of daemons. */
+	snprintf(path, sizeof(path), "%s:/usr/local/sbin:/usr/sbin:/sbin",
+	    inherited != NULL ? inherited : "/usr/bin:/bin");
+	dup2(fileno(out), STDOUT_FILENO);
+	if (quiet)
+		dup2(open("/dev/null", O_WRONLY), STDERR_FILENO);
+	sigemptyset(&none); /* "leave" blocks signals */
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	closefrom(STDERR_FILENO + 1);
+	setenv("PATH", path, 1);
+	setenv("SYSTEMD_LOG_LEVEL", "warning", 1);
+	unsetenv("WEAVE_PASSWORD"); /* the service does not get it */
+	execvp(argv[0], (char *const *)(uintptr_t)argv);
+	print_error("cannot run %s: %s", argv[0], strerror(errno));
+	_exit(EXIT_FAILED);
+}
 
 /*
  * Runs a program, and returns true if it succeeds. Its standard output goes to
@@ -29,31 +55,14 @@ static pid_t find_parent(const char *);
 static bool
 run(const char *const *argv, char *output, bool quiet)
 {
-	const char *inherited = getenv("PATH");
-	char path[PATH_MAX];
 	FILE *out = tmpfile();
 	int status = -1;
-	sigset_t none;
 	pid_t child;
 
-	/* After su(1) without "-", PATH lacks the directories of daemons. */
-	snprintf(path, sizeof(path), "%s:/usr/local/sbin:/usr/sbin:/sbin",
-	    inherited != NULL ? inherited : "/usr/bin:/bin");
 	if (out == NULL || (child = fork()) == -1) {
 		print_error("cannot run %s: %s", argv[0], strerror(errno));
 	} else if (child == 0) {
-		dup2(fileno(out), STDOUT_FILENO);
-		if (quiet)
-			dup2(open("/dev/null", O_WRONLY), STDERR_FILENO);
-		sigemptyset(&none); /* "leave" blocks signals */
-		sigprocmask(SIG_SETMASK, &none, NULL);
-		closefrom(STDERR_FILENO + 1);
-		setenv("PATH", path, 1);
-		setenv("SYSTEMD_LOG_LEVEL", "warning", 1);
-		unsetenv("WEAVE_PASSWORD"); /* the service does not get it */
-		execvp(argv[0], (char *const *)(uintptr_t)argv);
-		print_error("cannot run %s: %s", argv[0], strerror(errno));
-		_exit(EXIT_FAILED);
+		exec_child(argv, out, quiet);
 	} else if (waitpid(child, &status, 0) == child && output != NULL &&
 	    pread(fileno(out), output, TEXT_MAX - 1, 0) == -1)
 		status = -1;

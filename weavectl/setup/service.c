@@ -26,10 +26,12 @@
 /* Bytes of the lines for weaved.conf. Quoting can double a value. */
 #define LINES_MAX (TOKEN_KEYS * 2 * OPTION_MAX)
 
+static bool uses_password_file(const struct service *, const struct report *);
 static bool probe_daemon(struct service *, const struct call *);
 static bool has_line(const char *);
 static void add_line(char[LINES_MAX], const char *, const char *);
 static bool append(struct service *, const char *, const json_t *);
+static bool lock_conf(struct service *);
 
 const char *
 service_get(const json_t *settings, const char *key)
@@ -45,6 +47,14 @@ service_password_file(const json_t *settings)
 	const char *path = service_get(settings, "password-file");
 
 	return path[0] != '\0' ? path : SERVICE_DIRECTORY "/password";
+}
+
+static bool
+uses_password_file(const struct service *service, const struct report *report)
+{
+	return strcmp(report->status.password_source, service->password_file) ==
+	    0 &&
+	    service_has_password(service);
 }
 
 /*
@@ -66,10 +76,7 @@ probe_daemon(struct service *service, const struct call *call)
 	service->was_running = link != NULL &&
 	    ctlclient_query(link, CTL_SHOW, &show, sizeof(show), report_add,
 		&report, ignored) == 0;
-	ok = !service->was_running ||
-	    (strcmp(report.status.password_source, service->password_file) ==
-		    0 &&
-		service_has_password(service));
+	ok = !service->was_running || uses_password_file(service, &report);
 	if (!ok)
 		print_error("weaved runs already, and not with the password in "
 			    "%s; stop it first",
@@ -77,6 +84,20 @@ probe_daemon(struct service *service, const struct call *call)
 	report_free(&report);
 	ctlclient_close(link);
 	return ok;
+}
+
+/* Opens and locks weaved.conf, and notes its size. Fails with errno. */
+static bool
+lock_conf(struct service *service)
+{
+	if (mkdir(SERVICE_DIRECTORY, 0755) == -1 && errno != EEXIST)
+		return false;
+	service->conf =
+	    open(SERVICE_CONF, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+	if (service->conf == -1 || flock(service->conf, LOCK_EX) == -1)
+		return false;
+	service->conf_size = lseek(service->conf, 0, SEEK_END);
+	return service->conf_size != -1;
 }
 
 bool
@@ -89,12 +110,7 @@ service_open(struct service *service, struct call *call)
 		print_error("%s: only root can do that", call->command->words);
 		return false;
 	}
-	if (sodium_init() == -1 ||
-	    (mkdir(SERVICE_DIRECTORY, 0755) == -1 && errno != EEXIST) ||
-	    (service->conf = open(SERVICE_CONF,
-		 O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644)) == -1 ||
-	    flock(service->conf, LOCK_EX) == -1 ||
-	    (service->conf_size = lseek(service->conf, 0, SEEK_END)) == -1) {
+	if (sodium_init() == -1 || !lock_conf(service)) {
 		print_error("%s: %s", SERVICE_CONF, strerror(errno));
 		return false;
 	}
@@ -137,12 +153,12 @@ has_line(const char *key)
 	char line[256];
 	bool found = false;
 
-	while (
-	    file != NULL && !found && fgets(line, sizeof(line), file) != NULL)
+	if (file == NULL)
+		return false;
+	while (!found && fgets(line, sizeof(line), file) != NULL)
 		found = strncmp(line, key, strlen(key)) == 0 &&
 		    line[strlen(key)] == ':';
-	if (file != NULL)
-		fclose(file);
+	fclose(file);
 	return found;
 }
 
@@ -180,7 +196,8 @@ append(struct service *service, const char *lines, const json_t *wanted)
 		return false;
 	}
 	result = programs_settings((const char *[]){NULL}, true);
-	if (!(done = json_equal(result, wanted))) {
+	done = json_equal(result, wanted);
+	if (!done) {
 		print_error(
 		    "%s has a form to which no lines can be appended; "
 		    "put these settings into it, and repeat the command:",

@@ -95,9 +95,13 @@ token_format(const struct token *token, char text[TOKEN_MAX])
 	char bytes[BYTES_MAX] = "", address[ENDPOINT_STRLEN], *end = bytes;
 	const size_t prefix = strlcpy(text, TOKEN_PREFIX, TOKEN_MAX);
 
-	for (size_t i = 0; i < token->naddresses; i++)
-		end = stpcpy(stpcpy(end, i > 0 ? " " : ""),
-		    endpoint_format(token->addresses[i], address));
+	for (size_t i = 0; i < token->naddresses; i++) {
+		if (i > 0)
+			*end++ = ' ';
+		end =
+		    stpcpy(end, endpoint_format(token->addresses[i], address));
+	}
+	/* Each field keeps its NUL, so the next one begins a byte later. */
 	for (size_t i = 0; i < TOKEN_KEYS; i++)
 		end = stpcpy(end + 1, token->values[i]);
 	end = stpcpy(end + 1, token->password) + 1;
@@ -154,8 +158,9 @@ parse_fields(struct token *token, const char *at, const char *end)
 bool
 token_is_in(const char *text)
 {
-	return (text = strstr(text, TOKEN_PREFIX)) != NULL &&
-	    strspn(text, LETTERS) >= SECRET_FROM;
+	const char *start = strstr(text, TOKEN_PREFIX);
+
+	return start != NULL && strspn(start, LETTERS) >= SECRET_FROM;
 }
 
 static bool
