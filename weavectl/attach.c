@@ -43,6 +43,12 @@
  */
 #define LOCK_TRIES_OPTIONAL 100
 
+/* The route that sends IPv4 multicast through the pod's interface. */
+#define MULTICAST_NET UINT32_C(0xe0000000) /* 224.0.0.0 */
+#define MULTICAST_LEN 4
+#define SUBNET_PREFIX "net:"
+#define ADDRESS_PREFIX "ip:"
+
 /* A request to attach or detach a network namespace. */
 struct request {
 	struct ctlclient *client;
@@ -88,6 +94,7 @@ static void boot_suffix(char[BOOT_LEN + 2]);
 static bool wants_hairpin(void);
 static int open_namespace(const char *, char *);
 static int open_request(struct request *, char *const *, char *);
+static bool parse_as_ipv4(const struct request *, const char *, struct ipnet *);
 static int parse_wanted(
     const struct request *, const char *, struct wanted *, char *);
 static void collect_assigned(void *, const struct ctl_address *);
@@ -108,6 +115,11 @@ static bool is_in(const struct ipnet *, size_t, const struct ipnet *);
 static size_t expand(const struct request *, const struct ipnet *, size_t,
     struct ipnet[2 * POD_ADDRESSES_MAX]);
 static int change_address(struct request *, const struct ipnet *, bool, char *);
+static int add_addresses(
+    struct request *, const struct ipnet *, size_t, char *);
+static int set_pod_addresses(
+    struct request *, const struct ipnet *, size_t, char *);
+static int create_interface(struct request *, char *);
 static int configure_interface(
     struct request *, const struct ipnet *, size_t, char *);
 static void release_new(
@@ -121,6 +133,8 @@ static int detach_some(struct request *, char *const *, char *);
 static int detach_all(struct request *, char *);
 static void print_addresses(
     const struct request *, const struct ipnet *, size_t);
+static int attach_addresses(
+    struct request *, char *const *, struct ipnet *, size_t *, char *);
 
 /* Writes "@" and the beginning of the kernel's boot id. */
 static void
@@ -215,6 +229,18 @@ open_request(struct request *request, char *const *arguments, char *error)
 	return 0;
 }
 
+/* Parses "ADDRESS/LENGTH". Converts a mapped IPv6 address to its IPv4 form. */
+static bool
+parse_as_ipv4(
+    const struct request *request, const char *text, struct ipnet *net)
+{
+	if (!ipnet_parse(text, net))
+		return false;
+	if (net->family != AF_INET && !ip6_unmap(&request->status.ip6map, net))
+		return false;
+	return net->len != 0;
+}
+
 /* Parses "[ip:]ADDRESS/LENGTH", "net:SUBNET" or "net:default". */
 static int
 parse_wanted(const struct request *request, const char *text,
@@ -227,19 +253,16 @@ parse_wanted(const struct request *request, const char *text,
 		wanted->any_in_subnet = true;
 		return 0;
 	}
-	if (strncmp(text, "net:", 4) == 0) {
+	if (strncmp(text, SUBNET_PREFIX, strlen(SUBNET_PREFIX)) == 0) {
 		wanted->any_in_subnet = true;
-		rest += 4;
-	} else if (strncmp(text, "ip:", 3) == 0)
-		rest += 3;
+		rest += strlen(SUBNET_PREFIX);
+	} else if (strncmp(text, ADDRESS_PREFIX, strlen(ADDRESS_PREFIX)) == 0)
+		rest += strlen(ADDRESS_PREFIX);
 	if (ipnet_parse_address(rest, &wanted->address) &&
 	    wanted->address.family == AF_INET)
 		return ctlclient_fail(error,
 		    "%.64s needs a prefix length, as in %.64s/12", text, text);
-	if (!ipnet_parse(rest, &wanted->address) ||
-	    (wanted->address.family != AF_INET &&
-		!ip6_unmap(&request->status.ip6map, &wanted->address)) ||
-	    wanted->address.len == 0 ||
+	if (!parse_as_ipv4(request, rest, &wanted->address) ||
 	    (wanted->any_in_subnet && ipnet_has_host_bits(&wanted->address)))
 		return ctlclient_fail(error,
 		    "%.64s is not an address; use 10.32.0.1/12, "
@@ -266,11 +289,12 @@ collect_namespace(void *arg, const struct ctl_address *row)
 {
 	struct gone *gone = arg;
 
-	if (strncmp(row->id, PODID_NETNS, strlen(PODID_NETNS)) != 0 ||
-	    (gone->n > 0 && strcmp(gone->ids[gone->n - 1], row->id) == 0) ||
-	    ARRAY_APPEND(gone->ids, gone->n, SIZE_MAX) == NULL)
+	if (strncmp(row->id, PODID_NETNS, strlen(PODID_NETNS)) != 0)
 		return;
-	strlcpy(gone->ids[gone->n - 1], row->id, sizeof(*gone->ids));
+	if (gone->n > 0 && strcmp(gone->ids[gone->n - 1], row->id) == 0)
+		return;
+	if (ARRAY_APPEND(gone->ids, gone->n, SIZE_MAX) != NULL)
+		strlcpy(gone->ids[gone->n - 1], row->id, sizeof(*gone->ids));
 }
 
 static void
@@ -337,11 +361,11 @@ begin_attachment(struct request *request)
 	int host_lock = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 	char ignored[CTLCLIENT_ERROR_MAX];
 
-	if (host_lock != -1 && flock(host_lock, LOCK_EX | LOCK_NB) == 0)
+	if (host_lock == -1)
+		return -1;
+	if (flock(host_lock, LOCK_EX | LOCK_NB) == 0)
 		release_gone(request);
-	if (host_lock != -1)
-		lock_namespace(
-		    host_lock, LOCK_SH, LOCK_TRIES_OPTIONAL, ignored);
+	lock_namespace(host_lock, LOCK_SH, LOCK_TRIES_OPTIONAL, ignored);
 	return host_lock;
 }
 
@@ -427,12 +451,12 @@ check_unused(struct request *request, const struct ipnet *address, char *error)
 
 	if (pod_list(NULL, collect_configured, &inside, error) == -1)
 		return -1;
-	return address->family == AF_INET &&
-		!is_in(inside.list, inside.n, address) &&
-		acd_detect_conflict(&request->status.status,
-		    ipnet_ipv4(address), error, CTLCLIENT_ERROR_MAX)
-	    ? -1
-	    : 0;
+	if (address->family != AF_INET || is_in(inside.list, inside.n, address))
+		return 0;
+	if (acd_detect_conflict(&request->status.status, ipnet_ipv4(address),
+		error, CTLCLIENT_ERROR_MAX))
+		return -1;
+	return 0;
 }
 
 /*
@@ -443,13 +467,15 @@ static int
 obtain(struct request *request, const struct wanted *wanted,
     struct ipnet *address, char *error)
 {
-	if (assign(request, wanted, address, error) == -1 ||
-	    (!wanted->any_in_subnet &&
-		check_unused(request, address, error) == -1))
+	if (assign(request, wanted, address, error) == -1)
 		return -1;
-	return request->status.has_ipam
-	    ? ctlip_set_open(request->client, ipnet_ipv4(address), true, error)
-	    : 0;
+	if (!wanted->any_in_subnet &&
+	    check_unused(request, address, error) == -1)
+		return -1;
+	if (!request->status.has_ipam)
+		return 0;
+	return ctlip_set_open(
+	    request->client, ipnet_ipv4(address), true, error);
 }
 
 static bool
@@ -545,38 +571,29 @@ avoid_mac(void *arg, const struct pod_row *row)
 		pod->derive_mac = false;
 }
 
-/*
- * Adds the addresses to the pod's interface. If the pod has no interface yet,
- * or if an address cannot be added, creates a new interface, which also gets
- * all other addresses that IPAM has assigned to this network namespace.
- */
 static int
-configure_interface(
+add_addresses(
+    struct request *request, const struct ipnet *list, size_t n, char *error)
+{
+	for (size_t i = 0; i < n; i++)
+		if (change_address(request, &list[i], true, error) == -1)
+			return -1;
+	return 0;
+}
+
+/* Sets the pod's addresses to those that IPAM has for it, plus "list". */
+static int
+set_pod_addresses(
     struct request *request, const struct ipnet *list, size_t n, char *error)
 {
 	struct pod *pod = &request->pod;
-	const struct ipnet multicast = ipnet_from_ipv4(UINT32_C(0xe0000000), 4);
 	struct owned owned = {.id = request->id};
 	struct ipnet all[2 * POD_ADDRESSES_MAX] = {{0}};
-	struct pod_links links;
-	int result;
-	size_t i;
 
-	if (pod_attached(request->id, request->pod.ns, request->pod.ifname)) {
-		for (i = 0; i < n; i++)
-			if (change_address(request, &list[i], true, error) ==
-			    -1)
-				break;
-		if (i == n)
-			return 0;
-		/* If the guard refused, a new interface would fail too. */
-		if (errno == E2BIG || errno == EAGAIN)
-			return -1;
-	}
 	if (request->status.has_ipam &&
 	    ctlip_list(request->client, collect_assigned, &owned, error) == -1)
 		return -1;
-	for (i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++)
 		if (owned.n < POD_ADDRESSES_MAX &&
 		    !is_in(owned.list, owned.n, &list[i]))
 			owned.list[owned.n++] = list[i];
@@ -584,7 +601,18 @@ configure_interface(
 	if (pod->naddresses > POD_ADDRESSES_MAX)
 		return ctlclient_fail(error, "too many addresses");
 	memcpy(pod->addresses, all, sizeof(pod->addresses));
-	pod->routes[0] = (struct netlink_route){.dst = multicast, .scope = -1};
+	return 0;
+}
+
+static int
+create_interface(struct request *request, char *error)
+{
+	struct pod *pod = &request->pod;
+	struct pod_links links;
+	int result;
+
+	pod->routes[0] = (struct netlink_route){
+	    .dst = ipnet_from_ipv4(MULTICAST_NET, MULTICAST_LEN), .scope = -1};
 	/* An IPv6-only pod does not get this IPv4 route. */
 	pod->nroutes = request->status.ip6map.only ? 0 : 1;
 	pod->derive_mac = request->status.ranges;
@@ -598,6 +626,27 @@ configure_interface(
 		ctlip_report_attach(request->client, &request->status,
 		    result == 0 ? NULL : error);
 	return result;
+}
+
+/*
+ * Adds the addresses to the pod's interface. If the pod has no interface yet,
+ * or if an address cannot be added, creates a new interface, which also gets
+ * all other addresses that IPAM has assigned to this network namespace.
+ */
+static int
+configure_interface(
+    struct request *request, const struct ipnet *list, size_t n, char *error)
+{
+	if (pod_attached(request->id, request->pod.ns, request->pod.ifname)) {
+		if (add_addresses(request, list, n, error) == 0)
+			return 0;
+		/* If the guard refused, a new interface would fail too. */
+		if (errno == E2BIG || errno == EAGAIN)
+			return -1;
+	}
+	if (set_pod_addresses(request, list, n, error) == -1)
+		return -1;
+	return create_interface(request, error);
 }
 
 /* Releases the addresses in "list" that the namespace did not have before. */
@@ -619,20 +668,21 @@ print_addresses(
 {
 	struct ipnet all[2 * POD_ADDRESSES_MAX];
 	char text[IPNET_STRLEN];
+	const size_t count = expand(request, list, n, all);
 
-	n = expand(request, list, n, all);
-	if (request->json)
+	if (request->json) {
 		fprintf(request->out, "{\"ID\": \"%s\", \"Addresses\": [",
 		    request->id);
-	for (size_t i = 0; i < n; i++)
-		fprintf(request->out, request->json ? "%s\"%s\"" : "%s%s",
-		    i == 0              ? ""
-			: request->json ? ", "
-					: " ",
-		    ipnet_format(&all[i], text));
-	if (request->json)
+		for (size_t i = 0; i < count; i++)
+			fprintf(request->out, "%s\"%s\"", i == 0 ? "" : ", ",
+			    ipnet_format(&all[i], text));
 		fprintf(request->out, "]}\n");
-	else if (n > 0)
+		return;
+	}
+	for (size_t i = 0; i < count; i++)
+		fprintf(request->out, "%s%s", i == 0 ? "" : " ",
+		    ipnet_format(&all[i], text));
+	if (count > 0)
 		fputc('\n', request->out);
 }
 
@@ -647,9 +697,11 @@ parse_options(struct request *request, char *const *arguments)
 			request->pod.exempt = true;
 		else if (strcmp(*arguments, "--without-dns") == 0)
 			nameless = true;
-		else if (strcmp(*arguments, "--name") != 0)
-			break;
-		else if ((request->name = *++arguments) == NULL)
+		else if (strcmp(*arguments, "--name") == 0) {
+			request->name = *++arguments;
+			if (request->name == NULL)
+				break;
+		} else
 			break;
 	}
 	if (nameless)
@@ -675,44 +727,59 @@ add_name(struct request *request, struct ctl_name *name,
 	return 0;
 }
 
+/* Does the steps at the top of this file that follow begin_attachment(). */
+static int
+attach_addresses(struct request *request, char *const *arguments,
+    struct ipnet *list, size_t *n, char *error)
+{
+	const bool has_ipam = request->status.has_ipam;
+	struct owned before = {.id = request->id};
+
+	if (has_ipam && release_inherited(request, error) == -1)
+		return -1;
+	if (adopt(request, error) == -1)
+		return -1;
+	if (has_ipam &&
+	    ctlip_list(request->client, collect_assigned, &before, error) == -1)
+		return -1;
+	if (obtain_all(request, arguments, list, n, error) == -1 ||
+	    configure_interface(request, list, *n, error) == -1) {
+		release_new(request, &before, list, *n);
+		return -1;
+	}
+	return 0;
+}
+
 int
 pods_attach(struct ctlclient *client, char *const *arguments, bool json,
     FILE *out, char error[CTLCLIENT_ERROR_MAX])
 {
 	struct request request = {.client = client, .json = json, .out = out};
-	struct owned before = {.id = request.id};
 	struct ipnet list[POD_ADDRESSES_MAX] = {{0}};
 	struct ctl_name name = {.pod = 1};
-	int result = 0, host_lock = -1;
+	int result, host_lock = -1;
 	size_t n = 0;
 
-	if (*(arguments = parse_options(&request, arguments)) == NULL)
+	arguments = parse_options(&request, arguments);
+	if (arguments[0] == NULL)
 		return ctlclient_fail(error, "pod attach: NETNS is missing");
-	if ((request.name != NULL &&
-		names_prepare(client, request.name, &name, error) == -1) ||
-	    open_request(&request, arguments, error) == -1)
+	if (request.name != NULL &&
+	    names_prepare(client, request.name, &name, error) == -1)
+		return -1;
+	if (open_request(&request, arguments, error) == -1)
 		return -1;
 	/*
 	 * Another weavectl may be attaching the same namespace right now.
 	 * Without this lock, it could mistake our new addresses for those of an
 	 * earlier namespace with the same number, and release them.
 	 */
-	if (lock_namespace(request.pod.ns, LOCK_EX, LOCK_TRIES, error) == -1)
-		result = -1;
-	else if (request.status.has_ipam) {
-		host_lock = begin_attachment(&request);
-		if (release_inherited(&request, error) == -1 ||
-		    adopt(&request, error) == -1 ||
-		    ctlip_list(client, collect_assigned, &before, error) == -1)
-			result = -1;
-	} else
-		result = adopt(&request, error);
-	if (result == 0 &&
-	    (obtain_all(&request, arguments, list, &n, error) == -1 ||
-		configure_interface(&request, list, n, error) == -1)) {
-		release_new(&request, &before, list, n);
-		result = -1;
+	if (lock_namespace(request.pod.ns, LOCK_EX, LOCK_TRIES, error) == -1) {
+		close(request.pod.ns);
+		return -1;
 	}
+	if (request.status.has_ipam)
+		host_lock = begin_attachment(&request);
+	result = attach_addresses(&request, arguments, list, &n, error);
 	if (result == 0 && request.name != NULL)
 		result = add_name(&request, &name, list, n, error);
 	if (host_lock != -1)
@@ -814,10 +881,11 @@ detach_all(struct request *request, char *error)
 	    ctlip_release(request->client, request->id, 0, error) == -1)
 		return -1;
 	print_addresses(request, owned.list, owned.n);
-	if (owned.n == 0)
-		ctlclient_fail(
-		    error, "%s had no address in the mesh", request->pod.name);
-	return owned.n == 0 ? 1 : 0;
+	if (owned.n > 0)
+		return 0;
+	ctlclient_fail(
+	    error, "%s had no address in the mesh", request->pod.name);
+	return 1;
 }
 
 int

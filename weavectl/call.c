@@ -122,9 +122,11 @@ call_local(struct call *call)
 		return EXIT_FAILED;
 	result = call->command->local(
 	    call->link, call->arguments, call->json, stdout, error);
-	if (result >= 0)
-		return result == 0 ? EXIT_DONE
-				   : call_no_match(call, "%s", error);
+	if (result == 0)
+		return EXIT_DONE;
+	/* A positive result means that nothing matched the arguments. */
+	if (result > 0)
+		return call_no_match(call, "%s", error);
 	print_error("%s", error);
 	return EXIT_FAILED;
 }
@@ -135,7 +137,8 @@ call_name_pods(struct call *call, struct report *report)
 	char ignored[CTLCLIENT_ERROR_MAX];
 	const struct ctl_guard_ask all = {0};
 
-	if (call->terminal && ctlclient_version(call->link) >= 3)
+	if (call->terminal &&
+	    ctlclient_version(call->link) >= CALL_VERSION_GUARD)
 		ctlclient_query(call->link, CTL_GUARD, &all, sizeof(all),
 		    report_add, report, ignored);
 	if (call->terminal)
@@ -145,12 +148,13 @@ call_name_pods(struct call *call, struct report *report)
 uint32_t
 call_parts(const struct call *call)
 {
-	return call->terminal &&
-		(call->command->view == OUTPUT_STATUS ||
-		    call->command->view == OUTPUT_IPAM) &&
-		ctlclient_version(call->link) != CTL_VERSION_OLD
-	    ? MAP_PARTS
-	    : call->command->parts;
+	const bool shows_map = call->terminal &&
+	    (call->command->view == OUTPUT_STATUS ||
+		call->command->view == OUTPUT_IPAM);
+
+	if (shows_map && ctlclient_version(call->link) != CTL_VERSION_OLD)
+		return MAP_PARTS;
+	return call->command->parts;
 }
 
 void
@@ -158,8 +162,10 @@ call_print(const struct call *call, struct report *report, FILE *out)
 {
 	report_sort(report);
 	report->verbose = call->verbose;
-	(call->json ? output_json
-		: call->terminal
-		? output_terminal
-		: output_text)(report, call->command->view, out);
+	if (call->json)
+		output_json(report, call->command->view, out);
+	else if (call->terminal)
+		output_terminal(report, call->command->view, out);
+	else
+		output_text(report, call->command->view, out);
 }

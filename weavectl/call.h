@@ -10,6 +10,8 @@
 #include "common/output/output.h"
 #include "common/ip6map.h"
 
+#define CALL_VERSION_GUARD 3 /* first control protocol with CTL_GUARD */
+
 enum {
 	EXIT_DONE,
 	EXIT_FAILED,

@@ -52,6 +52,7 @@ static bool release_stale(
     struct claim *, const struct pod_address *, const char *);
 static bool claim_one(struct claim *, const struct pod_address *);
 static void print(const struct claim *, const struct pod_address *);
+static bool read_addresses(const struct call *, struct claim *);
 
 /*
  * Adds an address of Weave Net's range to the list, unless the container's id
@@ -195,6 +196,38 @@ print(const struct claim *claim, const struct pod_address *pod)
 			ipnet_format(&pod->address, text)));
 }
 
+/* Reads the pods' addresses and Weave Net's. Prints an error on failure. */
+static bool
+read_addresses(const struct call *call, struct claim *claim)
+{
+	char error[CTLCLIENT_ERROR_MAX];
+	int ndirectories;
+
+	if (weave_api_open(&claim->api, call->seconds, error) == -1) {
+		print_error("%s", error);
+		return false;
+	}
+	ndirectories =
+	    cni_cache_read(call->arguments[0], add_pod, claim, error);
+	if (ndirectories == -1 ||
+	    weave_api_list(&claim->api, &claim->owned, error) == -1) {
+		print_error("%s", error);
+		return false;
+	}
+	if (claim->problem != NULL) {
+		print_error("%s", claim->problem);
+		return false;
+	}
+	if (ndirectories == 0) {
+		print_error(
+		    "found no CNI results, in which the container runtime "
+		    "saves the addresses of pods; name their directory as "
+		    "an argument");
+		return false;
+	}
+	return true;
+}
+
 /*
  * Records in Weave Net which address each running pod uses. Prints the pods and
  * addresses for which this worked.
@@ -203,25 +236,12 @@ int
 claim_weave(struct call *call)
 {
 	struct claim claim = {.netlink = netlink_open(-1)};
-	char error[CTLCLIENT_ERROR_MAX];
-	int result = EXIT_FAILED, found;
+	int result = EXIT_FAILED;
 
 	if (claim.netlink == NULL)
 		print_error(
 		    "cannot read the network interfaces: %s", strerror(errno));
-	else if (weave_api_open(&claim.api, call->seconds, error) == -1 ||
-	    (found = cni_cache_read(
-		 call->arguments[0], add_pod, &claim, error)) == -1 ||
-	    weave_api_list(&claim.api, &claim.owned, error) == -1)
-		print_error("%s", error);
-	else if (claim.problem != NULL)
-		print_error("%s", claim.problem);
-	else if (found == 0)
-		print_error(
-		    "found no CNI results, in which the container runtime "
-		    "saves the addresses of pods; name their directory as "
-		    "an argument");
-	else {
+	else if (read_addresses(call, &claim)) {
 		result = EXIT_DONE;
 		claim.json_rows = call->json ? json_array() : NULL;
 		for (size_t i = 0; i < claim.n; i++)

@@ -113,9 +113,9 @@ read_directory(
 {
 	const struct dirent *entry;
 	bool unread = false;
-	unsigned n = 0;
+	unsigned n;
 	json_t *root;
-	int failure;
+	int failure = 0;
 	DIR *dir;
 
 	if ((dir = opendir(directory)) == NULL) {
@@ -124,8 +124,13 @@ read_directory(
 		return ctlclient_fail(
 		    error, "cannot read %s: %s", directory, strerror(errno));
 	}
-	for (errno = 0; n < FILES_MAX && (entry = readdir(dir)) != NULL;
-	    n++, errno = 0) {
+	for (n = 0; n < FILES_MAX; n++) {
+		/* Only errno distinguishes an error from the list's end. */
+		errno = 0;
+		if ((entry = readdir(dir)) == NULL) {
+			failure = errno;
+			break;
+		}
 		if (result_read(dirfd(dir), entry->d_name, &root) == -1) {
 			ctlclient_fail(error, "cannot read %s/%s: %s",
 			    directory, entry->d_name, strerror(errno));
@@ -134,7 +139,6 @@ read_directory(
 		result_report(root, found, arg);
 		json_decref(root);
 	}
-	failure = errno;
 	closedir(dir);
 	/*
 	 * Fail if the list is incomplete, because IPAM could give the missing
@@ -162,8 +166,10 @@ cni_cache_read(const char *directory, result_found *found, void *arg,
 	for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]);
 	    i++) {
 		result = read_directory(directories[i], found, arg, error);
-		failed |= result == -1;
-		n += result == 1;
+		if (result == -1)
+			failed = true;
+		else if (result == 1)
+			n++;
 	}
 	return failed ? -1 : n;
 }

@@ -17,13 +17,17 @@
 #define SCHEME "unix://"
 #define REQUEST "GET %s HTTP/1.0\r\nHost: docker\r\n\r\n"
 #define TIMEOUT_S 5
+#define CONTAINER_NAME_MAX 128 /* so that the request fits its buffer */
 #define DELAY_WARNING \
 	"each start of Docker will wait a minute or more for weaved's driver"
 #define ALNUM "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 static json_t *ask_docker(const char *);
 static bool uses_our_driver(const json_t *);
+static bool is_plain_word(const char *);
 static const char *shell_safe_name(const json_t *);
+static void add_container_names(
+    struct report *, const struct ctl_ipam *, json_t *);
 
 /*
  * Returns Docker's answer, or NULL. Does not try if Docker is not running,
@@ -62,6 +66,14 @@ uses_our_driver(const json_t *object)
 	    (strcmp(driver, "weave") == 0 || strcmp(driver, "weavemesh") == 0);
 }
 
+/* Returns true if the word needs no quoting, in a shell or in a URL. */
+static bool
+is_plain_word(const char *word)
+{
+	return word != NULL && strspn(word, ALNUM) > 0 &&
+	    word[strspn(word, ALNUM "_.-")] == '\0';
+}
+
 /*
  * Returns the network's name, or its id if a shell would interpret the name.
  * Returns NULL if neither is safe.
@@ -69,15 +81,12 @@ uses_our_driver(const json_t *object)
 static const char *
 shell_safe_name(const json_t *network)
 {
-	for (int i = 0; i < 2; i++) {
-		const char *word = json_string_value(
-		    json_object_get(network, i == 0 ? "Name" : "Id"));
+	const char *name = json_string_value(json_object_get(network, "Name"));
+	const char *id = json_string_value(json_object_get(network, "Id"));
 
-		if (word != NULL && strspn(word, ALNUM) > 0 &&
-		    word[strspn(word, ALNUM "_.-")] == '\0')
-			return word;
-	}
-	return NULL;
+	if (is_plain_word(name))
+		return name;
+	return is_plain_word(id) ? id : NULL;
 }
 
 void
@@ -107,37 +116,44 @@ docker_networks_warn(void)
 	json_decref(networks);
 }
 
+/* Adds the container's name for each of its addresses in IPAM's range. */
+static void
+add_container_names(
+    struct report *report, const struct ctl_ipam *ipam, json_t *container)
+{
+	const char *id, *name, *address, *key;
+	struct ctl_name row = {.primary = 1};
+	json_t *networks, *network;
+
+	if (json_unpack(container, "{s:s, s:[s], s:{s:o}}", "Id", &id, "Names",
+		&name, "NetworkSettings", "Networks", &networks) == -1)
+		return;
+	if (name[0] == '/')
+		name++;
+	if (!names_complete_container(name, row.name))
+		return;
+	strlcpy(row.id, id, sizeof(row.id));
+	json_object_foreach(networks, key, network)
+		if (json_unpack(network, "{s:s}", "IPAddress", &address) == 0 &&
+		    ipv4_parse(address, &row.addr) &&
+		    row.addr - ipam->range_addr < ipam->total)
+			report_add(report, CTL_NAME, &row, sizeof(row));
+}
+
 void
 docker_add_names(struct report *report)
 {
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
-	json_t *list = NULL, *container, *networks, *network;
+	json_t *list = NULL, *container;
 	const struct ctl_process *process;
-	const char *id, *name, *address, *key;
-	struct ctl_name row = {.primary = 1};
 	size_t i;
 
 	/* Ask Docker only if weaved runs its Docker driver. */
 	REPORT_FOREACH(process, report, CTL_PROCESS)
 		if (ipam != NULL && strcmp(process->name, "docker") == 0)
 			list = ask_docker("/containers/json");
-	for (i = 0;
-	    list != NULL && (container = json_array_get(list, i)) != NULL;
-	    i++) {
-		if (json_unpack(container, "{s:s, s:[s], s:{s:o}}", "Id", &id,
-			"Names", &name, "NetworkSettings", "Networks",
-			&networks) == -1 ||
-		    !names_complete_container(
-			name + (name[0] == '/'), row.name))
-			continue;
-		strlcpy(row.id, id, sizeof(row.id));
-		json_object_foreach(networks, key, network)
-			if (json_unpack(
-				network, "{s:s}", "IPAddress", &address) == 0 &&
-			    ipv4_parse(address, &row.addr) &&
-			    row.addr - ipam->range_addr < ipam->total)
-				report_add(report, CTL_NAME, &row, sizeof(row));
-	}
+	json_array_foreach(list, i, container)
+		add_container_names(report, ipam, container);
 	json_decref(list);
 }
 
@@ -175,8 +191,7 @@ docker_container_pid(const char *container)
 	json_int_t pid = 0;
 	json_t *answer;
 
-	if (strspn(container, ALNUM) == 0 || strlen(container) > 128 ||
-	    container[strspn(container, ALNUM "_.-")] != '\0')
+	if (!is_plain_word(container) || strlen(container) > CONTAINER_NAME_MAX)
 		return 0;
 	snprintf(path, sizeof(path), "/containers/%s/json", container);
 	answer = ask_docker(path);

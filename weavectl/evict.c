@@ -16,8 +16,8 @@ enum fate {
 	EVICTED,
 	CHOSEN, /* gets the new password; after the eviction: has it */
 	/*
-	 * The remaining hosts are cut off: they get no new password. With the
-	 * first two values, all hosts also forget the key.
+	 * The remaining hosts are cut off: they get no new password. With
+	 * TOO_NEW and KEYLESS, all hosts also forget the key.
 	 */
 	TOO_NEW, /* its key was pinned less than --known-for ago */
 	KEYLESS, /* it is in the mesh, but has shown no key */
@@ -25,6 +25,10 @@ enum fate {
 	UNPROVED, /* was chosen, but has not shown its pinned key */
 	FATES
 };
+
+/* Sets of fates, with a bit for each. */
+#define ONLY(fate) (1u << (fate))
+#define CUT_OFF (ONLY(TOO_NEW) | ONLY(KEYLESS) | ONLY(ABSENT) | ONLY(UNPROVED))
 
 static const char *const reasons[FATES] = {
     [TOO_NEW] = "its key is too new",
@@ -47,40 +51,51 @@ struct plan {
 static bool parse_options(char *const *, struct plan *);
 static char *const *next_host(char *const *);
 static bool mark_evicted(char *const *, struct plan *);
+static enum fate choose_fate(const struct plan *, const struct ctl_host *);
+static void add_to_request(struct ctl_evict *, uint64_t);
 static void classify_hosts(struct plan *);
-static void print_group(const struct plan *, enum fate, enum fate, FILE *,
-    const char *, const char *);
+static bool last_proof_differs(const struct ctl_host *);
+static void print_group(
+    const struct plan *, unsigned, FILE *, const char *, const char *);
 static bool confirm(const struct plan *, FILE *);
 static const char *take_row(void *, uint32_t, const void *, size_t);
-static json_t *names_json(const struct plan *, enum fate, enum fate);
+static json_t *names_json(const struct plan *, unsigned);
+static void print_address_advice(const struct plan *);
 static void print_result(struct plan *, bool);
 static void forget_keyless(struct call *, const struct plan *);
 static bool execute(struct call *, struct plan *);
+static bool query_hosts(struct call *, struct plan *);
+static bool make_plan(char *const *, struct plan *);
 
 static bool
 parse_options(char *const *arg, struct plan *plan)
 {
 	size_t peers = 0;
 
-	for (; *arg != NULL; arg++)
-		if (strcmp(*arg, "--yes") == 0)
+	for (; *arg != NULL; arg++) {
+		if (strcmp(*arg, "--yes") == 0) {
 			plan->yes = true;
-		else if (strcmp(*arg, "--known-for") == 0) {
-			if (hosts_parse_duration(*++arg, &plan->known_for))
-				continue;
-			print_error(
-			    "peer evict: --known-for needs a time such as 7d, "
-			    "12h, 30m or 90s");
-			return false;
+		} else if (strcmp(*arg, "--known-for") == 0) {
+			arg++;
+			if (!hosts_parse_duration(*arg, &plan->known_for)) {
+				print_error(
+				    "peer evict: --known-for needs a time such as 7d, "
+				    "12h, 30m or 90s");
+				return false;
+			}
 		} else if (**arg == '-') {
 			print_error(
 			    "peer evict: unexpected argument: %.100s", *arg);
 			return false;
-		} else
+		} else {
 			peers++;
-	if (peers == 0 || peers > CTL_EVICT_MAX)
+		}
+	}
+	if (peers == 0 || peers > CTL_EVICT_MAX) {
 		print_error("peer evict: give 1 to %d peers", CTL_EVICT_MAX);
-	return peers > 0 && peers <= CTL_EVICT_MAX;
+		return false;
+	}
+	return true;
 }
 
 /* Skips the options. */
@@ -101,18 +116,44 @@ mark_evicted(char *const *arg, struct plan *plan)
 {
 	const struct ctl_host *host;
 
-	for (; *(arg = next_host(arg)) != NULL; arg++) {
+	for (arg = next_host(arg); *arg != NULL; arg = next_host(arg + 1)) {
 		if ((host = hosts_find(&plan->report, *arg, false)) == NULL)
 			return false;
 		plan->request.names[plan->request.count++] = host->name;
 		for (size_t i = 1; i < plan->n; i++)
 			if (&plan->hosts[i] == host ||
-			    (host->state >= CTL_HOST_UNSEEN &&
+			    (hosts_has_pinned_key(host) &&
 				memcmp(plan->hosts[i].key, host->key,
 				    CTL_HOST_KEY_LEN) == 0))
 				plan->fates[i] = EVICTED;
 	}
 	return true;
+}
+
+/* Returns the fate of a host that the operator has not named. */
+static enum fate
+choose_fate(const struct plan *plan, const struct ctl_host *host)
+{
+	const bool present = hosts_peer(&plan->report, host->name) != NULL;
+
+	if (host->state == CTL_HOST_EVICTED)
+		return UNAFFECTED;
+	if (!hosts_has_pinned_key(host))
+		return present ? KEYLESS : ABSENT;
+	if (hosts_key_age(host) < plan->known_for)
+		return TOO_NEW;
+	return present ? CHOSEN : ABSENT;
+}
+
+/* Adds the peer to the hosts to evict, if it is missing and there is room. */
+static void
+add_to_request(struct ctl_evict *request, uint64_t peer)
+{
+	for (size_t i = 0; i < request->count; i++)
+		if (request->names[i] == peer)
+			return;
+	if (request->count < CTL_EVICT_MAX)
+		request->names[request->count++] = peer;
 }
 
 /*
@@ -128,47 +169,43 @@ classify_hosts(struct plan *plan)
 	request->serial = plan->hosts[0].serial;
 	for (size_t i = 1; i < plan->n; i++) {
 		const struct ctl_host *host = &plan->hosts[i];
-		bool present = hosts_peer(&plan->report, host->name) != NULL;
-		enum fate *fate = &plan->fates[i];
-		bool in_request = false;
+		enum fate fate;
 
-		if (*fate == EVICTED || host->state == CTL_HOST_EVICTED)
-			;
-		/* The states from CTL_HOST_UNSEEN on have a pinned key. */
-		else if (host->state < CTL_HOST_UNSEEN)
-			*fate = present ? KEYLESS : ABSENT;
-		else if (hosts_key_age(host) < plan->known_for)
-			*fate = TOO_NEW;
-		else
-			*fate = present ? CHOSEN : ABSENT;
-		if (*fate == CHOSEN && host->slot < CTL_HOSTS_MAX)
+		if (plan->fates[i] != EVICTED)
+			plan->fates[i] = choose_fate(plan, host);
+		fate = plan->fates[i];
+		if (fate == CHOSEN && host->slot < CTL_HOSTS_MAX)
 			request->chosen[host->slot / 8] |=
 			    (uint8_t)(1u << host->slot % 8);
-		for (size_t j = 0; j < request->count; j++)
-			in_request |= request->names[j] == host->name;
 		/*
 		 * Evict keyless hosts too: an attacker can hide a key from this
 		 * host and present it to others.
 		 */
-		if ((*fate == EVICTED || *fate == TOO_NEW ||
-			*fate == KEYLESS) &&
-		    !in_request && request->count < CTL_EVICT_MAX)
-			request->names[request->count++] = host->name;
+		if (fate == EVICTED || fate == TOO_NEW || fate == KEYLESS)
+			add_to_request(request, host->name);
 	}
 }
 
+/* Returns true if the host has last shown another key, or none. */
+static bool
+last_proof_differs(const struct ctl_host *host)
+{
+	/* CTL_HOST_NONE follows CTL_HOST_OTHER, and ends the enum. */
+	return host->state >= CTL_HOST_OTHER;
+}
+
 /*
- * Lists the hosts classified as "first" to "last", if there are any. Unless
+ * Lists the hosts whose fate is in the set "group", if there are any. Unless
  * "file" is NULL, the heading asks to copy that file to them.
  */
 static void
-print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
+print_group(const struct plan *plan, unsigned group, FILE *out,
     const char *heading, const char *file)
 {
 	for (size_t i = 1; i < plan->n; i++) {
 		enum fate fate = plan->fates[i];
 
-		if (fate < first || fate > last)
+		if ((group & ONLY(fate)) == 0)
 			continue;
 		if (heading != NULL)
 			fprintf(out,
@@ -179,8 +216,7 @@ print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
 		hosts_print(&plan->report, &plan->hosts[i], out);
 		if (reasons[fate] != NULL)
 			fprintf(out, " - %s", reasons[fate]);
-		else if (fate == CHOSEN &&
-		    plan->hosts[i].state >= CTL_HOST_OTHER)
+		else if (fate == CHOSEN && last_proof_differs(&plan->hosts[i]))
 			fputs(" - only if it shows this key again", out);
 		fputc('\n', out);
 	}
@@ -191,11 +227,10 @@ confirm(const struct plan *plan, FILE *out)
 {
 	char file[TEXT_CLEAN_MAX];
 
-	print_group(
-	    plan, EVICTED, EVICTED, out, "These hosts lose access", NULL);
-	print_group(plan, CHOSEN, CHOSEN, out,
+	print_group(plan, ONLY(EVICTED), out, "These hosts lose access", NULL);
+	print_group(plan, ONLY(CHOSEN), out,
 	    "These hosts get a new password. Do you know all of them", NULL);
-	print_group(plan, TOO_NEW, UNPROVED, out,
+	print_group(plan, CUT_OFF, out,
 	    "These hosts are cut off until you copy",
 	    text_clean(plan->report.status.password_source, file));
 	fflush(out);
@@ -216,17 +251,38 @@ take_row(void *arg, uint32_t type, const void *data, size_t len)
 }
 
 static json_t *
-names_json(const struct plan *plan, enum fate first, enum fate last)
+names_json(const struct plan *plan, unsigned group)
 {
 	char name[PEERNAME_STRLEN];
 	json_t *list = json_array();
 
 	for (size_t i = 1; i < plan->n; i++)
-		if (plan->fates[i] >= first && plan->fates[i] <= last)
+		if ((group & ONLY(plan->fates[i])) != 0)
 			json_array_append_new(list,
 			    json_string(
 				peername_format(plan->hosts[i].name, name)));
 	return list;
+}
+
+/* Says how to get back the addresses of the evicted hosts. */
+static void
+print_address_advice(const struct plan *plan)
+{
+	char name[PEERNAME_STRLEN];
+
+	if (plan->report.rows[CTL_RANGES].count > 0) {
+		puts("Remove the ranges of the evicted from host-ranges.");
+		return;
+	}
+	if (plan->report.rows[CTL_IPAM].count == 0)
+		return;
+	fputs("To take over the addresses of the evicted: weavectl peer remove",
+	    stdout);
+	for (size_t i = 1; i < plan->n; i++)
+		if (plan->fates[i] == EVICTED)
+			printf(
+			    " %s", peername_format(plan->hosts[i].name, name));
+	putchar('\n');
 }
 
 static void
@@ -242,11 +298,10 @@ print_result(struct plan *plan, bool json)
 			with_password++;
 	}
 	if (json) {
-		output_json_print(
-		    json_pack("{s:o, s:o, s:o}", "Evicted",
-			names_json(plan, EVICTED, EVICTED), "Changed",
-			names_json(plan, CHOSEN, CHOSEN), "CutOff",
-			names_json(plan, TOO_NEW, UNPROVED)),
+		output_json_print(json_pack("{s:o, s:o, s:o}", "Evicted",
+				      names_json(plan, ONLY(EVICTED)),
+				      "Changed", names_json(plan, ONLY(CHOSEN)),
+				      "CutOff", names_json(plan, CUT_OFF)),
 		    stdout);
 		return;
 	}
@@ -255,21 +310,10 @@ print_result(struct plan *plan, bool json)
 	else
 		printf("%zu hosts have the new password, this one included.\n",
 		    with_password);
-	print_group(plan, TOO_NEW, UNPROVED, stdout,
+	print_group(plan, CUT_OFF, stdout,
 	    "These hosts still have the stolen one; copy",
 	    text_clean(plan->report.status.password_source, text));
-	if (plan->report.rows[CTL_RANGES].count > 0)
-		puts("Remove the ranges of the evicted from host-ranges.");
-	if (plan->report.rows[CTL_IPAM].count == 0 ||
-	    plan->report.rows[CTL_RANGES].count > 0)
-		return;
-	fputs("To take over the addresses of the evicted: weavectl peer remove",
-	    stdout);
-	for (size_t i = 1; i < plan->n; i++)
-		if (plan->fates[i] == EVICTED)
-			printf(
-			    " %s", peername_format(plan->hosts[i].name, text));
-	putchar('\n');
+	print_address_advice(plan);
 }
 
 /*
@@ -322,6 +366,44 @@ execute(struct call *call, struct plan *plan)
 	return false;
 }
 
+/* Fills plan->report with the known hosts and those in the arguments. */
+static bool
+query_hosts(struct call *call, struct plan *plan)
+{
+	/* The empty request only asks whether this host can evict. */
+	if (!call_query(
+		call, CTL_EVICT, &plan->request, sizeof(plan->request), NULL) ||
+	    !hosts_query(call, &plan->report))
+		return false;
+	/*
+	 * Accept an unknown peer ID only if the operator confirms, because a
+	 * mistyped ID would leave the stolen host in the mesh.
+	 */
+	for (char *const *arg = next_host(call->arguments); *arg != NULL;
+	    arg = next_host(arg + 1))
+		if (!hosts_add_gone(call, &plan->report, *arg, !plan->yes))
+			return false;
+	return true;
+}
+
+/* Decides the fate of each host in plan->report. */
+static bool
+make_plan(char *const *arguments, struct plan *plan)
+{
+	plan->hosts = plan->report.rows[CTL_HOST].data;
+	plan->n = plan->report.rows[CTL_HOST].count;
+	plan->fates = calloc(plan->n + 1, sizeof(*plan->fates));
+	plan->finished = calloc(plan->n + 1, sizeof(*plan->finished));
+	if (plan->fates == NULL || plan->finished == NULL) {
+		print_error("out of memory");
+		return false;
+	}
+	if (!mark_evicted(arguments, plan))
+		return false;
+	classify_hosts(plan);
+	return true;
+}
+
 int
 evict_run(struct call *call)
 {
@@ -330,29 +412,8 @@ evict_run(struct call *call)
 
 	if (!parse_options(call->arguments, &plan))
 		return EXIT_USAGE;
-	/* The empty request only asks whether this host can evict. */
-	ok = call_query(
-		 call, CTL_EVICT, &plan.request, sizeof(plan.request), NULL) &&
-	    hosts_query(call, &plan.report);
-	/*
-	 * Accept an unknown peer ID only if the operator confirms, because a
-	 * mistyped ID would leave the stolen host in the mesh.
-	 */
-	for (char *const *arg = call->arguments;
-	    ok && *(arg = next_host(arg)) != NULL; arg++)
-		ok = hosts_add_gone(call, &plan.report, *arg, !plan.yes);
-	plan.hosts = plan.report.rows[CTL_HOST].data;
-	plan.n = plan.report.rows[CTL_HOST].count;
-	plan.fates = calloc(plan.n + 1, sizeof(*plan.fates));
-	plan.finished = calloc(plan.n + 1, sizeof(*plan.finished));
-	if (plan.fates == NULL || plan.finished == NULL) {
-		print_error("out of memory");
-		ok = false;
-	}
-	ok = ok && mark_evicted(call->arguments, &plan);
-	if (ok)
-		classify_hosts(&plan);
-	ok = ok && confirm(&plan, call->json ? stderr : stdout) &&
+	ok = query_hosts(call, &plan) && make_plan(call->arguments, &plan) &&
+	    confirm(&plan, call->json ? stderr : stdout) &&
 	    execute(call, &plan);
 	free(plan.fates);
 	free(plan.finished);

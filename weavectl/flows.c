@@ -31,6 +31,8 @@
 
 #define ANSWER_MS 30000 /* timeout of a request */
 #define PORT_TEXT_MAX 32
+#define PORT_WIDTH_MIN 11 /* of the column PORT */
+#define RULE_PREFIX "rule " /* a cluster policy's Deny is "rule N of ..." */
 #define NAMES_SHOWN 8 /* maximum number of workloads listed per policy */
 /* exit statuses of "policy try" */
 #define EXIT_WOULD_REFUSE 1
@@ -38,20 +40,26 @@
 
 static const char *take_text(void *, uint32_t, const void *, size_t);
 static json_t *parse_answer(char *);
+static json_t *fetch_answer(struct call *, const struct ctl_flows *, char *);
 static json_t *query_flows(struct call *, const struct ctl_flows *);
 static json_int_t member_int(const json_t *, const char *);
 static const char *member_text(
     const json_t *, const char *, char[TEXT_CLEAN_MAX]);
+static bool is_in_namespace(const json_t *, const char *);
 static bool concerns_namespace(const json_t *, const char *);
 static void keep_namespace(json_t *, const char *, const char *);
 static const char *port_of(const json_t *, char[PORT_TEXT_MAX]);
 static void print_flow(const json_t *, FILE *);
 static void print_deciding_rules(const json_t *, const char *);
+static const char *verdict_of(const json_t *);
 static void print_table(const json_t *);
+static void print_culprits(const json_t *, FILE *);
 static bool print_losses(const json_t *, const char *, FILE *);
 static json_t *send_file(struct call *, const char *);
 static void print_refusal(const json_t *);
 static bool print_selects(json_t *, bool, FILE *);
+static bool print_unrecorded(json_t *, FILE *);
+static bool print_unsure(const json_t *, FILE *);
 static int conclude(json_t *, FILE *);
 
 static const char *
@@ -70,16 +78,18 @@ static json_t *
 parse_answer(char *text)
 {
 	json_t *flows = json_array(), *last = json_object();
+	bool has_line = false;
 	const char *line;
 
-	for (bool first = true;
-	    (line = strsep(&text, "\n")) != NULL && *line != '\0';
-	    first = false) {
-		if (first)
-			json_decref(last);
-		else
+	while ((line = strsep(&text, "\n")) != NULL && *line != '\0') {
+		/* Another line follows "last", so "last" is not the summary. */
+		if (has_line)
 			json_array_append_new(flows, last);
-		if ((last = json_loads(line, 0, NULL)) == NULL)
+		else
+			json_decref(last);
+		has_line = true;
+		last = json_loads(line, 0, NULL);
+		if (last == NULL)
 			break;
 	}
 	if (json_object_set_new(last, "Flows", flows) == 0)
@@ -88,28 +98,39 @@ parse_answer(char *text)
 	return json_pack("{s:s}", "Error", "weaved sent a malformed answer");
 }
 
+/* Returns the parsed answer, or NULL. Sets "why" if the request has failed. */
+static json_t *
+fetch_answer(struct call *call, const struct ctl_flows *request, char *why)
+{
+	json_t *answer = NULL;
+	char *text = NULL;
+	size_t len;
+	FILE *file = open_memstream(&text, &len);
+	int result;
+
+	if (file == NULL)
+		return NULL;
+	result = ctlclient_query(call->link, CTL_FLOWS, request,
+	    sizeof(*request), take_text, file, why);
+	if (fclose(file) == 0 && result == 0)
+		answer = parse_answer(text);
+	free(text);
+	return answer;
+}
+
 /* Sends a request. On failure, prints an error and returns NULL. */
 static json_t *
 query_flows(struct call *call, const struct ctl_flows *request)
 {
-	char why[CTLCLIENT_ERROR_MAX] = "no memory", clean[TEXT_CLEAN_MAX],
-	     *text = NULL;
+	char why[CTLCLIENT_ERROR_MAX] = "no memory", clean[TEXT_CLEAN_MAX];
 	const char *error = why;
-	json_t *answer = NULL;
-	size_t len;
-	FILE *file;
-	bool ok;
+	json_t *answer;
 
 	if (call_connect(call, ANSWER_MS) == NULL)
 		return NULL;
-	file = open_memstream(&text, &len);
-	ok = file != NULL &&
-	    ctlclient_query(call->link, CTL_FLOWS, request, sizeof(*request),
-		take_text, file, why) == 0;
-	if (file != NULL && fclose(file) == 0 && ok &&
-	    (answer = parse_answer(text)) != NULL)
+	answer = fetch_answer(call, request, why);
+	if (answer != NULL)
 		error = json_string_value(json_object_get(answer, "Error"));
-	free(text);
 	if (error == NULL)
 		return answer;
 	print_error("%s", text_clean(error, clean));
@@ -137,6 +158,14 @@ member_text(const json_t *object, const char *key, char buf[TEXT_CLEAN_MAX])
 	return text_clean(text != NULL ? text : "", buf);
 }
 
+static bool
+is_in_namespace(const json_t *workload, const char *namespace)
+{
+	char text[TEXT_CLEAN_MAX];
+
+	return strcmp(member_text(workload, "Namespace", text), namespace) == 0;
+}
+
 /*
  * Returns true if a flow, or an entry of "Losses", concerns the namespace. Only
  * a loss has "Namespaces"; if that is empty, it may concern any.
@@ -145,7 +174,6 @@ static bool
 concerns_namespace(const json_t *flow, const char *namespace)
 {
 	const json_t *namespaces = json_object_get(flow, "Namespaces"), *one;
-	char text[TEXT_CLEAN_MAX];
 	size_t i;
 
 	json_array_foreach(namespaces, i, one)
@@ -154,12 +182,8 @@ concerns_namespace(const json_t *flow, const char *namespace)
 			return true;
 	if (namespaces != NULL)
 		return json_array_size(namespaces) == 0;
-	return strcmp(member_text(
-			  json_object_get(flow, "Client"), "Namespace", text),
-		   namespace) == 0 ||
-	    strcmp(
-		member_text(json_object_get(flow, "Server"), "Namespace", text),
-		namespace) == 0;
+	return is_in_namespace(json_object_get(flow, "Client"), namespace) ||
+	    is_in_namespace(json_object_get(flow, "Server"), namespace);
 }
 
 /*
@@ -213,14 +237,22 @@ print_deciding_rules(const json_t *deciders, const char *before)
 {
 	char text[TEXT_CLEAN_MAX];
 
-	for (int i = 0; i < 2; i++)
-		if (*member_text(deciders, i == 0 ? "Egress" : "Ingress",
-			text) != '\0') {
-			printf("%s%s %s", before, i == 0 ? "egress" : "ingress",
-			    text);
-			before = " and ";
-		}
+	if (*member_text(deciders, "Egress", text) != '\0') {
+		printf("%segress %s", before, text);
+		before = " and ";
+	}
+	if (*member_text(deciders, "Ingress", text) != '\0')
+		printf("%singress %s", before, text);
 	putchar('\n');
+}
+
+static const char *
+verdict_of(const json_t *flow)
+{
+	if (json_is_true(json_object_get(flow, "DependsOnNames")))
+		return "depends";
+	return json_is_true(json_object_get(flow, "Allowed")) ? "allowed"
+							      : "refused";
 }
 
 static void
@@ -228,47 +260,59 @@ print_table(const json_t *flows)
 {
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX],
 	    port[PORT_TEXT_MAX], age[TEXT_AGE_MAX];
-	/* minimum widths of the columns CLIENT, SERVER and PORT */
-	int widths[3] = {6, 6, 11};
+	int client_width = strlen("CLIENT"), server_width = strlen("SERVER");
+	int port_width = PORT_WIDTH_MIN;
 	const json_t *flow;
 	size_t i;
 
 	json_array_foreach(flows, i, flow) {
-		widths[0] = MAX(widths[0],
+		client_width = MAX(client_width,
 		    (int)strlen(member_text(flow, "Client", client)));
-		widths[1] = MAX(widths[1],
+		server_width = MAX(server_width,
 		    (int)strlen(member_text(flow, "Server", server)));
-		widths[2] = MAX(widths[2], (int)strlen(port_of(flow, port)));
+		port_width = MAX(port_width, (int)strlen(port_of(flow, port)));
 	}
-	printf("%-*s  %-*s  %-*s  %-10s  NOW\n", widths[0], "CLIENT", widths[1],
-	    "SERVER", widths[2], "PORT", "LAST");
+	printf("%-*s  %-*s  %-*s  %-10s  NOW\n", client_width, "CLIENT",
+	    server_width, "SERVER", port_width, "PORT", "LAST");
 	json_array_foreach(flows, i, flow) {
 		const bool depends =
 		    json_is_true(json_object_get(flow, "DependsOnNames"));
 
 		text_age((uint64_t)member_int(flow, "SecondsAgo"), age);
 		strlcat(age, " ago", sizeof(age));
-		printf("%-*s  %-*s  %-*s  %-10s  %s", widths[0],
-		    member_text(flow, "Client", client), widths[1],
-		    member_text(flow, "Server", server), widths[2],
-		    port_of(flow, port), age,
-		    depends ? "depends"
-			: json_is_true(json_object_get(flow, "Allowed"))
-			? "allowed"
-			: "refused");
+		printf("%-*s  %-*s  %-*s  %-10s  %s", client_width,
+		    member_text(flow, "Client", client), server_width,
+		    member_text(flow, "Server", server), port_width,
+		    port_of(flow, port), age, verdict_of(flow));
 		print_deciding_rules(json_object_get(flow, "DecidedBy"),
 		    depends ? " on " : " by ");
 	}
+}
+
+/* Names each workload that has caused losses, once. */
+static void
+print_culprits(const json_t *losses, FILE *out)
+{
+	json_t *printed = json_object();
+	char by[TEXT_CLEAN_MAX];
+	const json_t *loss;
+	size_t i;
+
+	json_array_foreach(losses, i, loss) {
+		if (*member_text(loss, "By", by) == '\0' ||
+		    json_object_get(printed, by) != NULL)
+			continue;
+		fprintf(out, "; %s has too many flows", by);
+		json_object_set(printed, by, json_true());
+	}
+	json_decref(printed);
 }
 
 /* Reports flows that were lost or omitted. Returns true if there are any. */
 static bool
 print_losses(const json_t *answer, const char *prefix, FILE *out)
 {
-	char age[TEXT_AGE_MAX], by[TEXT_CLEAN_MAX];
-	json_t *culprits = json_object();
-	const json_t *loss;
-	size_t i;
+	char age[TEXT_AGE_MAX];
 
 	if (member_int(answer, "Lost") > 0) {
 		fprintf(out,
@@ -276,15 +320,9 @@ print_losses(const json_t *answer, const char *prefix, FILE *out)
 		    prefix, (long long)member_int(answer, "Lost"),
 		    text_age(
 			(uint64_t)member_int(answer, "LostSecondsAgo"), age));
-		json_array_foreach(json_object_get(answer, "Losses"), i, loss)
-			if (*member_text(loss, "By", by) != '\0' &&
-			    json_object_get(culprits, by) == NULL) {
-				fprintf(out, "; %s has too many flows", by);
-				json_object_set(culprits, by, json_true());
-			}
+		print_culprits(json_object_get(answer, "Losses"), out);
 		fputc('\n', out);
 	}
-	json_decref(culprits);
 	if (member_int(answer, "Omitted") > 0)
 		fprintf(out,
 		    "%s%lld flows were left out, because the answer was too large or too slow\n",
@@ -386,8 +424,8 @@ print_refusal(const json_t *flow)
 		    strcmp(side, "Egress") == 0 ? "egress" : "ingress";
 
 		first = json_string_value(json_array_get(names, 0));
-		/* A cluster policy's Deny is named "rule N of ...". */
-		if (first != NULL && strncmp(first, "rule ", 5) == 0) {
+		if (first != NULL &&
+		    strncmp(first, RULE_PREFIX, strlen(RULE_PREFIX)) == 0) {
 			printf("%14sdenied by %s %s\n", "", direction,
 			    text_clean(first, text));
 			continue;
@@ -436,24 +474,19 @@ print_selects(json_t *answer, bool only_empty, FILE *out)
 	return any_empty;
 }
 
-/*
- * Prints why the answer may miss refused flows, and returns the exit status.
- * With JSON output, "out" is stderr and gets only the warnings.
- */
-static int
-conclude(json_t *answer, FILE *out)
+/* Reports where no flow was recorded. Returns true if it prints anything. */
+static bool
+print_unrecorded(json_t *answer, FILE *out)
 {
-	bool uncertain = print_selects(answer, out == stderr, out);
 	char clean[TEXT_CLEAN_MAX];
 	const char *namespace;
-	const json_t *count, *flow;
-	size_t i;
+	const json_t *count;
+	bool printed = false;
 
-	uncertain |= print_losses(answer, "cannot tell   ", out);
 	if (member_int(answer, "Passing") == 0 &&
 	    json_object_size(json_object_get(answer, "Namespaces")) == 0) {
 		fputs("cannot tell   no flow has been recorded\n", out);
-		uncertain = true;
+		printed = true;
 	}
 	json_object_foreach(
 	    json_object_get(answer, "Namespaces"), namespace, count)
@@ -461,8 +494,18 @@ conclude(json_t *answer, FILE *out)
 			fprintf(out,
 			    "cannot tell   no flow of the namespace %s has been recorded\n",
 			    text_clean(namespace, clean));
-			uncertain = true;
+			printed = true;
 		}
+	return printed;
+}
+
+/* Reports flows without a sure verdict. Returns true if there are any. */
+static bool
+print_unsure(const json_t *answer, FILE *out)
+{
+	const json_t *flow;
+	size_t i;
+
 	if (member_int(answer, "Waiting") > 0)
 		fputs(
 		    "cannot tell   a pod has talked that the API server does not list yet; try again in a minute\n",
@@ -476,8 +519,22 @@ conclude(json_t *answer, FILE *out)
 		print_flow(flow, out);
 		fputc('\n', out);
 	}
-	uncertain |=
-	    member_int(answer, "Waiting") + member_int(answer, "Uncertain") > 0;
+	return member_int(answer, "Waiting") + member_int(answer, "Uncertain") >
+	    0;
+}
+
+/*
+ * Prints why the answer may miss refused flows, and returns the exit status.
+ * With JSON output, "out" is stderr and gets only the warnings.
+ */
+static int
+conclude(json_t *answer, FILE *out)
+{
+	bool uncertain = print_selects(answer, out == stderr, out);
+
+	uncertain |= print_losses(answer, "cannot tell   ", out);
+	uncertain |= print_unrecorded(answer, out);
+	uncertain |= print_unsure(answer, out);
 	if (json_array_size(json_object_get(answer, "Flows")) > 0)
 		return EXIT_WOULD_REFUSE;
 	return uncertain ? EXIT_UNCERTAIN : EXIT_DONE;
@@ -516,9 +573,9 @@ flows_try(struct call *call)
 	if (call->json) {
 		json_dumpf(answer, stdout, JSON_INDENT(2));
 		putchar('\n');
-	}
-	status =
-	    call->json ? conclude(answer, stderr) : flows_print_trial(answer);
+		status = conclude(answer, stderr);
+	} else
+		status = flows_print_trial(answer);
 	json_decref(answer);
 	return status;
 }

@@ -3,8 +3,8 @@
  * keys that this host has pinned. Also finds hosts by ID, address or nickname
  * for "peer evict" and "peer remove".
  *
- * The field "name" of a row is the peer ID. The states from CTL_HOST_UNSEEN on
- * are those with a pinned key. The request CTL_HOSTS has three forms:
+ * The field "name" of a row is the peer ID. The request CTL_HOSTS has three
+ * forms:
  *
  *   .from < CTL_HOSTS_MAX   lists one page of the daemon's table of hosts
  *   .from = CTL_HOSTS_MAX   lists the hosts that have left or were removed
@@ -30,13 +30,21 @@ static const char *const state_names[CTL_HOST_STATES] = {
 };
 
 static int compare_names(const void *, const void *);
+static struct ctl_host *find_row(struct report *, uint64_t);
 static bool is_at(const struct report *, uint64_t, const char *);
 static bool host_matches(
     const struct report *, const struct ctl_host *, const char *);
+static void print_namesakes(const struct report *, const char *, size_t);
 static const char *key_text(const struct ctl_host *, char[CTL_HOST_KEY_STRLEN]);
 static const char *state_name(const struct ctl_host *);
 static void print_table(const struct report *);
 static json_t *host_json(const struct report *, const struct ctl_host *);
+static bool add_keyless_peers(struct report *);
+static void print_new_nickname(
+    const struct report *, const struct ctl_host *, FILE *);
+static void print_json(const struct report *);
+static void print_lines(const struct report *);
+static bool forget_key(struct call *, const struct report *, const char *);
 
 static int
 compare_names(const void *a, const void *b)
@@ -46,14 +54,34 @@ compare_names(const void *a, const void *b)
 	return (x->name > y->name) - (x->name < y->name);
 }
 
+/* Adds the peers that never completed a version 3 handshake with us. */
+static bool
+add_keyless_peers(struct report *report)
+{
+	const struct ctl_peer *peer;
+
+	REPORT_FOREACH(peer, report, CTL_PEER) {
+		struct ctl_host row = {peer->name, .state = CTL_HOST_KEYLESS};
+		const char *error;
+
+		if (peer->name == 0 || find_row(report, peer->name) != NULL)
+			continue;
+		strlcpy(row.nickname, peer->nickname, sizeof(row.nickname));
+		error = report_add(report, CTL_HOST, &row, sizeof(row));
+		if (error != NULL) {
+			print_error("%s", error);
+			return false;
+		}
+	}
+	return true;
+}
+
 bool
 hosts_query(struct call *call, struct report *report)
 {
 	const struct ctl_show show = {
 	    CTL_SHOW_STATUS | CTL_SHOW_MESH | CTL_SHOW_CONNECTIONS};
 	struct rows *rows = &report->rows[CTL_HOST];
-	const struct ctl_host *host;
-	const struct ctl_peer *peer;
 
 	if (!call_query(call, CTL_SHOW, &show, sizeof(show), report))
 		return false;
@@ -65,22 +93,8 @@ hosts_query(struct call *call, struct report *report)
 		print_error("weaved did not report its host key");
 		return false;
 	}
-	/* Add the peers that never completed a version 3 handshake with us. */
-	REPORT_FOREACH(peer, report, CTL_PEER) {
-		struct ctl_host row = {peer->name, .state = CTL_HOST_KEYLESS};
-		const char *error;
-
-		REPORT_FOREACH(host, report, CTL_HOST)
-			if (host->name == peer->name)
-				row.name = 0; /* it is listed already */
-		strlcpy(row.nickname, peer->nickname, sizeof(row.nickname));
-		if (row.name != 0 &&
-		    (error = report_add(report, CTL_HOST, &row, sizeof(row))) !=
-			NULL) {
-			print_error("%s", error);
-			return false;
-		}
-	}
+	if (!add_keyless_peers(report))
+		return false;
 	/* The first row is this host, and stays first. */
 	qsort((struct ctl_host *)rows->data + 1, rows->count - 1, rows->size,
 	    compare_names);
@@ -106,15 +120,15 @@ is_at(const struct report *report, uint64_t peer, const char *text)
 	const struct ctl_connection *row;
 	struct endpoint wanted, at;
 
+	if (!endpoint_parse(text, &wanted))
+		return false;
 	REPORT_FOREACH(remembered, report, CTL_REMEMBERED)
-		if (remembered->peer == peer && endpoint_parse(text, &wanted) &&
-		    wanted.port == 0 &&
+		if (remembered->peer == peer && wanted.port == 0 &&
 		    memcmp(remembered->addr, &wanted.addr,
 			sizeof(wanted.addr)) == 0)
 			return true;
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
-		if (row->peer == peer && endpoint_parse(text, &wanted) &&
-		    endpoint_parse(row->address, &at) &&
+		if (row->peer == peer && endpoint_parse(row->address, &at) &&
 		    ipaddr_equal(at.addr, wanted.addr) &&
 		    (wanted.port == 0 || wanted.port == at.port))
 			return true;
@@ -212,14 +226,16 @@ hosts_find(const struct report *report, const char *text, bool prefer_gone)
 	const struct ctl_host *host, *found = NULL, *gone = NULL;
 	size_t n = 0, ngone = 0;
 
-	REPORT_FOREACH(host, report, CTL_HOST)
-		if (host_matches(report, host, text)) {
-			found = host;
-			n++;
-			if (hosts_peer(report, host->name) == NULL &&
-			    ngone++ == 0)
-				gone = host;
+	REPORT_FOREACH(host, report, CTL_HOST) {
+		if (!host_matches(report, host, text))
+			continue;
+		found = host;
+		n++;
+		if (hosts_peer(report, host->name) == NULL) {
+			gone = host;
+			ngone++;
 		}
+	}
 	if (prefer_gone && ngone == 1)
 		return gone;
 	if (n == 0)
@@ -232,6 +248,13 @@ hosts_find(const struct report *report, const char *text, bool prefer_gone)
 	else
 		return found;
 	return NULL;
+}
+
+bool
+hosts_has_pinned_key(const struct ctl_host *host)
+{
+	/* The states with a pinned key are the last ones of the enum. */
+	return host->state >= CTL_HOST_UNSEEN;
 }
 
 uint64_t
@@ -259,22 +282,32 @@ state_name(const struct ctl_host *host)
 					     : "unknown";
 }
 
+/* Prints the host's current nickname, if that is not its first one. */
+static void
+print_new_nickname(
+    const struct report *report, const struct ctl_host *host, FILE *out)
+{
+	const char *current = report_nickname(report, host->name);
+	char clean[TEXT_PEER_MAX];
+
+	if (*current != '\0' &&
+	    strncmp(current, host->nickname, sizeof(host->nickname) - 1) != 0)
+		fprintf(
+		    out, " (now calls itself %s)", text_clean(current, clean));
+}
+
 void
 hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
 {
-	const char *current = report_nickname(report, host->name);
 	char peer[TEXT_PEER_MAX], key[CTL_HOST_KEY_STRLEN], age[TEXT_AGE_MAX];
 
 	fprintf(out, "%-30s", text_peer(host->name, host->nickname, peer));
 	if (key_text(host, key) != NULL)
 		fprintf(out, " %s", key);
-	if (host->state >= CTL_HOST_UNSEEN)
+	if (hosts_has_pinned_key(host))
 		fprintf(
 		    out, " known for %s", text_age(hosts_key_age(host), age));
-	if (*current != '\0' &&
-	    strncmp(current, host->nickname, sizeof(host->nickname) - 1) != 0)
-		fprintf(
-		    out, " (now calls itself %s)", text_clean(current, peer));
+	print_new_nickname(report, host, out);
 }
 
 /* Shows the ID, too, because peers choose their nicknames. */
@@ -289,20 +322,14 @@ print_table(const struct report *report)
 	    table_begin(&table, "HOST\tID\tSTATE\tKNOWN FOR\tKEY", stdout);
 
 	REPORT_FOREACH(host, report, CTL_HOST) {
-		const char *current = report_nickname(report, host->name);
-
 		fprintf(out, "%s\t%s\t%s\t%s\t%s",
 		    text_clean(host->nickname, name),
 		    peername_format(host->name, id), state_name(host),
-		    host->state >= CTL_HOST_UNSEEN
+		    hosts_has_pinned_key(host)
 			? text_age(hosts_key_age(host), age)
 			: "-",
 		    key_text(host, key) != NULL ? key : "-");
-		if (*current != '\0' &&
-		    strncmp(current, host->nickname,
-			sizeof(host->nickname) - 1) != 0)
-			fprintf(out, " (now calls itself %s)",
-			    text_clean(current, name));
+		print_new_nickname(report, host, out);
 		fputc('\n', out);
 	}
 	table_end(&table);
@@ -318,10 +345,34 @@ host_json(const struct report *report, const struct ctl_host *host)
 	    peername_format(host->name, name), "NickName",
 	    text_clean(host->nickname, nickname), "Key", key_text(host, key),
 	    "Pinned",
-	    host->state >= CTL_HOST_UNSEEN ? text_time_utc(host->since, since)
-					   : NULL,
+	    hosts_has_pinned_key(host) ? text_time_utc(host->since, since)
+				       : NULL,
 	    "State", state_name(host), "InMesh",
 	    hosts_peer(report, host->name) != NULL);
+}
+
+static void
+print_json(const struct report *report)
+{
+	json_t *list = json_array();
+	const struct ctl_host *host;
+
+	REPORT_FOREACH(host, report, CTL_HOST)
+		json_array_append_new(list, host_json(report, host));
+	if (list != NULL)
+		output_json_print(list, stdout);
+}
+
+static void
+print_lines(const struct report *report)
+{
+	const struct ctl_host *host;
+
+	REPORT_FOREACH(host, report, CTL_HOST) {
+		printf("%-10s", state_name(host));
+		hosts_print(report, host, stdout);
+		putchar('\n');
+	}
 }
 
 /* "peer keys": prints JSON, a table on a terminal, or else plain lines. */
@@ -330,21 +381,15 @@ hosts_show(struct call *call)
 {
 	struct report report = {0};
 	bool ok = hosts_query(call, &report);
-	json_t *list = ok && call->json ? json_array() : NULL;
-	const struct ctl_host *host;
 
-	REPORT_FOREACH(host, &report, CTL_HOST)
-		if (ok && call->json)
-			json_array_append_new(list, host_json(&report, host));
-		else if (ok && !call->terminal) {
-			printf("%-10s", state_name(host));
-			hosts_print(&report, host, stdout);
-			putchar('\n');
-		}
-	if (ok && call->terminal)
-		print_table(&report);
-	if (list != NULL)
-		output_json_print(list, stdout);
+	if (ok) {
+		if (call->json)
+			print_json(&report);
+		else if (call->terminal)
+			print_table(&report);
+		else
+			print_lines(&report);
+	}
 	report_free(&report);
 	return ok ? EXIT_DONE : EXIT_FAILED;
 }
@@ -384,6 +429,27 @@ hosts_range(struct call *call)
 	return ok ? EXIT_DONE : EXIT_FAILED;
 }
 
+static bool
+forget_key(struct call *call, const struct report *report, const char *text)
+{
+	const struct ctl_host *host = hosts_find(report, text, false);
+	struct ctl_hosts request = {0};
+
+	if (host == NULL)
+		return false;
+	request.forget = host->name;
+	if (!call_query(call, CTL_HOSTS, &request, sizeof(request), NULL))
+		return false;
+	if (host->state == CTL_HOST_SAME &&
+	    hosts_peer(report, host->name) != NULL)
+		print_error(
+		    "%s has the key that was pinned; to remove a host, see weavectl help peer remove",
+		    text);
+	else if (call->terminal)
+		printf("%s is trusted with the key that it shows next\n", text);
+	return true;
+}
+
 /*
  * "peer trust": forgets the pinned key of each named host, so that the daemon
  * pins the next key that it sees. Warns if the host is in the mesh with the
@@ -394,23 +460,10 @@ hosts_forget_key(struct call *call)
 {
 	struct report report = {0};
 	bool listed = hosts_query(call, &report), ok = listed;
-	const struct ctl_host *host;
 
 	for (char *const *arg = call->arguments; listed && *arg != NULL; arg++)
-		if ((host = hosts_find(&report, *arg, false)) == NULL ||
-		    !call_query(call, CTL_HOSTS,
-			&(struct ctl_hosts){host->name},
-			sizeof(struct ctl_hosts), NULL))
+		if (!forget_key(call, &report, *arg))
 			ok = false;
-		else if (host->state == CTL_HOST_SAME &&
-		    hosts_peer(&report, host->name) != NULL)
-			print_error(
-			    "%s has the key that was pinned; to remove a host, see weavectl help peer remove",
-			    *arg);
-		else if (call->terminal)
-			printf(
-			    "%s is trusted with the key that it shows next\n",
-			    *arg);
 	report_free(&report);
 	return ok ? EXIT_DONE : EXIT_FAILED;
 }

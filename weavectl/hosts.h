@@ -33,6 +33,8 @@ bool hosts_add_gone(
 /* Prints peer ID, nickname, host key and the key's age, without a newline. */
 void hosts_print(
     const struct report *report, const struct ctl_host *host, FILE *out);
+/* Returns true if this host has pinned a key for that host. */
+bool hosts_has_pinned_key(const struct ctl_host *host);
 /* Returns for how many seconds the key has been pinned. */
 uint64_t hosts_key_age(const struct ctl_host *host);
 /* Parses a time like "7d". The text may be NULL. */

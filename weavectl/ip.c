@@ -13,6 +13,8 @@
 #include "common/output/text.h"
 #include "weavectl/names.h"
 
+#define SUBNET_PREFIX "net:"
+#define ADDRESS_PREFIX "ip:"
 #define NOT_ADDRESS "is not an IPv4 address, nor one that is mapped to IPv6"
 
 /* The arguments of "expose" and "hide". */
@@ -30,9 +32,11 @@ static bool parse_ip(struct call *, struct ctl_ip *);
 static const char *parse_exposed(
     struct call *, const char *, struct exposure *);
 static bool parse_expose(struct call *, struct exposure *);
+static int prepare_address(struct call *, struct exposure *, char *);
 static int expose(
     struct call *, struct exposure *, struct ctl_expose *, char *);
 static void print_address(struct call *, uint32_t, uint8_t);
+static bool query_held(struct call *, const struct ctl_ip *, bool *);
 
 /*
  * Parses "a.b.c.d" or "a.b.c.d/len", which may have host bits, or the IPv6
@@ -44,9 +48,10 @@ address_parse(struct call *call, const char *text, uint32_t *addr, uint8_t *len)
 	bool bare = strchr(text, '/') == NULL;
 	struct ip6map ip6map;
 	struct ipnet net;
+	const bool parsed =
+	    bare ? ipnet_parse_address(text, &net) : ipnet_parse(text, &net);
 
-	if (!(bare ? ipnet_parse_address : ipnet_parse)(text, &net) ||
-	    net.len == 0)
+	if (!parsed || net.len == 0)
 		return false;
 	if (net.family == AF_INET6) {
 		ip6map = call_ip6map(call);
@@ -124,15 +129,29 @@ print_address(struct call *call, uint32_t addr, uint8_t len)
 	puts(call->json ? "}" : "");
 }
 
+/* Sets *held if the ID has the address already. Returns false on failure. */
+static bool
+query_held(struct call *call, const struct ctl_ip *ip, bool *held)
+{
+	const struct ctl_show show = {CTL_SHOW_ADDRESSES};
+	const struct ctl_address *row;
+	struct report report = {0};
+	const bool done =
+	    call_query(call, CTL_SHOW, &show, sizeof(show), &report);
+
+	REPORT_FOREACH(row, &report, CTL_ADDRESS)
+		if (row->addr == ip->addr && strcmp(row->id, ip->id) == 0)
+			*held = true;
+	report_free(&report);
+	return done;
+}
+
 int
 ip_run(struct call *call)
 {
-	const struct ctl_show show = {CTL_SHOW_ADDRESSES};
 	uint32_t request = call->command->request;
-	const struct ctl_address *row;
 	struct ctl_ip_answer answer;
-	struct report before = {0};
-	bool done, already_held = false;
+	bool already_held = false;
 	struct ctl_ip ip;
 
 	if (!parse_ip(call, &ip))
@@ -141,17 +160,11 @@ ip_run(struct call *call)
 	 * Wait a little longer than weaved does, so that weaved can still say
 	 * why the request failed.
 	 */
-	done =
-	    call_connect(call, (int)ip.wait + CTLCLIENT_TIMEOUT_MS) != NULL &&
-	    (request != CTL_IP_CLAIM ||
-		call_query(call, CTL_SHOW, &show, sizeof(show), &before)) &&
-	    ip_query(call, request, &ip, sizeof(ip), &answer);
-	row = before.rows[CTL_ADDRESS].data;
-	for (size_t i = 0; i < before.rows[CTL_ADDRESS].count; i++)
-		already_held |=
-		    row[i].addr == ip.addr && strcmp(row[i].id, ip.id) == 0;
-	report_free(&before);
-	if (!done)
+	if (call_connect(call, (int)ip.wait + CTLCLIENT_TIMEOUT_MS) == NULL)
+		return EXIT_FAILED;
+	if (request == CTL_IP_CLAIM && !query_held(call, &ip, &already_held))
+		return EXIT_FAILED;
+	if (!ip_query(call, request, &ip, sizeof(ip), &answer))
 		return EXIT_FAILED;
 	if (request == CTL_IP_ALLOCATE)
 		print_address(call, answer.addr, answer.len);
@@ -169,12 +182,14 @@ parse_exposed(struct call *call, const char *word, struct exposure *wanted)
 
 	if (wanted->any_in_subnet || expose->addr != 0)
 		return "is one address too many";
-	wanted->any_in_subnet = exposes && strncmp(word, "net:", 4) == 0;
+	wanted->any_in_subnet =
+	    exposes && strncmp(word, SUBNET_PREFIX, strlen(SUBNET_PREFIX)) == 0;
 	if (wanted->any_in_subnet && strcmp(word, "net:default") == 0)
 		return NULL;
-	word += wanted->any_in_subnet      ? 4
-	    : strncmp(word, "ip:", 3) == 0 ? 3
-					   : 0;
+	if (wanted->any_in_subnet)
+		word += strlen(SUBNET_PREFIX);
+	else if (strncmp(word, ADDRESS_PREFIX, strlen(ADDRESS_PREFIX)) == 0)
+		word += strlen(ADDRESS_PREFIX);
 	if (!address_parse(call, word, &expose->addr, &expose->len) ||
 	    expose->addr == 0)
 		return NOT_ADDRESS;
@@ -209,32 +224,44 @@ parse_expose(struct call *call, struct exposure *wanted)
 }
 
 /*
- * Gives the bridge an address. First allocates it from the given subnet, or
- * checks by ARP that the given address is unused.
+ * Allocates an address from the given subnet, or checks by ARP that the given
+ * address is unused.
  */
 static int
-expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
-    char *error)
+prepare_address(struct call *call, struct exposure *wanted, char *error)
 {
 	struct ctl_expose *address = &wanted->address;
-	struct ctl_name name = {.id = CTL_EXPOSE_ID};
 	struct ctlip_status status;
 	struct ipnet chosen;
 
-	if (wanted->name != NULL &&
-	    names_prepare(call->link, wanted->name, &name, error) == -1)
-		return -1;
-	if (address->addr != 0 && wanted->any_in_subnet) {
+	if (wanted->any_in_subnet) {
 		if (ctlip_allocate(call->link, CTL_EXPOSE_ID,
 			CTL_IP_PORT_UNKNOWN,
 			(struct subnet){address->addr, address->len}, &chosen,
 			error) == -1)
 			return -1;
 		address->addr = ipnet_ipv4(&chosen);
-	} else if (address->addr != 0 &&
-	    (ctlip_status(call->link, &status, error) == -1 ||
-		acd_detect_conflict(
-		    &status.status, address->addr, error, CTLCLIENT_ERROR_MAX)))
+		return 0;
+	}
+	if (ctlip_status(call->link, &status, error) == -1 ||
+	    acd_detect_conflict(
+		&status.status, address->addr, error, CTLCLIENT_ERROR_MAX))
+		return -1;
+	return 0;
+}
+
+/* Gives the bridge an address, and registers its DNS name. */
+static int
+expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
+    char *error)
+{
+	struct ctl_expose *address = &wanted->address;
+	struct ctl_name name = {.id = CTL_EXPOSE_ID};
+
+	if (wanted->name != NULL &&
+	    names_prepare(call->link, wanted->name, &name, error) == -1)
+		return -1;
+	if (address->addr != 0 && prepare_address(call, wanted, error) == -1)
 		return -1;
 	if (expose_host(call->link, address, (uint32_t)call->seconds * 1000,
 		got, error) == -1)

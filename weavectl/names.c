@@ -9,6 +9,8 @@
 #include "weavectl/names.h"
 #include "weavectl/pods.h"
 
+#define VERSION_WITH_NAMES 3 /* first control protocol with DNS names */
+
 /* The arguments of "dns add" or "dns remove". */
 struct change {
 	const char *name; /* the DNS name as typed, or NULL */
@@ -21,6 +23,9 @@ struct change {
 };
 
 static bool looks_like_address(const char *);
+static bool can_be_name(const char *);
+static bool can_be_pod(const char *);
+static const char *sort_arguments(const struct call *, struct change *);
 static bool parse_change(const struct call *, struct change *);
 static void match_id(struct change *, const char *);
 static void match_owner(void *, const struct ctl_address *);
@@ -35,7 +40,7 @@ names_query(struct ctlclient *client, uint32_t type,
     const struct ctl_name *request, struct report *report,
     char error[CTLCLIENT_ERROR_MAX])
 {
-	if (ctlclient_version(client) < 3)
+	if (ctlclient_version(client) < VERSION_WITH_NAMES)
 		return ctlclient_fail(error,
 		    "the running weaved is older than weavectl and has no "
 		    "names; restart it");
@@ -61,40 +66,58 @@ looks_like_address(const char *word)
 	    word[strspn(word, "0123456789./")] == '\0';
 }
 
+static bool
+can_be_name(const char *word)
+{
+	return word[0] != '-' && !looks_like_address(word);
+}
+
+static bool
+can_be_pod(const char *word)
+{
+	return can_be_name(word) && word[0] != '\0' &&
+	    strlen(word) < CTL_IP_ID_MAX;
+}
+
 /*
  * Sorts the arguments into name, addresses and pod. The first word that is no
  * address is the name, and the next one the pod. With --name, or in the syntax
- * of 0.5.0, that first word is the pod. Prints an error and returns false if
- * the arguments are invalid.
+ * of 0.5.0, that first word is the pod. Returns NULL, or what is wrong.
  */
-static bool
-parse_change(const struct call *call, struct change *change)
+static const char *
+sort_arguments(const struct call *call, struct change *change)
 {
-	bool adds = call->command->request == CTL_NAME_ADD;
-	const char *problem = NULL;
+	bool name_needs_option = call->legacy_syntax;
 	char *const *word;
-	/* if true, only --name can give the name */
-	bool needs_option = call->legacy_syntax;
 	uint32_t addr;
 
 	for (word = call->arguments; *word != NULL; word++)
-		needs_option |= strcmp(*word, "--name") == 0;
-	for (word = call->arguments; *word != NULL && problem == NULL; word++) {
+		if (strcmp(*word, "--name") == 0)
+			name_needs_option = true;
+	for (word = call->arguments; *word != NULL; word++) {
 		if (strcmp(*word, "--name") == 0 && word[1] != NULL)
 			change->name = *++word;
 		else if (ipv4_parse(*word, &addr) && addr != 0 &&
 		    change->naddrs < POD_ADDRESSES_MAX)
 			change->addrs[change->naddrs++] = addr;
-		else if (!needs_option && change->name == NULL &&
-		    **word != '-' && !looks_like_address(*word))
+		else if (!name_needs_option && change->name == NULL &&
+		    can_be_name(*word))
 			change->name = *word;
-		else if (change->prefix == NULL && **word != '-' &&
-		    !looks_like_address(*word) && **word != '\0' &&
-		    strlen(*word) < CTL_IP_ID_MAX)
+		else if (change->prefix == NULL && can_be_pod(*word))
 			change->prefix = *word;
 		else
-			problem = "an argument is neither ADDRESS nor POD";
+			return "an argument is neither ADDRESS nor POD";
 	}
+	return NULL;
+}
+
+/* Prints an error and returns false if the arguments are invalid. */
+static bool
+parse_change(const struct call *call, struct change *change)
+{
+	bool adds = call->command->request == CTL_NAME_ADD;
+	const char *problem = sort_arguments(call, change);
+
 	change->addrs_given = change->naddrs > 0;
 	if (problem == NULL && adds && change->name == NULL)
 		problem = "NAME is missing";
@@ -185,11 +208,11 @@ apply_change(struct call *call, struct change *change, char *error)
 	uint32_t type = call->command->request;
 	struct ctl_name request = {0};
 
-	if ((change->name != NULL &&
-		names_prepare(call->link, change->name, &request, error) ==
-		    -1) ||
-	    (change->prefix != NULL &&
-		find_container(call->link, change, error) == -1))
+	if (change->name != NULL &&
+	    names_prepare(call->link, change->name, &request, error) == -1)
+		return -1;
+	if (change->prefix != NULL &&
+	    find_container(call->link, change, error) == -1)
 		return -1;
 	strlcpy(request.id, change->id, sizeof(request.id));
 	if (type == CTL_NAME_REMOVE && !change->addrs_given)
@@ -252,7 +275,8 @@ names_change(struct call *call)
 	 */
 	if (!adds && call->arguments[1] == NULL && !change.addrs_given &&
 	    count_names(call) == before) {
-		change = (struct change){change.prefix, change.name};
+		change = (struct change){
+		    .name = change.prefix, .prefix = change.name};
 		if (apply_change(call, &change, ignored) == 0)
 			result = 0;
 	}

@@ -11,6 +11,7 @@
 #include "weavectl/parse.h"
 
 #define CHOICES_MAX 256 /* size of the text that lists possible words, bytes */
+#define TYPOS_MAX 2 /* largest edit distance of a suggested command */
 
 /* A row of either table, and how well it fits the command line. */
 struct match {
@@ -23,9 +24,12 @@ struct match {
 static const char *word_at(const char *, size_t, size_t *);
 static bool row_at(size_t, struct match *);
 static bool is_synonym(const char *, const char *, size_t);
-static bool fits(struct match *, char *const *);
+static bool is_noun(const char *);
+static bool match_row(struct match *, char *const *);
 static void add_choice(char[CHOICES_MAX], const char *);
 static bool find(char *const *, unsigned, struct match *, char *);
+static size_t distance_to_row(const char *, const char *, const char *);
+static const char *find_nearest(const char *, const char *);
 static void suggest(char *const *, char *);
 static const char *count_arguments(const char *, size_t, size_t *, size_t *);
 static bool check(const struct match *, char *const *, char *);
@@ -97,9 +101,18 @@ is_synonym(const char *typed, const char *verb, size_t len)
 	return false;
 }
 
+static bool
+is_noun(const char *word)
+{
+	for (size_t i = 0; command_at(i) != NULL; i++)
+		if (parse_has_noun(command_at(i), word))
+			return true;
+	return false;
+}
+
 /* Returns true if args begin with the row's words, and then completes *row. */
 static bool
-fits(struct match *row, char *const *args)
+match_row(struct match *row, char *const *args)
 {
 	const char *word;
 	size_t i, len;
@@ -113,15 +126,15 @@ fits(struct match *row, char *const *args)
 		if (strlen(args[i]) > len ||
 		    strncmp(word, args[i], strlen(args[i])) != 0)
 			return false;
-		row->exact &= strlen(args[i]) == len;
+		if (strlen(args[i]) < len)
+			row->exact = false;
 	}
 	row->words = i;
 	/*
 	 * A whole noun is not an abbreviation: "dns" does not match "dns-add".
 	 */
-	for (size_t j = 0; i == 1 && !row->exact && command_at(j) != NULL; j++)
-		if (parse_has_noun(command_at(j), args[0]))
-			return false;
+	if (row->words == 1 && !row->exact && is_noun(args[0]))
+		return false;
 	/*
 	 * Only a verb or an option may follow a noun, so that the typo "pod
 	 * atach" is not taken as "pod list atach".
@@ -157,10 +170,13 @@ find(char *const *args, unsigned flags, struct match *best, char *error)
 
 	*best = (struct match){0};
 	for (size_t i = 0; row_at(i, &row); i++) {
-		if ((row.name.flags & flags) != flags || !fits(&row, args) ||
-		    row.words < best->words ||
+		if ((row.name.flags & flags) != flags || !match_row(&row, args))
+			continue;
+		/* Skip a row that is worse than the best one so far. */
+		if (row.words < best->words ||
 		    (row.words == best->words && best->exact))
 			continue;
+		/* A better row ends any ambiguity among the earlier ones. */
 		if (row.words > best->words || row.exact) {
 			*best = row;
 			choices[0] = '\0';
@@ -179,14 +195,52 @@ find(char *const *args, unsigned flags, struct match *best, char *error)
 	return !ambiguous && best->words > 0;
 }
 
+/*
+ * Returns the edit distance between a row's words and what was typed, or
+ * SIZE_MAX. A row of two words is compared with the first two arguments.
+ */
+static size_t
+distance_to_row(const char *words, const char *first, const char *two_words)
+{
+	const char *space = strchr(words, ' ');
+
+	if (space == NULL)
+		return is_noun(first) ? SIZE_MAX : edit_distance(first, words);
+	/* The user may have typed only the verb. */
+	if (!is_noun(first) && strcmp(space + 1, first) == 0)
+		return 0;
+	return edit_distance(two_words, words);
+}
+
+/* Returns the words of the most similar command, or NULL if none is close. */
+static const char *
+find_nearest(const char *first, const char *two_words)
+{
+	const char *nearest = NULL;
+	size_t best = SIZE_MAX;
+	struct match row;
+
+	for (size_t i = 0; row_at(i, &row); i++) {
+		const size_t distance =
+		    distance_to_row(row.name.words, first, two_words);
+		const bool is_close = distance <= TYPOS_MAX &&
+		    distance <= strlen(row.name.words) / 2;
+
+		if (row.command != NULL && is_close && distance < best) {
+			best = distance;
+			nearest = row.command->words;
+		}
+	}
+	return nearest;
+}
+
 /* Adds the most similar command to the error, or else a pointer to the help. */
 static void
 suggest(char *const *args, char *error)
 {
 	char two_words[64], verbs[CHOICES_MAX] = "";
-	const char *nearest = NULL;
-	size_t best = SIZE_MAX, used = strlen(error);
-	struct match row;
+	const char *nearest;
+	size_t used = strlen(error);
 
 	snprintf(two_words, sizeof(two_words), "%s %s", args[0],
 	    args[1] == NULL ? "" : args[1]);
@@ -194,22 +248,7 @@ suggest(char *const *args, char *error)
 		if (parse_has_noun(command_at(i), args[0]))
 			add_choice(
 			    verbs, strchr(command_at(i)->words, ' ') + 1);
-	for (size_t i = 0; row_at(i, &row); i++) {
-		const char *verb = strchr(row.name.words, ' ');
-		size_t distance = verb != NULL
-		    ? edit_distance(two_words, row.name.words)
-		    : verbs[0] == '\0' ? edit_distance(args[0], row.name.words)
-				       : SIZE_MAX;
-
-		if (verb != NULL && verbs[0] == '\0' &&
-		    strcmp(verb + 1, args[0]) == 0)
-			distance = 0; /* the noun was left out */
-		if (row.command != NULL && distance <= 2 && distance < best &&
-		    distance <= strlen(row.name.words) / 2) {
-			best = distance;
-			nearest = row.command->words;
-		}
-	}
+	nearest = find_nearest(args[0], two_words);
 	if (verbs[0] != '\0' && args[1] != NULL)
 		used = (size_t)snprintf(
 		    error, PARSE_ERROR_MAX, "unknown command: %s", two_words);
@@ -243,11 +282,17 @@ count_arguments(
 	while ((word = word_at(argument, *max_args, &len)) != NULL) {
 		if (depth == 0 && word[0] == '|')
 			break;
-		if (depth == 0 && word[0] != '[' && (*min_args)++ == n)
-			found = word;
+		if (depth == 0 && word[0] != '[') {
+			if (*min_args == n)
+				found = word;
+			(*min_args)++;
+		}
 		for (size_t i = 0; i < len; i++)
-			depth += (word[i] == '[') - (word[i] == ']');
-		++*max_args;
+			if (word[i] == '[')
+				depth++;
+			else if (word[i] == ']')
+				depth--;
+		(*max_args)++;
 	}
 	if (strstr(argument, "...") != NULL)
 		*max_args = SIZE_MAX;
@@ -266,7 +311,8 @@ check(const struct match *row, char *const *args, char *error)
 		snprintf(error, PARSE_ERROR_MAX, "%s", row->name.hint);
 		return false;
 	}
-	for (args += row->words; args[n] != NULL;)
+	args += row->words;
+	while (args[n] != NULL)
 		n++;
 	missing = count_arguments(command->argument, n, &min_args, &max_args);
 	if (command->run == show_view && n > 0 && strcmp(args[0], WATCH) != 0)
@@ -297,10 +343,12 @@ bool
 parse_command(char *const *args, struct call *call, char error[PARSE_ERROR_MAX])
 {
 	struct match row;
+	bool is_released;
 
 	call->command = NULL;
-	if ((!find(args, RELEASED, &row, error) || !check(&row, args, error)) &&
-	    !find(args, 0, &row, error)) {
+	is_released =
+	    find(args, RELEASED, &row, error) && check(&row, args, error);
+	if (!is_released && !find(args, 0, &row, error)) {
 		if (row.words == 0)
 			suggest(args, error);
 		return false;

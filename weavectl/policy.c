@@ -40,12 +40,13 @@ parse_port(const char *text, struct ctl_explain *question)
 		uint8_t number;
 	} protocols[] = {
 	    {"tcp", IPPROTO_TCP}, {"udp", IPPROTO_UDP}, {"sctp", IPPROTO_SCTP}};
+	const size_t nprotocols = sizeof(protocols) / sizeof(protocols[0]);
 	const char *slash = strchr(text, '/'), *error;
 	const int digits = (int)strcspn(text, "/");
 	char port[8];
 
 	question->protocol = slash == NULL ? IPPROTO_TCP : 0;
-	for (size_t i = 0; slash != NULL && i < 3; i++)
+	for (size_t i = 0; slash != NULL && i < nprotocols; i++)
 		if (strcasecmp(slash + 1, protocols[i].name) == 0)
 			question->protocol = protocols[i].number;
 	if (digits >= (int)sizeof(port))
@@ -121,7 +122,7 @@ policy_guard(struct call *call)
 	const struct ctl_guard_ask all = {0};
 	/* An older daemon would not understand the request. */
 	bool done = call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
-	    (ctlclient_version(call->link) < 3 ||
+	    (ctlclient_version(call->link) < CALL_VERSION_GUARD ||
 		call_query(call, CTL_GUARD, &all, sizeof(all), &report)) &&
 	    call_query(call, CTL_SHOW, &show, sizeof(show), &report);
 

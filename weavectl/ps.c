@@ -36,12 +36,16 @@ static void keep_pod(void *, const struct pod_row *);
 static void keep_allocated(void *, const struct ctl_address *);
 static int keep_bridge(struct listing *, const char *, char *);
 static bool name_belongs_to(const struct pods_row *, const struct ctl_name *);
+static void append_name(struct pods_row *, const char *);
 static void keep_names(struct listing *, struct ctlclient *);
 static void json_add_names(json_t *, const char *);
 static int compare_rows(const void *, const void *);
 static void print_json(const struct pods_row *, size_t, FILE *);
+static bool is_redundant(const struct listing *, const struct pods_row *);
 static void print_table(const struct listing *, struct ctlclient *, FILE *);
 static void print_text(const struct pods_row *, FILE *);
+static int collect_rows(
+    struct listing *, struct ctlclient *, const char *, char *);
 
 int
 pods_check_root(char error[CTLCLIENT_ERROR_MAX])
@@ -210,6 +214,18 @@ name_belongs_to(const struct pods_row *row, const struct ctl_name *name)
 	return strcmp(row->id, name->id) == 0;
 }
 
+/* Appends " NAME" to the row's names, unless it is the last one or too long. */
+static void
+append_name(struct pods_row *row, const char *word)
+{
+	const char *last = strrchr(row->names, ' ');
+
+	if (last != NULL && strcmp(last, word) == 0)
+		return;
+	if (strlen(row->names) + strlen(word) < sizeof(row->names))
+		strlcat(row->names, word, sizeof(row->names));
+}
+
 /* Adds each pod's DNS names to its row, as far as they fit. */
 static void
 keep_names(struct listing *rows, struct ctlclient *client)
@@ -225,18 +241,25 @@ keep_names(struct listing *rows, struct ctlclient *client)
 		    (size_t)snprintf(word, sizeof(word), " %s", name->name) - 1;
 
 		word[len] = '\0'; /* strip the trailing dot */
-		for (size_t i = 0; i < rows->n; i++) {
-			char *names = rows->list[i].names;
-			const char *last = strrchr(names, ' ');
-
-			if (name_belongs_to(&rows->list[i], name) &&
-			    (last == NULL || strcmp(last, word) != 0) &&
-			    strlen(names) + len < sizeof(rows->list[i].names))
-				strlcat(
-				    names, word, sizeof(rows->list[i].names));
-		}
+		for (size_t i = 0; i < rows->n; i++)
+			if (name_belongs_to(&rows->list[i], name))
+				append_name(&rows->list[i], word);
 	}
 	report_free(&report);
+}
+
+static int
+collect_rows(struct listing *rows, struct ctlclient *client, const char *bridge,
+    char *error)
+{
+	if (keep_bridge(rows, bridge, error) == -1 ||
+	    pod_list(bridge, keep_pod, rows, error) == -1 ||
+	    ctlip_list(client, keep_allocated, rows, error) == -1)
+		return -1;
+	if (rows->no_memory)
+		return ctlclient_fail(error, "no memory");
+	keep_names(rows, client);
+	return 0;
 }
 
 int
@@ -245,31 +268,24 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
 {
 	struct ctlip_status status;
 	struct listing rows = {.ids = ids, .ip6map = &status.ip6map};
-	int result = -1;
 
 	if (pods_check_root(error) == -1 ||
-	    ctlip_status(client, &status, error) == -1 ||
-	    keep_bridge(&rows, status.status.bridge, error) == -1 ||
-	    pod_list(status.status.bridge, keep_pod, &rows, error) == -1 ||
-	    ctlip_list(client, keep_allocated, &rows, error) == -1)
-		;
-	else if (rows.no_memory)
-		ctlclient_fail(error, "no memory");
-	else {
-		keep_names(&rows, client);
-		if (!json && isatty(fileno(out)))
-			print_table(&rows, client, out);
-		else
-			pods_print(rows.list, rows.n, json, out);
-		result = 0;
-		if (rows.n == 0 && *ids != NULL) {
-			ctlclient_fail(
-			    error, "this host has no pod %.100s", *ids);
-			result = 1;
-		}
+	    ctlip_status(client, &status, error) == -1)
+		return -1;
+	if (collect_rows(&rows, client, status.status.bridge, error) == -1) {
+		free(rows.list);
+		return -1;
 	}
+	if (!json && isatty(fileno(out)))
+		print_table(&rows, client, out);
+	else
+		pods_print(rows.list, rows.n, json, out);
 	free(rows.list);
-	return result;
+	if (rows.n == 0 && *ids != NULL) {
+		ctlclient_fail(error, "this host has no pod %.100s", *ids);
+		return 1;
+	}
+	return 0;
 }
 
 /* Sorts by id, with the bridge's row first. */
@@ -291,9 +307,12 @@ json_add_names(json_t *object, const char *names)
 {
 	json_t *list = json_array();
 
-	for (size_t len; *names++ == ' '; names += len) {
-		len = strcspn(names, " ");
-		json_array_append_new(list, json_stringn(names, len));
+	while (*names == ' ') {
+		const char *name = names + 1;
+		const size_t len = strcspn(name, " ");
+
+		json_array_append_new(list, json_stringn(name, len));
+		names = name + len;
 	}
 	json_object_set_new(object, "Names", list);
 }
@@ -345,14 +364,28 @@ print_text(const struct pods_row *row, FILE *out)
 }
 
 /*
- * Prints the table for a terminal. Omits a row that comes only from IPAM if the
- * row of an interface has the same address.
+ * Returns true if the row comes only from IPAM, and the row of an interface has
+ * the same address.
  */
+static bool
+is_redundant(const struct listing *rows, const struct pods_row *row)
+{
+	if (row->has_mac)
+		return false;
+	for (size_t i = 0; i < rows->n; i++)
+		if (rows->list[i].has_mac &&
+		    ipnet_equal_address(
+			row->addresses, rows->list[i].addresses))
+			return true;
+	return false;
+}
+
+/* Prints the table for a terminal. */
 static void
 print_table(const struct listing *rows, struct ctlclient *client, FILE *out)
 {
 	char clean[TEXT_CLEAN_MAX], text[IPNET_STRLEN];
-	const struct pods_row *row, *other, *end = rows->list + rows->n;
+	const struct pods_row *row, *end = rows->list + rows->n;
 	struct report report = {0};
 	struct table table;
 
@@ -362,12 +395,7 @@ print_table(const struct listing *rows, struct ctlclient *client, FILE *out)
 		qsort(rows->list, rows->n, sizeof(*row), compare_rows);
 	out = table_begin(&table, "POD\tMAC\tADDRESSES\tDNS NAMES", out);
 	for (row = rows->list; row < end; row++) {
-		for (other = rows->list; other < end; other++)
-			if (!row->has_mac && other->has_mac &&
-			    ipnet_equal_address(
-				row->addresses, other->addresses))
-				break;
-		if (other < end)
+		if (is_redundant(rows, row))
 			continue;
 		fprintf(out, "%s\t%s\t", text_pod(&report, row->id, clean),
 		    row->has_mac ? peername_format(peername_get(row->mac), text)
@@ -390,6 +418,7 @@ pods_print(struct pods_row *rows, size_t n, bool json, FILE *out)
 		qsort(rows, n, sizeof(*rows), compare_rows);
 	if (json)
 		print_json(rows, n, out);
-	for (size_t i = 0; i < n && !json; i++)
-		print_text(&rows[i], out);
+	else
+		for (size_t i = 0; i < n; i++)
+			print_text(&rows[i], out);
 }

@@ -41,7 +41,10 @@ static int remove_unreachable(struct call *);
 static void count_pod(void *, const struct pod_row *);
 static int give_addresses(struct call *, const struct report *);
 static int erase(struct call *, bool);
+static void block_signals(void);
 static int leave(struct call *, const struct report *);
+static bool reclaim_peer(struct call *, const char *);
+static bool remove_named(struct call *, const struct report *, const char *);
 
 /* Makes the daemon take over a peer's addresses, and prints how many. */
 static bool
@@ -62,6 +65,29 @@ take_over(struct call *call, const char *peer)
 	return true;
 }
 
+/*
+ * Takes over the addresses of the peer that "text" names. Looks up only an
+ * address here, because the daemon itself finds a peer by ID or nickname.
+ */
+static bool
+reclaim_peer(struct call *call, const char *text)
+{
+	const struct ctl_host *host = NULL;
+	char name[PEERNAME_STRLEN];
+	struct report report = {0};
+	struct endpoint at;
+	bool done;
+
+	if (!endpoint_parse(text, &at))
+		return take_over(call, text);
+	if (query_absences(call, &report))
+		host = hosts_find(&report, text, true);
+	done =
+	    host != NULL && take_over(call, peername_format(host->name, name));
+	report_free(&report);
+	return done;
+}
+
 int
 reclaim_run(struct call *call)
 {
@@ -70,23 +96,9 @@ reclaim_run(struct call *call)
 	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (strncmp(*arg, "--", 2) == 0)
 			return remove_unreachable(call);
-	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
-		const struct ctl_host *host = NULL;
-		char name[PEERNAME_STRLEN];
-		struct report report = {0};
-		struct endpoint at;
-
-		/* The daemon itself finds a peer by ID or nickname. */
-		if ((endpoint_parse(*peer, &at) &&
-			(!query_absences(call, &report) ||
-			    (host = hosts_find(&report, *peer, true)) ==
-				NULL)) ||
-		    !take_over(call,
-			host == NULL ? *peer
-				     : peername_format(host->name, name)))
+	for (char *const *peer = call->arguments; *peer != NULL; peer++)
+		if (!reclaim_peer(call, *peer))
 			result = EXIT_FAILED;
-		report_free(&report);
-	}
 	return result;
 }
 
@@ -246,12 +258,15 @@ remove_host(
 	const struct ctl_hosts key = {host->name};
 	char name[PEERNAME_STRLEN];
 
-	return (owned_count(report, host->name) == 0 ||
-		   take_over(call, peername_format(host->name, name))) &&
-	    (!can_forget(host) ||
-		call_query(call, CTL_HOSTS, &key, sizeof(key), NULL)) &&
-	    (call->command->request != CTL_REMOVAL ||
-		remove_everywhere(call, report, host->name));
+	if (owned_count(report, host->name) > 0 &&
+	    !take_over(call, peername_format(host->name, name)))
+		return false;
+	if (can_forget(host) &&
+	    !call_query(call, CTL_HOSTS, &key, sizeof(key), NULL))
+		return false;
+	if (call->command->request == CTL_REMOVAL)
+		return remove_everywhere(call, report, host->name);
+	return true;
 }
 
 /* Asks only at a terminal. Prints an error and returns false on refusal. */
@@ -274,23 +289,25 @@ remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 	char name[PEERNAME_STRLEN];
 	const struct ctl_host *host;
 	struct report fresh = {0};
-	bool has_fresh, done;
+	bool done = true;
 
 	/* The daemon may have closed the connection meanwhile. */
 	ctlclient_close(call->link);
 	call->link = NULL;
-	done = has_fresh = query_absences(call, &fresh);
+	if (!query_absences(call, &fresh)) {
+		report_free(&fresh);
+		return false;
+	}
 	REPORT_FOREACH(host, listed, CTL_HOST) {
-		if (!has_fresh || !is_removable(listed, host, seconds))
+		if (!is_removable(listed, host, seconds))
 			continue;
-		peername_format(host->name, name);
-		if (!is_removable(&fresh, host, seconds))
+		if (!is_removable(&fresh, host, seconds)) {
 			print_error(
 			    "%s is skipped, because it may have returned",
-			    name);
-		else if (remove_host(call, &fresh, host))
-			continue;
-		done = false;
+			    peername_format(host->name, name));
+			done = false;
+		} else if (!remove_host(call, &fresh, host))
+			done = false;
 	}
 	report_free(&fresh);
 	return done;
@@ -316,18 +333,41 @@ remove_unreachable(struct call *call)
 		    call->command->words);
 		return EXIT_USAGE;
 	}
-	done = query_absences(call, &report) &&
-	    (list_absent(&report, seconds, call->json ? stderr : stdout) == 0 ||
-		((yes || hosts_confirm()) &&
-		    remove_absent(call, &report, seconds)));
+	done = query_absences(call, &report);
+	if (done &&
+	    list_absent(&report, seconds, call->json ? stderr : stdout) > 0)
+		done = (yes || hosts_confirm()) &&
+		    remove_absent(call, &report, seconds);
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* Removes the host that "text" names, unless it is still in the mesh. */
+static bool
+remove_named(struct call *call, const struct report *report, const char *text)
+{
+	const struct ctl_host *host = hosts_find(report, text, true);
+
+	if (host == NULL)
+		return false;
+	if (hosts_peer(report, host->name) != NULL) {
+		print_error(
+		    "%s is still in the mesh; run weavectl leave on it or, to lock it out, run here: weavectl peer evict %s",
+		    text, text);
+		return false;
+	}
+	if (!remove_host(call, report, host))
+		return false;
+	if (report->rows[CTL_RANGES].count > 0)
+		print_error(
+		    "left to do on all hosts: delete the lines of %s from host-ranges",
+		    text);
+	return true;
 }
 
 int
 remove_run(struct call *call)
 {
-	const struct ctl_host *host;
 	bool has_peers = false;
 	int result = EXIT_DONE;
 
@@ -347,19 +387,8 @@ remove_run(struct call *call)
 		if (**arg == '-')
 			continue;
 		if (!query_absences(call, &report) ||
-		    (host = hosts_find(&report, *arg, true)) == NULL)
+		    !remove_named(call, &report, *arg))
 			result = EXIT_FAILED;
-		else if (hosts_peer(&report, host->name) != NULL) {
-			print_error(
-			    "%s is still in the mesh; run weavectl leave on it or, to lock it out, run here: weavectl peer evict %s",
-			    *arg, *arg);
-			result = EXIT_FAILED;
-		} else if (!remove_host(call, &report, host))
-			result = EXIT_FAILED;
-		else if (report.rows[CTL_RANGES].count > 0)
-			print_error(
-			    "left to do on all hosts: delete the lines of %s from host-ranges",
-			    *arg);
 		report_free(&report);
 	}
 	return result;
@@ -409,26 +438,38 @@ static int
 erase(struct call *call, bool addresses_given)
 {
 	char error[CTLCLIENT_ERROR_MAX];
-	enum cause cause;
 
-	for (int i = 1; ctlclient_query(call->link, CTL_ERASE, NULL, 0, NULL,
-			    NULL, error) == -1;
-	    i++) {
+	for (int tries = 1;; tries++) {
+		enum cause cause;
+
+		if (ctlclient_query(call->link, CTL_ERASE, NULL, 0, NULL, NULL,
+			error) != -1)
+			return EXIT_DONE;
 		cause = ctlclient_refusal(call->link);
-		if (i < ERASE_TRIES &&
-		    (cause == CAUSE_NETCFG_BUSY ||
-			cause == CAUSE_NETCFG_ENDED)) {
-			sleep(1);
-			continue;
-		}
-		print_error("%s", error);
-		if (addresses_given)
-			print_error(
-			    "other hosts may now assign the addresses of this "
-			    "host's pods; run weavectl leave again");
-		return EXIT_FAILED;
+		if (cause != CAUSE_NETCFG_BUSY && cause != CAUSE_NETCFG_ENDED)
+			break;
+		if (tries == ERASE_TRIES)
+			break;
+		sleep(1);
 	}
-	return EXIT_DONE;
+	print_error("%s", error);
+	if (addresses_given)
+		print_error("other hosts may now assign the addresses of this "
+			    "host's pods; run weavectl leave again");
+	return EXIT_FAILED;
+}
+
+static void
+block_signals(void)
+{
+	sigset_t signals;
+
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGHUP);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGPIPE);
+	sigaddset(&signals, SIGTERM);
+	sigprocmask(SIG_BLOCK, &signals, NULL);
 }
 
 /*
@@ -442,17 +483,11 @@ leave(struct call *call, const struct report *report)
 	const bool has_ipam = report->rows[CTL_IPAM].count > 0;
 	json_t *settings = settings_json(call);
 	char error[POD_ERROR_MAX];
-	sigset_t signals;
 	unsigned pods = 0;
 	int result;
 
 	pod_list(report->status.bridge, count_pod, &pods, error);
-	sigemptyset(&signals);
-	sigaddset(&signals, SIGHUP);
-	sigaddset(&signals, SIGINT);
-	sigaddset(&signals, SIGPIPE);
-	sigaddset(&signals, SIGTERM);
-	sigprocmask(SIG_BLOCK, &signals, NULL);
+	block_signals();
 	result = has_ipam ? give_addresses(call, report) : EXIT_DONE;
 	if (result == EXIT_DONE)
 		result = erase(call, has_ipam);

@@ -14,24 +14,16 @@
 #include "weavectl/rotate.h"
 
 static const char *rotate_row(void *, uint32_t, const void *, size_t);
-static bool take_option(const char *, bool, struct ctl_rotate *, unsigned *);
 static bool read_all(int, uint8_t *, size_t, size_t *);
 static bool take_password(
     const char *, struct ctl_rotate *, char[ROTATE_ERROR_MAX]);
 static bool check_password(
     const char *, struct ctl_rotate *, size_t, char[ROTATE_ERROR_MAX]);
-
-/* Options that set a flag of the request. */
-static const struct {
-	const char *name;
-	size_t offset;
-	bool password; /* the option says where the new password comes from */
-} options[] = {
-    {"--hardened", offsetof(struct ctl_rotate, hardened), false},
-    {"--mesh", offsetof(struct ctl_rotate, mesh), false},
-    {"--force", offsetof(struct ctl_rotate, force), false},
-    {"--generate", offsetof(struct ctl_rotate, generate), true},
-};
+static bool takes_password(const struct command *);
+static bool parse_options(const struct command *, char *const *,
+    struct ctl_rotate *, const char **, unsigned *, char *);
+static bool send_step(
+    struct call *, const struct ctl_rotate *, struct report *);
 
 static bool
 read_all(int fd, uint8_t *bytes, size_t size, size_t *len)
@@ -95,26 +87,6 @@ check_password(const char *name, struct ctl_rotate *message, size_t len,
 	return why == NULL;
 }
 
-/*
- * Sets the option's flag in message. "password" says whether the command takes
- * a new password. Returns false if the option is unknown, or if it says where
- * the new password comes from but the command takes none.
- */
-static bool
-take_option(const char *text, bool password, struct ctl_rotate *message,
-    unsigned *sources)
-{
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-		if (strcmp(text, options[i].name) != 0 ||
-		    (options[i].password && !password))
-			continue;
-		*((uint8_t *)message + options[i].offset) = 1;
-		*sources += options[i].password;
-		return true;
-	}
-	return false;
-}
-
 /* Prints rows that report progress immediately, and collects the others. */
 static const char *
 rotate_row(void *report, uint32_t type, const void *data, size_t len)
@@ -130,41 +102,76 @@ rotate_row(void *report, uint32_t type, const void *data, size_t len)
 	return NULL;
 }
 
+static bool
+takes_password(const struct command *command)
+{
+	return command->parts == CTL_ROTATE_STAGE ||
+	    command->parts == CTL_ROTATE_RUN;
+}
+
+/*
+ * Sets the flags of "message", and *file if the new password is in a file.
+ * Counts in *sources the options that say where the new password comes from.
+ */
+static bool
+parse_options(const struct command *command, char *const *arg,
+    struct ctl_rotate *message, const char **file, unsigned *sources,
+    char *error)
+{
+	const bool password = takes_password(command);
+
+	for (; *arg != NULL; arg++) {
+		if (strcmp(*arg, "--hardened") == 0) {
+			message->hardened = 1;
+		} else if (strcmp(*arg, "--mesh") == 0) {
+			message->mesh = 1;
+		} else if (strcmp(*arg, "--force") == 0) {
+			message->force = 1;
+		} else if (password && strcmp(*arg, "--generate") == 0) {
+			message->generate = 1;
+			(*sources)++;
+		} else if (password && strcmp(*arg, "-") == 0) {
+			*file = *arg;
+			(*sources)++;
+		} else if (password && strcmp(*arg, "--file") == 0) {
+			*file = *++arg;
+			(*sources)++;
+			if (*file == NULL) {
+				snprintf(error, ROTATE_ERROR_MAX,
+				    "%s: FILE is missing", command->words);
+				return false;
+			}
+		} else {
+			snprintf(error, ROTATE_ERROR_MAX,
+			    "%s: unexpected argument: %.100s", command->words,
+			    *arg);
+			return false;
+		}
+	}
+	return true;
+}
+
 int
 rotate_parse(const struct command *command, char *const *arguments,
     struct ctl_rotate *message, char error[ROTATE_ERROR_MAX])
 {
-	bool password = command->parts == CTL_ROTATE_STAGE ||
-	    command->parts == CTL_ROTATE_RUN;
 	const char *file = NULL, *why = NULL;
 	unsigned sources = 0;
 
 	memset(message, 0, sizeof(*message));
 	message->action = command->parts;
-	for (; why == NULL && *arguments != NULL; arguments++) {
-		if (take_option(*arguments, password, message, &sources))
-			continue;
-		sources++;
-		if (password && strcmp(*arguments, "-") == 0)
-			file = *arguments;
-		else if (!password || strcmp(*arguments, "--file") != 0) {
-			snprintf(error, ROTATE_ERROR_MAX,
-			    "%s: unexpected argument: %.100s", command->words,
-			    *arguments);
-			return EXIT_USAGE;
-		} else if ((file = *++arguments) == NULL)
-			why = "FILE is missing";
-	}
+	if (!parse_options(command, arguments, message, &file, &sources, error))
+		return EXIT_USAGE;
 	if (message->action == CTL_ROTATE_RUN)
 		message->mesh = 1;
-	if (why == NULL && !message->mesh && message->force)
+	if (!message->mesh && message->force)
 		why = "--mesh is missing";
 	/*
 	 * With --mesh, the new password can be left out. The command then
 	 * continues the rotation that has already begun.
 	 */
-	else if (why == NULL && password && sources != 1 &&
-	    (!message->mesh || sources > 1))
+	else if (sources > 1 ||
+	    (sources == 0 && takes_password(command) && !message->mesh))
 		why = "use one of --file FILE, - or --generate";
 	if (why != NULL) {
 		snprintf(
@@ -176,38 +183,49 @@ rotate_parse(const struct command *command, char *const *arguments,
 	return EXIT_FAILED;
 }
 
+/* Sends the request. On failure, prints an error and returns false. */
+static bool
+send_step(
+    struct call *call, const struct ctl_rotate *request, struct report *report)
+{
+	const int seconds =
+	    request->mesh ? ROTATE_MESH_SECONDS : ROTATE_SECONDS;
+	/* Fetch nicknames too: the rotation's rows have only peer IDs. */
+	const struct ctl_show nicknames = {CTL_SHOW_PEERS};
+	char error[ROTATE_ERROR_MAX];
+
+	if (request->mesh && request->action != CTL_ROTATE_STATUS)
+		fputs("asking all hosts; this takes a minute if one does not "
+		      "answer\n",
+		    stderr);
+	if (call_connect(call, seconds * 1000) == NULL)
+		return false;
+	if (request->mesh &&
+	    !call_query(call, CTL_SHOW, &nicknames, sizeof(nicknames), report))
+		return false;
+	if (ctlclient_query(call->link, CTL_ROTATE, request, sizeof(*request),
+		rotate_row, report, error) == -1) {
+		print_error("%s", error);
+		return false;
+	}
+	return true;
+}
+
 int
 rotate_run(struct call *call)
 {
-	/* Fetch nicknames too: the rotation's rows have only peer IDs. */
-	const struct ctl_show nicknames = {CTL_SHOW_PEERS};
 	char error[ROTATE_ERROR_MAX];
 	struct ctl_rotate request;
 	struct report report = {0};
 	int result =
 	    rotate_parse(call->command, call->arguments, &request, error);
 
-	if (result == EXIT_DONE && request.mesh &&
-	    request.action != CTL_ROTATE_STATUS)
-		fputs("asking all hosts; this takes a minute if one does not "
-		      "answer\n",
-		    stderr);
 	if (result != EXIT_DONE)
 		print_error("%s", error);
-	else if (call_connect(call,
-		     (request.mesh ? ROTATE_MESH_SECONDS : ROTATE_SECONDS) *
-			 1000) == NULL)
-		result = EXIT_FAILED;
-	else if ((request.mesh &&
-		     ctlclient_query(call->link, CTL_SHOW, &nicknames,
-			 sizeof(nicknames), report_add, &report,
-			 error) == -1) ||
-	    ctlclient_query(call->link, CTL_ROTATE, &request, sizeof(request),
-		rotate_row, &report, error) == -1) {
-		print_error("%s", error);
-		result = EXIT_FAILED;
-	} else
+	else if (send_step(call, &request, &report))
 		call_print(call, &report, stdout);
+	else
+		result = EXIT_FAILED;
 	explicit_bzero(&request, sizeof(request));
 	report_free(&report);
 	return result;

@@ -24,11 +24,34 @@
 /* handshake timeout; short, to detect a failing control process quickly */
 #define HELLO_MS 5000
 
+static uint32_t extra_doctor_parts(const struct call *);
 static bool fetch_report(struct call *, struct report *);
 static bool require_support(struct call *);
 static void explain_absence(void);
 static bool parse_bench(char *const *, struct ctl_bench *);
 static bool find_peer(struct call *, struct ctl_bench *);
+static bool is_useful_without_engine(const struct command *);
+
+/* "doctor" also needs the test's rows and, for a multicast target, groups. */
+static uint32_t
+extra_doctor_parts(const struct call *call)
+{
+	uint32_t parts = 0;
+
+	if (ctlclient_version(call->link) != CTL_VERSION_OLD)
+		parts |= CTL_SHOW_TEST;
+	for (char *const *arg = call->arguments; *arg != NULL; arg++) {
+		char text[ENDPOINT_STRLEN];
+		struct endpoint at;
+
+		/* Strip a suffix such as "/udp". */
+		snprintf(
+		    text, sizeof(text), "%.*s", (int)strcspn(*arg, "/"), *arg);
+		if (endpoint_parse(text, &at) && ipaddr_is_group(at.addr))
+			parts |= CTL_SHOW_MULTICAST;
+	}
+	return parts;
+}
 
 /*
  * Fetches the rows that the command shows. On failure, prints an error and
@@ -38,7 +61,6 @@ static bool
 fetch_report(struct call *call, struct report *report)
 {
 	struct ctl_show request;
-	struct endpoint at;
 
 	/* The second call only sets the timeout for the requests. */
 	if (call_connect(call, HELLO_MS) == NULL ||
@@ -46,21 +68,8 @@ fetch_report(struct call *call, struct report *report)
 	    !require_support(call))
 		return false;
 	request.parts = call_parts(call);
-	if (call->command->run == show_doctor &&
-	    ctlclient_version(call->link) != CTL_VERSION_OLD)
-		request.parts |= CTL_SHOW_TEST;
-	/* For a multicast target, "doctor" also needs the groups. */
 	if (call->command->run == show_doctor)
-		for (char *const *arg = call->arguments; *arg != NULL; arg++) {
-			char text[ENDPOINT_STRLEN];
-
-			/* Strip a suffix such as "/udp". */
-			snprintf(text, sizeof(text), "%.*s",
-			    (int)strcspn(*arg, "/"), *arg);
-			if (endpoint_parse(text, &at) &&
-			    ipaddr_is_group(at.addr))
-				request.parts |= CTL_SHOW_MULTICAST;
-		}
+		request.parts |= extra_doctor_parts(call);
 	if (!call_query(call, CTL_SHOW, &request, sizeof(request), report))
 		return false;
 	/*
@@ -105,6 +114,13 @@ show_view(struct call *call)
 	return require_support(call) ? watch_run(call) : EXIT_FAILED;
 }
 
+static bool
+is_useful_without_engine(const struct command *command)
+{
+	return command->view == OUTPUT_STATUS ||
+	    command->view == OUTPUT_POLICIES;
+}
+
 /* Only "ip list" has an argument here: the ID whose addresses it shows. */
 int
 show_run(struct call *call)
@@ -119,11 +135,9 @@ show_run(struct call *call)
 	/* A partial answer is no evidence that the mesh works. */
 	if (!done)
 		report.has_status = false;
-	/* These two views are useful even while the engine is down. */
 	if (done ||
 	    (report.rows[CTL_PROCESS].count > 0 &&
-		(call->command->view == OUTPUT_STATUS ||
-		    call->command->view == OUTPUT_POLICIES)))
+		is_useful_without_engine(call->command)))
 		call_print(call, &report, stdout);
 	if (done && call->arguments[0] != NULL &&
 	    report.rows[CTL_ADDRESS].count == 0)
@@ -191,22 +205,25 @@ show_doctor(struct call *call)
 static bool
 parse_bench(char *const *arguments, struct ctl_bench *bench)
 {
-	const char *error = NULL;
+	const char *text, *error = NULL;
 
 	bench->seconds = CTL_BENCH_SECONDS;
 	bench->mbits = CTL_BENCH_MBITS_MAX;
 	if (!call_copy_argument(*arguments, bench->peer, sizeof(bench->peer)))
 		return false;
-	if (*++arguments != NULL)
-		bench->seconds = (uint32_t)strtonum(
-		    *arguments, 1, CTL_BENCH_SECONDS_MAX, &error);
-	if (error == NULL && *arguments != NULL && *++arguments != NULL)
-		bench->mbits = (uint32_t)strtonum(
-		    *arguments, 1, CTL_BENCH_MBITS_MAX, &error);
+	if (arguments[1] == NULL)
+		return true;
+	text = arguments[1];
+	bench->seconds =
+	    (uint32_t)strtonum(text, 1, CTL_BENCH_SECONDS_MAX, &error);
+	if (error == NULL && arguments[2] != NULL) {
+		text = arguments[2];
+		bench->mbits =
+		    (uint32_t)strtonum(text, 1, CTL_BENCH_MBITS_MAX, &error);
+	}
 	if (error != NULL)
 		print_error("%.32s is %s (1 to %u seconds, 1 to %u Mbit/s)",
-		    *arguments, error, CTL_BENCH_SECONDS_MAX,
-		    CTL_BENCH_MBITS_MAX);
+		    text, error, CTL_BENCH_SECONDS_MAX, CTL_BENCH_MBITS_MAX);
 	return error == NULL;
 }
 

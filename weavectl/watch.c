@@ -76,7 +76,9 @@ redraw(const char *head, const char *text)
 		int len = (int)strcspn(text, "\n");
 
 		printf("%.*s\033[K\n", len, text);
-		text += len + (text[len] == '\n');
+		text += len;
+		if (*text == '\n')
+			text++;
 	}
 	/* Clear the rest of the screen, and turn line wrap on again. */
 	printf("\033[J\033[?7h");
