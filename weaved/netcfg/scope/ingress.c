@@ -32,6 +32,11 @@
 #define PARENT TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS)
 #define KEYS 2 /* words that a filter compares */
 #define NEIGHBOURS_MAX 65536
+#define ARP_ANNOUNCE_BEST 2 /* the sender is an address of the outgoing link */
+#define DISCOVERY_HOP_LIMIT 255 /* required by RFC 4861 */
+/* The IPv6 header's word with payload length, next header and hop limit. */
+#define IP6_SECOND_WORD 4
+#define FIRST_ACTION 1 /* attribute type; tc numbers a filter's actions */
 
 /* The filters' priorities. */
 enum filter {
@@ -49,6 +54,7 @@ struct neighbours {
 
 static int configure_bridge(struct netlink *, int);
 static struct nl_msg *filter_message(int, int, int, enum filter);
+static void put_redirect(struct nl_msg *, int);
 static int add_filter(
     struct netlink *, int, enum filter, const struct tc_u32_key[KEYS], int);
 static void find_reachable(struct nlmsghdr *, void *);
@@ -68,7 +74,8 @@ configure_bridge(struct netlink *netlink, int bridge)
 	struct nlattr *conf = netlink_nest(msg, IFLA_INET_CONF);
 
 	NETLINK_PUT(msg, IPV4_DEVCONF_SRC_VMARK, uint32_t, 1);
-	NETLINK_PUT(msg, IPV4_DEVCONF_ARP_ANNOUNCE, uint32_t, 2);
+	NETLINK_PUT(
+	    msg, IPV4_DEVCONF_ARP_ANNOUNCE, uint32_t, ARP_ANNOUNCE_BEST);
 	netlink_end(msg, conf);
 	netlink_end(msg, family);
 	netlink_end(msg, families);
@@ -88,6 +95,24 @@ filter_message(int type, int flags, int tap, enum filter filter)
 	return msg;
 }
 
+static void
+put_redirect(struct nl_msg *msg, int to)
+{
+	const struct tc_mirred redirect = {.action = TC_ACT_STOLEN,
+	    .eaction = TCA_INGRESS_REDIR,
+	    .ifindex = (uint32_t)to};
+	struct nlattr *actions = netlink_nest(msg, TCA_U32_ACT);
+	struct nlattr *action = netlink_nest(msg, FIRST_ACTION);
+	struct nlattr *options;
+
+	netlink_put_string(msg, TCA_ACT_KIND, "mirred");
+	options = netlink_nest(msg, TCA_ACT_OPTIONS);
+	netlink_put(msg, TCA_MIRRED_PARMS, &redirect, sizeof(redirect));
+	netlink_end(msg, options);
+	netlink_end(msg, action);
+	netlink_end(msg, actions);
+}
+
 /* Redirects matching frames to the link "to", or lets them pass if it is 0. */
 static int
 add_filter(struct netlink *netlink, int tap, enum filter filter,
@@ -95,28 +120,18 @@ add_filter(struct netlink *netlink, int tap, enum filter filter,
 {
 	const struct tc_u32_sel head = {
 	    .flags = TC_U32_TERMINAL, .nkeys = KEYS};
-	const struct tc_mirred redirect = {.action = TC_ACT_STOLEN,
-	    .eaction = TCA_INGRESS_REDIR,
-	    .ifindex = (uint32_t)to};
 	uint8_t selector[sizeof(head) + KEYS * sizeof(*keys)];
 	struct nl_msg *msg = filter_message(
 	    RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL, tap, filter);
-	struct nlattr *nests[4];
-	size_t n = 0;
+	struct nlattr *options;
 
 	memcpy(selector, &head, sizeof(head));
 	memcpy(selector + sizeof(head), keys, KEYS * sizeof(*keys));
-	nests[n++] = netlink_nest(msg, TCA_OPTIONS);
+	options = netlink_nest(msg, TCA_OPTIONS);
 	netlink_put(msg, TCA_U32_SEL, selector, sizeof(selector));
-	if (to != 0) {
-		nests[n++] = netlink_nest(msg, TCA_U32_ACT);
-		nests[n++] = netlink_nest(msg, 1);
-		netlink_put_string(msg, TCA_ACT_KIND, "mirred");
-		nests[n++] = netlink_nest(msg, TCA_ACT_OPTIONS);
-		netlink_put(msg, TCA_MIRRED_PARMS, &redirect, sizeof(redirect));
-	}
-	while (n-- > 0)
-		netlink_end(msg, nests[n]);
+	if (to != 0)
+		put_redirect(msg, to);
+	netlink_end(msg, options);
 	return netlink_request(netlink, msg);
 }
 
@@ -134,10 +149,11 @@ scope_ingress_setup(struct netlink *netlink, const struct netlink_link *bridge,
 	/*
 	 * Each key is mask, value and offset from the IP header. "discovery"
 	 * matches ICMPv6 with hop limit 255; "ours" the bridge's MAC address as
-	 * destination.
+	 * destination. Keys are aligned words, so the first key of "ours"
+	 * begins two bytes before the frame.
 	 */
-	const struct tc_u32_key discovery[KEYS] = {
-	    {htonl(0xffff), htonl(IPPROTO_ICMPV6 << 8 | 255), 4}};
+	const struct tc_u32_key discovery[KEYS] = {{htonl(0xffff),
+	    htonl(IPPROTO_ICMPV6 << 8 | DISCOVERY_HOP_LIMIT), IP6_SECOND_WORD}};
 	const struct tc_u32_key ours[KEYS] = {
 	    {htonl(0xffff), htonl(be16dec(bridge->mac)), -ETH_HLEN - 2},
 	    {UINT32_MAX, htonl(be32dec(bridge->mac + 2)), -ETH_HLEN + 2}};

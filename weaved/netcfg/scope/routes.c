@@ -49,6 +49,7 @@ struct sweep {
 	size_t n;
 };
 
+static bool is_ours(const struct rule *, uint32_t);
 static void find_rule(struct nlmsghdr *, void *);
 static struct rules list_rules(struct netlink *, bool);
 static struct nl_msg *rule_message(int, int, bool, const struct rule *);
@@ -56,6 +57,15 @@ static bool has_rule(const struct rule *, size_t, const struct rule *);
 static struct nl_msg *route_message(int, int, struct ipaddr);
 static int compare_with_node(const void *, const void *);
 static void find_stale(void *, const struct netlink_route *);
+
+static bool
+is_ours(const struct rule *rule, uint32_t mask)
+{
+	if (rule->table == SCOPE_TABLE)
+		return true;
+	return rule->table == RT_TABLE_MAIN && rule->mark == MARK_BOTH &&
+	    mask == MARK_BOTH;
+}
 
 /*
  * Collects one of our rules. Another program's rule instead lowers
@@ -76,9 +86,7 @@ find_rule(struct nlmsghdr *hdr, void *arg)
 	nla_memcpy(&rule.mark, attrs[FRA_FWMARK], sizeof(rule.mark));
 	nla_memcpy(&mask, attrs[FRA_FWMASK], sizeof(mask));
 	nla_memcpy(&rule.table, attrs[FRA_TABLE], sizeof(rule.table));
-	if (rule.table == SCOPE_TABLE ||
-	    (rule.table == RT_TABLE_MAIN && rule.mark == MARK_BOTH &&
-		mask == MARK_BOTH)) {
+	if (is_ours(&rule, mask)) {
 		if (rules->n < RULES_MAX)
 			rules->ours[rules->n++] = rule;
 	} else if (rule.priority > PRIORITY_LOWEST)

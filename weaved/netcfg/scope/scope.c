@@ -38,6 +38,13 @@
 #define CHECK_ROUTES 50 /* routes in one check */
 #define REFRESH_MS 120000 /* a bridge forgets a MAC address after 300 s */
 
+/* Indexes of this node's first addresses in the field "own" of a list. */
+enum {
+	OWN_IPV4,
+	OWN_IPV6,
+	OWN_FAMILIES
+};
+
 static struct {
 	void (*changed)(void);
 	void (*report_ready)(bool);
@@ -57,14 +64,17 @@ static struct {
 	uint64_t refresh_at; /* ms */
 	bool ready; /* as last reported */
 	/* for IPv4 and IPv6: this host has that address of list.own */
-	bool is_local[2];
+	bool is_local[OWN_FAMILIES];
 	/* what has failed; a route that fails harms only its own node */
-	struct reason links_error, table_error, rules_error, route_error, shown;
+	struct reason links_error, table_error, rules_error, route_error;
 	struct reason trace_error, drops_error; /* what other programs cause */
+	struct reason shown; /* the error in the current finding */
 	struct ipaddr unrouted; /* the address that "route_error" is about */
 } scope;
 
 static void set_failure(struct reason *, const char *, const char *);
+static struct reason blocking_error(void);
+static struct reason lesser_error(void);
 static void update_status(bool);
 static void mark_if_local(void *, const struct ipnet *);
 static void set_up_links(void);
@@ -73,12 +83,19 @@ static bool add_route(const struct policy_node *, bool);
 static void add_routes(void);
 static void commit(struct nft_batch *);
 static void write_all(void);
+static int merge_order(
+    const struct scope_list *, size_t, const struct scope_list *, size_t);
+static void add_node(struct nft_batch *, const struct policy_node *);
+static void remove_node(struct nft_batch *, const struct policy_node *);
 static void write_changes(const struct scope_list *);
 static void trace_route(void);
+static void check_some_routes(void);
 static void repair_tick(evutil_socket_t, short, void *);
 static bool is_wanted(void);
 static void remove_all(void);
 static void apply(void);
+static bool append_part(struct scope_list *, const struct policy_nodes *);
+static void use_incoming_list(void);
 
 static void
 set_failure(struct reason *why, const char *what, const char *error)
@@ -86,38 +103,52 @@ set_failure(struct reason *why, const char *what, const char *error)
 	reason_set_detail(why, CAUSE_SCOPE_FAILED, "%s\t%.200s", what, error);
 }
 
-/*
- * Updates the finding, which shows the most serious error, and tells kube
- * whether we are ready: after a change, or if "always" is true. Errors of
- * single routes and those that other programs cause do not affect readiness.
- */
-static void
-update_status(bool always)
+/* Returns the most serious error that keeps the scope from being ready. */
+static struct reason
+blocking_error(void)
 {
-	static struct finding_slot slot;
 	struct reason why = scope.table_error;
 	char text[IPADDR_STRLEN];
-	bool ready;
 
 	if (why.cause == CAUSE_NONE)
 		why = scope.links_error;
 	if (why.cause == CAUSE_NONE)
 		why = scope.rules_error;
-	for (int i = 0; i < 2 && why.cause == CAUSE_NONE; i++)
+	for (int i = 0; i < OWN_FAMILIES && why.cause == CAUSE_NONE; i++)
 		if (ipaddr_is_set(scope.list.own[i]) && !scope.is_local[i])
 			set_failure(&why,
 			    "find the node's address on this host",
 			    ipaddr_format(scope.list.own[i], text));
-	ready = scope.written && why.cause == CAUSE_NONE;
+	return why;
+}
+
+/* Returns the error of a single route, or one that another program causes. */
+static struct reason
+lesser_error(void)
+{
+	if (scope.route_error.cause != CAUSE_NONE)
+		return scope.route_error;
+	if (scope.trace_error.cause != CAUSE_NONE)
+		return scope.trace_error;
+	return scope.drops_error;
+}
+
+/*
+ * Updates the finding, which shows the most serious error. Reports to kube
+ * whether we are ready, if that has changed or if "always" is true.
+ */
+static void
+update_status(bool always)
+{
+	static struct finding_slot slot;
+	struct reason why = blocking_error();
+	const bool ready = scope.written && why.cause == CAUSE_NONE;
+
 	if (scope.has_list && (always || ready != scope.ready))
 		scope.report_ready(ready);
 	scope.ready = ready;
 	if (why.cause == CAUSE_NONE)
-		why = scope.route_error;
-	if (why.cause == CAUSE_NONE)
-		why = scope.trace_error;
-	if (why.cause == CAUSE_NONE)
-		why = scope.drops_error;
+		why = lesser_error();
 	finding_set(&slot, &why);
 	if (memcmp(&why, &scope.shown, sizeof(why)) != 0)
 		scope.changed();
@@ -128,12 +159,12 @@ update_status(bool always)
 static void
 mark_if_local(void *arg, const struct ipnet *net)
 {
-	const bool ipv6 = net->family == AF_INET6;
+	const int family = net->family == AF_INET6 ? OWN_IPV6 : OWN_IPV4;
 	const size_t len = ipnet_size(net);
-	const struct ipaddr *own = &scope.list.own[ipv6];
+	const struct ipaddr *own = &scope.list.own[family];
 
-	scope.is_local[ipv6] |=
-	    memcmp(own->bytes + sizeof(own->bytes) - len, net->bytes, len) == 0;
+	if (memcmp(own->bytes + sizeof(own->bytes) - len, net->bytes, len) == 0)
+		scope.is_local[family] = true;
 }
 
 /*
@@ -146,7 +177,7 @@ set_up_links(void)
 	struct netlink *netlink = links_netlink();
 	struct netlink_link bridge, tap;
 
-	scope.is_local[0] = scope.is_local[1] = false;
+	scope.is_local[OWN_IPV4] = scope.is_local[OWN_IPV6] = false;
 	netlink_list_addresses(
 	    netlink, NETLINK_NSID_NONE, 0, mark_if_local, NULL);
 	reason_set(&scope.links_error, CAUSE_NONE);
@@ -172,10 +203,10 @@ static void
 set_up_rules(void)
 {
 	reason_set(&scope.rules_error, CAUSE_NONE);
-	for (int i = 0; i < 2; i++)
+	for (int i = 0; i < OWN_FAMILIES; i++)
 		if (ipaddr_is_set(scope.list.own[i]) &&
-		    scope_rules_place(
-			links_netlink(), i == 1, scope.conf.set.bridge) == -1)
+		    scope_rules_place(links_netlink(), i == OWN_IPV6,
+			scope.conf.set.bridge) == -1)
 			set_failure(&scope.rules_error, "add a routing rule",
 			    strerror(errno));
 }
@@ -185,11 +216,11 @@ static bool
 add_route(const struct policy_node *node, bool replace)
 {
 	char what[64 + IPADDR_STRLEN], text[IPADDR_STRLEN];
-	const int error = scope_route_add(links_netlink(), scope.bridge,
-			      &scope.conf.set.ip6map, node, replace) == 0
-	    ? 0
-	    : errno;
+	int error = 0;
 
+	if (scope_route_add(links_netlink(), scope.bridge,
+		&scope.conf.set.ip6map, node, replace) != 0)
+		error = errno;
 	if (error != 0 && error != EEXIST) {
 		snprintf(what, sizeof(what), "add a route to %s",
 		    ipaddr_format(node->addr, text));
@@ -214,7 +245,8 @@ commit(struct nft_batch *batch)
 	struct reason why;
 
 	reason_set(&scope.table_error, CAUSE_NONE);
-	if (!(scope.written = nft_commit(batch, &why)))
+	scope.written = nft_commit(batch, &why);
+	if (!scope.written)
 		set_failure(&scope.table_error, "load its firewall rules",
 		    reason_text(&why, text));
 }
@@ -239,46 +271,65 @@ write_all(void)
 		scope_routes_sweep(links_netlink(), &scope.list);
 }
 
-/* Asks the kernel only about the addresses that differ from the old list. */
+/*
+ * Compares the addresses at index i of the old list and at index j of the new
+ * one. The end of a list sorts after every address.
+ */
+static int
+merge_order(const struct scope_list *old, size_t i,
+    const struct scope_list *new, size_t j)
+{
+	if (i == old->n)
+		return 1;
+	if (j == new->n)
+		return -1;
+	return ipaddr_compare(old->nodes[i].addr, new->nodes[j].addr);
+}
+
+static void
+add_node(struct nft_batch *batch, const struct policy_node *node)
+{
+	add_route(node, true);
+	scope_table_add(batch, &scope.conf.set, node);
+}
+
+static void
+remove_node(struct nft_batch *batch, const struct policy_node *node)
+{
+	scope_table_delete(batch, &scope.conf.set, node);
+	scope_route_delete(links_netlink(), node->addr);
+}
+
+/* Merges the two sorted lists, and writes only the entries that differ. */
 static void
 write_changes(const struct scope_list *old)
 {
 	const struct scope_list *new = &scope.list;
 	struct nft_batch batch;
-	size_t changes = 0;
+	bool changed = false;
 
 	nft_begin(&batch, NFPROTO_INET, scope.table);
 	for (size_t i = 0, j = 0; i < old->n || j < new->n;) {
-		const struct policy_node *removed = NULL, *added = NULL;
-		int order;
+		const int order = merge_order(old, i, new, j);
 
-		if (i == old->n)
-			order = 1;
-		else if (j == new->n)
-			order = -1;
-		else
-			order = ipaddr_compare(
-			    old->nodes[i].addr, new->nodes[j].addr);
-		/*
-		 * Equal addresses are both removed and added, if they differ.
-		 */
-		if (order <= 0)
-			removed = &old->nodes[i++];
-		if (order >= 0)
-			added = &new->nodes[j++];
-		if (order == 0 && memcmp(removed, added, sizeof(*added)) == 0)
-			continue;
-		changes++;
-		if (order <= 0)
-			scope_table_delete(&batch, &scope.conf.set, removed);
-		if (order < 0)
-			scope_route_delete(links_netlink(), removed->addr);
-		else {
-			add_route(added, true);
-			scope_table_add(&batch, &scope.conf.set, added);
+		if (order < 0) {
+			remove_node(&batch, &old->nodes[i++]);
+			changed = true;
+		} else if (order > 0) {
+			add_node(&batch, &new->nodes[j++]);
+			changed = true;
+		} else {
+			const struct policy_node *before = &old->nodes[i++];
+			const struct policy_node *after = &new->nodes[j++];
+
+			if (memcmp(before, after, sizeof(*after)) == 0)
+				continue;
+			scope_table_delete(&batch, &scope.conf.set, before);
+			add_node(&batch, after);
+			changed = true;
 		}
 	}
-	if (changes > 0)
+	if (changed)
 		commit(&batch);
 	else
 		nft_cancel(&batch);
@@ -309,6 +360,24 @@ trace_route(void)
 		    route[0] != '\0' ? route : "no route");
 }
 
+/* Checks the next CHECK_ROUTES routes, and restores all if one is missing. */
+static void
+check_some_routes(void)
+{
+	bool missing = false;
+
+	for (size_t i = 0; i < CHECK_ROUTES && i < scope.list.n; i++) {
+		const size_t next = scope.next_route++ % scope.list.n;
+
+		if (add_route(&scope.list.nodes[next], false))
+			missing = true;
+	}
+	if (missing) {
+		log_info("routes to other nodes were missing; restored them");
+		add_routes();
+	}
+}
+
 /*
  * Polls, because the kernel deletes the routes of a link that goes down without
  * a notification, and a host that speaks BGP would send very many.
@@ -316,22 +385,13 @@ trace_route(void)
 static void
 repair_tick(evutil_socket_t fd, short what, void *arg)
 {
-	bool missing = false;
-
 	event_after(scope.timer, CHECK_MS);
 	if (scope.tap == 0 || scope.links_error.cause != CAUSE_NONE)
 		set_up_links();
 	if (scope.has_list && !scope.written)
 		write_all();
 	set_up_rules();
-	for (size_t i = 0; i < CHECK_ROUTES && i < scope.list.n; i++)
-		missing |= add_route(
-		    &scope.list.nodes[scope.next_route++ % scope.list.n],
-		    false);
-	if (missing) {
-		log_info("routes to other nodes were missing; restored them");
-		add_routes();
-	}
+	check_some_routes();
 	trace_route();
 	scope_drops_check(scope.table, &scope.drops_error);
 	if (proc_now() >= scope.refresh_at) {
@@ -346,8 +406,8 @@ static bool
 is_wanted(void)
 {
 	return scope.conf.set.scope != SCOPE_POD_TO_POD &&
-	    (!scope.has_list || ipaddr_is_set(scope.list.own[0]) ||
-		ipaddr_is_set(scope.list.own[1]));
+	    (!scope.has_list || ipaddr_is_set(scope.list.own[OWN_IPV4]) ||
+		ipaddr_is_set(scope.list.own[OWN_IPV6]));
 }
 
 /*
@@ -370,7 +430,8 @@ remove_all(void)
 	event_del(scope.timer);
 	if (!scope.conf.set.kubernetes)
 		return;
-	if ((found = nft_has_set(NFPROTO_INET, scope.table, "exempt"))) {
+	found = nft_has_set(NFPROTO_INET, scope.table, "exempt");
+	if (found) {
 		nft_begin(&batch, NFPROTO_INET, scope.table);
 		nft_remove_table(&batch);
 		/* Without its routes, a table that stays would drop packets. */
@@ -379,8 +440,8 @@ remove_all(void)
 			return;
 		}
 	}
-	for (int i = 0; i < 2; i++)
-		found |= scope_rules_delete(netlink, i == 1);
+	for (int i = 0; i < OWN_FAMILIES; i++)
+		found |= scope_rules_delete(netlink, i == OWN_IPV6);
 	if (!found)
 		return;
 	scope_routes_sweep(netlink, &(struct scope_list){0});
@@ -423,39 +484,52 @@ scope_configure(const struct imsg_conf *conf)
 	apply();
 }
 
-bool
-scope_take_nodes(const struct policy_nodes *part)
+/*
+ * Returns false if the part belongs to another list, if its addresses do not
+ * ascend, or if there is no room.
+ */
+static bool
+append_part(struct scope_list *list, const struct policy_nodes *part)
 {
-	struct scope_list *incoming = &scope.incoming, old = scope.list;
-	struct policy_node *node;
-
 	if (part->first) {
-		free(incoming->nodes);
-		*incoming = (struct scope_list){0};
-		memcpy(incoming->own, part->own, sizeof(part->own));
+		free(list->nodes);
+		*list = (struct scope_list){0};
+		memcpy(list->own, part->own, sizeof(part->own));
 	}
-	if (memcmp(incoming->own, part->own, sizeof(part->own)) != 0)
+	if (memcmp(list->own, part->own, sizeof(part->own)) != 0)
 		return false;
 	for (size_t i = 0; i < part->n; i++) {
-		if ((incoming->n > 0 &&
-			ipaddr_compare(incoming->nodes[incoming->n - 1].addr,
-			    part->nodes[i].addr) >= 0) ||
-		    (node = ARRAY_APPEND(incoming->nodes, incoming->n,
-			 POLICY_TOTAL_NODES_MAX)) == NULL)
+		struct policy_node *node;
+
+		if (list->n > 0 &&
+		    ipaddr_compare(list->nodes[list->n - 1].addr,
+			part->nodes[i].addr) >= 0)
+			return false;
+		node =
+		    ARRAY_APPEND(list->nodes, list->n, POLICY_TOTAL_NODES_MAX);
+		if (node == NULL)
 			return false;
 		*node = part->nodes[i];
 	}
-	if (!part->last)
-		return true;
-	scope.list = *incoming;
-	*incoming = (struct scope_list){0};
+	return true;
+}
+
+/* Replaces the list with the one that kube has just completed. */
+static void
+use_incoming_list(void)
+{
+	const struct scope_list old = scope.list;
+
+	scope.list = scope.incoming;
+	scope.incoming = (struct scope_list){0};
 	scope.has_list = true;
 	reason_set(&scope.route_error, CAUSE_NONE);
-	if (scope.written && memcmp(old.own, part->own, sizeof(old.own)) == 0)
+	if (scope.written &&
+	    memcmp(old.own, scope.list.own, sizeof(old.own)) == 0)
 		write_changes(&old);
 	else
 		scope.written = false;
-	/* The first node makes the host's firewall matter; see scope_describe(). */
+	/* scope_describe() depends on whether the list has a node. */
 	if ((old.n == 0) != (scope.list.n == 0))
 		scope.changed();
 	free(old.nodes);
@@ -463,6 +537,15 @@ scope_take_nodes(const struct policy_nodes *part)
 		update_status(true);
 	else if (scope.configured)
 		apply();
+}
+
+bool
+scope_take_nodes(const struct policy_nodes *part)
+{
+	if (!append_part(&scope.incoming, part))
+		return false;
+	if (part->last)
+		use_incoming_list();
 	return true;
 }
 

@@ -25,8 +25,9 @@
  * net/kube/scope_cases_test walks through these rows.
  *
  * The set "nodes" has the addresses that pods reach through the overlay, and
- * "hosts" those that everything does. "disputed" has the exempt ports that one
- * of these hosts does not exempt, as during an update that changes the list.
+ * "hosts" has the addresses to which all traffic takes the overlay. "disputed"
+ * has the exempt ports that one of these hosts does not exempt, as during an
+ * update that changes the list.
  *
  *    prerouting   "arrive"    before DNAT: note what came by the overlay, and
  *                             drop what should have
@@ -67,6 +68,10 @@
 #define TCP_LATER "meta l4proto tcp @th,104,8 & 0x12 != 0x02"
 #define UNKNOWN "ct state invalid,untracked"
 
+#define ICMP_TYPE_REDIRECT "5"
+#define ICMP6_TYPE_REDIRECT "137"
+/* solicitations and advertisements of routers and neighbours */
+#define ICMP6_TYPES_DISCOVERY "133-136"
 #define PROTO_VRRP 112
 #define TEST_PORT 6785 /* the port of "kubectl weave test" */
 /* Source ports for SNAT. As in masquerading, a privileged one stays so. */
@@ -103,6 +108,7 @@ static struct nft_key key_of(struct ipaddr);
 static void add_element(
     struct nft_batch *, const char *, const struct policy_node *);
 static struct nft_key port_key_of(struct ipaddr, uint16_t);
+static bool is_disputed(const struct policy_node *, size_t);
 static void add_disputed(
     struct nft_batch *, const struct settings *, const struct policy_node *);
 static struct ipnet pods_of(const struct settings *, bool);
@@ -110,9 +116,16 @@ static void make_side(
     struct side *, const struct settings *, const struct scope_list *, size_t);
 static bool is_reserved(const struct settings *, unsigned);
 static struct ports source_ports(const struct settings *, struct ports);
+static void add_exempt_port(struct nft_batch *, uint16_t);
+static void write_exempt_set(struct nft_batch *, const struct settings *);
+static void write_marking(struct nft_batch *);
+static void write_hooks(struct nft_batch *, const struct settings *);
 static void write_common(struct nft_batch *, const struct settings *);
 static void write_sets(struct nft_batch *, const struct side *);
 static void write_replies(struct nft_batch *, const struct side *);
+static void write_exempt_protocols(
+    struct nft_batch *, const struct settings *, const char *);
+static void write_exempt_ports(struct nft_batch *, const struct side *);
 static void write_select(
     struct nft_batch *, const struct settings *, const struct side *);
 static void write_arrive(
@@ -167,6 +180,13 @@ port_key_of(struct ipaddr addr, uint16_t port)
 	return key;
 }
 
+/* Returns true if the node does not exempt our exempt port with this index. */
+static bool
+is_disputed(const struct policy_node *node, size_t index)
+{
+	return (node->disputed & (UINT32_C(1) << index)) != 0;
+}
+
 static void
 add_disputed(struct nft_batch *batch, const struct settings *set,
     const struct policy_node *node)
@@ -175,7 +195,7 @@ add_disputed(struct nft_batch *batch, const struct settings *set,
 
 	name_of("disputed", node->own, name);
 	for (size_t i = 0; i < set->exempt_ports.n; i++)
-		if (node->disputed & UINT32_C(1) << i)
+		if (is_disputed(node, i))
 			nft_add_element(batch, name,
 			    &(struct nft_element){port_key_of(
 				node->addr, set->exempt_ports.list[i])});
@@ -233,26 +253,30 @@ source_ports(const struct settings *set, struct ports range)
 	return best;
 }
 
-/* Writes what does not depend on an address. */
 static void
-write_common(struct nft_batch *batch, const struct settings *set)
+add_exempt_port(struct nft_batch *batch, uint16_t port)
+{
+	const uint16_t bytes = htons(port);
+	struct nft_element element = {0};
+
+	nft_key_add(&element.key, &bytes, sizeof(bytes));
+	nft_add_element(batch, "exempt", &element);
+}
+
+/* The set "exempt" has the operator's exempt ports and the mesh's port. */
+static void
+write_exempt_set(struct nft_batch *batch, const struct settings *set)
 {
 	nft_add_set(batch, "exempt", "inet_service", 0, 0);
-	/* The last round adds the port of the mesh. */
-	for (size_t i = 0; i <= set->exempt_ports.n; i++) {
-		const uint16_t port =
-		    htons(i < set->exempt_ports.n ? set->exempt_ports.list[i]
-						  : set->port);
-		struct nft_element element = {0};
+	for (size_t i = 0; i < set->exempt_ports.n; i++)
+		add_exempt_port(batch, set->exempt_ports.list[i]);
+	add_exempt_port(batch, (uint16_t)set->port);
+}
 
-		nft_key_add(&element.key, &port, sizeof(port));
-		nft_add_element(batch, "exempt", &element);
-	}
-	scope_drops_write(batch);
-
-	/*
-	 * "tag" marks a packet for the overlay; "cover" labels its flow, too.
-	 */
+/* "tag" marks a packet for the overlay; "cover" labels its flow, too. */
+static void
+write_marking(struct nft_batch *batch)
+{
 	nft_add_chain(batch, "tag");
 	nft_add_rule(batch, "tag",
 	    "meta mark set meta mark & %#x meta mark set meta mark | " MARK,
@@ -262,7 +286,11 @@ write_common(struct nft_batch *batch, const struct settings *set)
 	/* An ICMP error says nothing about the connection that it quotes. */
 	nft_add_rule(batch, "cover", "ct state related return");
 	nft_add_rule(batch, "cover", "ct label set " LABEL);
+}
 
+static void
+write_hooks(struct nft_batch *batch, const struct settings *set)
+{
 	nft_add_hook(batch, "arrive", "filter", NF_INET_PRE_ROUTING,
 	    PRIORITY_BEFORE_DNAT);
 	nft_add_hook(
@@ -273,8 +301,9 @@ write_common(struct nft_batch *batch, const struct settings *set)
 	 * This host now routes from the bridge to the bridge. A redirect would
 	 * make the sender bypass these rules, and quotes its packet.
 	 */
-	nft_add_rule(batch, "output", "icmp type 5 drop");
-	nft_add_rule(batch, "output", "icmpv6 type 137 drop");
+	nft_add_rule(batch, "output", "icmp type " ICMP_TYPE_REDIRECT " drop");
+	nft_add_rule(
+	    batch, "output", "icmpv6 type " ICMP6_TYPE_REDIRECT " drop");
 	nft_add_hook(
 	    batch, "guard", "filter", NF_INET_POST_ROUTING, PRIORITY_GUARD);
 	nft_add_rule(batch, "guard", "oifname \"%s\" return", set->bridge);
@@ -284,6 +313,16 @@ write_common(struct nft_batch *batch, const struct settings *set)
 	nft_add_hook(
 	    batch, "leave", "filter", NF_INET_POST_ROUTING, PRIORITY_LAST);
 	nft_add_rule(batch, "leave", "oifname != \"%s\" return", set->bridge);
+}
+
+/* Writes what does not depend on an address. */
+static void
+write_common(struct nft_batch *batch, const struct settings *set)
+{
+	write_exempt_set(batch, set);
+	scope_drops_write(batch);
+	write_marking(batch);
+	write_hooks(batch, set);
 }
 
 static void
@@ -326,23 +365,13 @@ write_replies(struct nft_batch *batch, const struct side *side)
 }
 
 /*
- * Writes the chain that decides, for a packet to another node, between the
- * overlay ("goto cover") and the underlay ("return").
+ * Exempts the mesh's own packets, ESP, VRRP (also inside AH) and neighbour
+ * discovery.
  */
 static void
-write_select(struct nft_batch *batch, const struct settings *set,
-    const struct side *side)
+write_exempt_protocols(
+    struct nft_batch *batch, const struct settings *set, const char *chain)
 {
-	const char *chain = side->select, *ip = side->ip;
-
-	nft_add_chain(batch, chain);
-	nft_add_rule(batch, chain, "meta mark set meta mark & %#x",
-	    ~(unsigned)SCOPE_MARK);
-
-	/*
-	 * Exempt the mesh's own packets, ESP, VRRP (also inside AH) and
-	 * neighbour discovery.
-	 */
 	nft_add_rule(batch, chain, FROM_HOST " udp dport %u return", set->port);
 	nft_add_rule(batch, chain,
 	    FROM_HOST " meta l4proto udp th sport %u return", set->port);
@@ -353,13 +382,15 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	nft_add_rule(batch, chain,
 	    FROM_HOST " meta l4proto %d @th,0,8 %d return", IPPROTO_AH,
 	    PROTO_VRRP);
-	nft_add_rule(batch, chain, "icmpv6 type 133-136 return");
+	nft_add_rule(
+	    batch, chain, "icmpv6 type " ICMP6_TYPES_DISCOVERY " return");
+}
 
-	nft_add_rule(batch, chain, "ct direction reply goto %s", side->replies);
-	nft_add_rule(batch, chain, LABELLED " goto cover");
-	nft_add_rule(batch, chain,
-	    "meta l4proto udp %s daddr . th dport . th sport @%s goto cover",
-	    ip, side->udp_flows);
+/* Exempts the ports that both nodes list, and covers the disputed ones. */
+static void
+write_exempt_ports(struct nft_batch *batch, const struct side *side)
+{
+	const char *chain = side->select, *ip = side->ip;
 
 	nft_add_rule(batch, chain,
 	    WITH_PORTS " %s daddr . th dport @%s goto cover", ip,
@@ -375,6 +406,31 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	    batch, chain, FROM_HOST " " TCP_LATER " th sport @exempt return");
 	nft_add_rule(batch, chain,
 	    FROM_HOST " " UNKNOWN " meta l4proto udp th sport @exempt return");
+}
+
+/*
+ * Writes the chain that decides, for a packet to another node, between the
+ * overlay ("goto cover") and the underlay ("return").
+ */
+static void
+write_select(struct nft_batch *batch, const struct settings *set,
+    const struct side *side)
+{
+	const char *chain = side->select, *ip = side->ip;
+
+	nft_add_chain(batch, chain);
+	nft_add_rule(batch, chain, "meta mark set meta mark & %#x",
+	    ~(unsigned)SCOPE_MARK);
+
+	write_exempt_protocols(batch, set, chain);
+
+	nft_add_rule(batch, chain, "ct direction reply goto %s", side->replies);
+	nft_add_rule(batch, chain, LABELLED " goto cover");
+	nft_add_rule(batch, chain,
+	    "meta l4proto udp %s daddr . th dport . th sport @%s goto cover",
+	    ip, side->udp_flows);
+
+	write_exempt_ports(batch, side);
 
 	nft_add_rule(batch, chain, "%s saddr %s goto cover", ip, side->pods);
 	nft_add_rule(batch, chain, "%s daddr @%s goto cover", ip, side->hosts);
@@ -578,7 +634,7 @@ scope_table_delete(struct nft_batch *batch, const struct settings *set,
 		const struct nft_key service =
 		    port_key_of(node->addr, set->exempt_ports.list[i]);
 
-		if (node->disputed & UINT32_C(1) << i)
+		if (is_disputed(node, i))
 			nft_delete_element(batch, name, &service);
 	}
 }
