@@ -38,6 +38,8 @@
 #include <linux/netfilter.h>
 
 #define WARN_AFTER 3 /* failed rounds in a row that are a warning */
+/* Rules are suspected a round earlier, so that a rule can explain the loss. */
+#define SUSPECT_AFTER (WARN_AFTER - 1)
 #define INTERVAL_TICKS 4 /* ticks between rounds while no probe fails */
 /* Above 1,000 other ports the check pauses, to leave the rest to pods. */
 #define PORTS_MAX (POD_PORTS_MAX - 23)
@@ -89,10 +91,14 @@ static bool begin_round(void);
 static void count_failures(void);
 static unsigned find_blocked(void);
 static bool forwarding_is_proven(void);
+static bool keeps_failing(unsigned);
+static bool firewall_explains_loss(void);
+static void describe_probe_failure(struct reason *);
 static void report_failure(void);
 static void report_unused_target(void);
 static dispatch_handler handle_result;
 static void pipe_ended(void *, enum pipe_end);
+static void try_round(void);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_HEALTH_RESULT, struct imsg_health_result, handle_result),
@@ -153,7 +159,8 @@ reconcile_port(void)
 	if (!is_enabled() || health.pipe == NULL || !links_describe(&host))
 		return false;
 	/* Give way to pods. Our own port does not count. */
-	if (links_count_ports() > PORTS_MAX + (link.index != 0)) {
+	if (links_count_ports() >
+	    (link.index != 0 ? PORTS_MAX + 1 : PORTS_MAX)) {
 		if (link.index != 0)
 			netlink_delete_link(netlink, link.index);
 		return false;
@@ -205,7 +212,9 @@ find_gateway(void)
 	size_t n;
 	const struct ctl_expose *exposed = links_exposed(&n);
 
-	for (size_t i = 0; i < n && !health.conf.set.ip6map.only; i++)
+	if (health.conf.set.ip6map.only)
+		return 0;
+	for (size_t i = 0; i < n; i++)
 		if (exposed[i].len == subnet.len &&
 		    subnet_contains(subnet, exposed[i].addr))
 			return exposed[i].addr;
@@ -301,19 +310,16 @@ count_failures(void)
 		health.ticks_to_round = 0;
 }
 
-/*
- * Returns a bit for each hook at which the probes are lost. That is one round
- * before our warning, so that a rule can explain the loss.
- */
+/* Returns a bit for each netfilter hook at which the probes are lost. */
 static unsigned
 find_blocked(void)
 {
 	const unsigned *failures = health.failures;
 	unsigned blocked = 0;
 
-	if (MAX(failures[PROBE_TCP], failures[PROBE_TCP6]) >= WARN_AFTER - 1)
+	if (MAX(failures[PROBE_TCP], failures[PROBE_TCP6]) >= SUSPECT_AFTER)
 		blocked |= 1u << NF_INET_FORWARD;
-	if (failures[PROBE_DNS] >= WARN_AFTER - 1 ||
+	if (failures[PROBE_DNS] >= SUSPECT_AFTER ||
 	    failures[PROBE_HOST_TCP] > 0)
 		blocked |= 1u << NF_INET_LOCAL_IN;
 	return blocked;
@@ -331,10 +337,12 @@ forwarding_is_proven(void)
 	size_t exposed;
 
 	links_exposed(&exposed);
-	return bridged != 0 && (health.passed & bridged) == bridged &&
-	    (exposed == 0 ||
-		((health.passed & BIT(PROBE_TARGET)) != 0 &&
-		    (bridged & BIT(PROBE_TCP6)) == 0));
+	if (bridged == 0 || (health.passed & bridged) != bridged)
+		return false;
+	if (exposed == 0)
+		return true;
+	return (health.passed & BIT(PROBE_TARGET)) != 0 &&
+	    (bridged & BIT(PROBE_TCP6)) == 0;
 }
 
 void
@@ -354,51 +362,71 @@ health_overrule(struct reason found[FOREIGN_KINDS])
 	if (memcmp(forward, &health.forward_drops, sizeof(*forward)) != 0) {
 		health.forward_drops = *forward;
 		health.round_is_newer = false;
-		health.passed = health.ticks_to_round = 0;
+		health.passed = 0;
+		health.ticks_to_round = 0;
 	}
 	if (forwarding_is_proven())
 		reason_set(forward, CAUSE_NONE);
 }
 
-/* Reports the first lasting failure, because later ones may follow from it. */
+/* Returns true if the probe was lost in enough rounds for a warning. */
+static bool
+keeps_failing(unsigned probe)
+{
+	return health.failures[probe] >= WARN_AFTER;
+}
+
+/* Returns true if the scan has found a rule that explains lost probes. */
+static bool
+firewall_explains_loss(void)
+{
+	return health.input_drops ||
+	    (health.forward_drops.cause != CAUSE_NONE &&
+		!forwarding_is_proven());
+}
+
+/* Describes the first lasting failure, because others may follow from it. */
+static void
+describe_probe_failure(struct reason *why)
+{
+	const struct settings *set = &health.conf.set;
+	char text[ENDPOINT_STRLEN];
+
+	if (keeps_failing(PROBE_SOURCE) && health.result.source != 0)
+		reason_set_detail(why, CAUSE_HEALTH_SOURCE, "%s",
+		    ipv4_format(health.result.source, text));
+	else if (keeps_failing(PROBE_TCP))
+		reason_set_detail(why, CAUSE_HEALTH_BRIDGE, "TCP");
+	else if (keeps_failing(PROBE_UDP))
+		reason_set_detail(why, CAUSE_HEALTH_BRIDGE, "full-size UDP");
+	else if (keeps_failing(PROBE_TCP6))
+		reason_set_detail(why, CAUSE_HEALTH_BRIDGE, "IPv6");
+	else if (keeps_failing(PROBE_ARP))
+		reason_set_detail(why, CAUSE_HEALTH_GATEWAY, "%s",
+		    ipv4_format(health.round.gateway, text));
+	else if (keeps_failing(PROBE_DNS))
+		reason_set_detail(why, CAUSE_HEALTH_DNS, "%s",
+		    endpoint_format(set->dns, text));
+	else if (keeps_failing(PROBE_TARGET))
+		reason_set_detail(why, CAUSE_HEALTH_TARGET, "%s\t%s",
+		    endpoint_format(set->health_target, text), text);
+	else if (set->health_check && proc_now() < health.dns_outage_until)
+		reason_set(why, CAUSE_DNS_UPSTREAM);
+}
+
+/* Warns of lost probes only if no route or firewall rule explains them. */
 static void
 report_failure(void)
 {
 	static struct finding_slot slot;
-	const struct settings *set = &health.conf.set;
-	const unsigned *failures = health.failures;
-	const bool explained = health.input_drops ||
-	    (health.forward_drops.cause != CAUSE_NONE &&
-		!forwarding_is_proven());
 	struct reason why = health.routes.pod;
-	char text[ENDPOINT_STRLEN];
+	char name[IF_NAMESIZE];
 
 	if (health.port_failures >= WARN_AFTER)
 		reason_set_detail(&why, CAUSE_HEALTH_PORT, "%s\t%s",
-		    port_name(text), strerror(health.port_error));
-	else if (why.cause != CAUSE_NONE || explained)
-		; /* the warning about a route or a firewall is enough */
-	else if (failures[PROBE_SOURCE] >= WARN_AFTER &&
-	    health.result.source != 0)
-		reason_set_detail(&why, CAUSE_HEALTH_SOURCE, "%s",
-		    ipv4_format(health.result.source, text));
-	else if (MAX(failures[PROBE_TCP], failures[PROBE_UDP]) >= WARN_AFTER)
-		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "%s",
-		    failures[PROBE_TCP] >= WARN_AFTER ? "TCP"
-						      : "full-size UDP");
-	else if (failures[PROBE_TCP6] >= WARN_AFTER)
-		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "IPv6");
-	else if (failures[PROBE_ARP] >= WARN_AFTER)
-		reason_set_detail(&why, CAUSE_HEALTH_GATEWAY, "%s",
-		    ipv4_format(health.round.gateway, text));
-	else if (failures[PROBE_DNS] >= WARN_AFTER)
-		reason_set_detail(&why, CAUSE_HEALTH_DNS, "%s",
-		    endpoint_format(set->dns, text));
-	else if (failures[PROBE_TARGET] >= WARN_AFTER)
-		reason_set_detail(&why, CAUSE_HEALTH_TARGET, "%s\t%s",
-		    endpoint_format(set->health_target, text), text);
-	else if (set->health_check && proc_now() < health.dns_outage_until)
-		reason_set(&why, CAUSE_DNS_UPSTREAM);
+		    port_name(name), strerror(health.port_error));
+	else if (why.cause == CAUSE_NONE && !firewall_explains_loss())
+		describe_probe_failure(&why);
 	finding_set(&slot, &why);
 }
 
@@ -427,30 +455,37 @@ report_unused_target(void)
 	finding_set(&slot, &why);
 }
 
+/* Checks the routes and begins a round. If none can begin, forgets results. */
+static void
+try_round(void)
+{
+	check_routes();
+	if (begin_round()) {
+		health.missed_rounds = 0;
+		health.ticks_to_round = INTERVAL_TICKS - 1;
+		return;
+	}
+	health.missed_rounds++;
+	health.passed = 0;
+	memset(health.failures, 0, sizeof(health.failures));
+}
+
 bool
 health_tick(void)
 {
-	const unsigned blocked = find_blocked(), passed = health.passed;
+	const unsigned old_blocked = find_blocked();
+	const unsigned old_passed = health.passed;
 
 	if (health.has_result)
 		count_failures();
 	health.has_result = false;
 	if (health.ticks_to_round > 0)
 		health.ticks_to_round--;
-	else {
-		check_routes();
-		if (begin_round()) {
-			health.missed_rounds = 0;
-			health.ticks_to_round = INTERVAL_TICKS - 1;
-		} else {
-			health.missed_rounds++;
-			health.passed = 0;
-			memset(health.failures, 0, sizeof(health.failures));
-		}
-	}
+	else
+		try_round();
 	report_failure();
 	report_unused_target();
-	return blocked != find_blocked() || passed != health.passed ||
+	return find_blocked() != old_blocked || health.passed != old_passed ||
 	    health.missed_rounds == WARN_AFTER;
 }
 

@@ -13,8 +13,9 @@
 #include "weaved/netcfg/links.h"
 
 /*
- * The search for diverted parts reads all routes. It skips a round for every so
- * many of them, so that a router's full table costs no more than a small one.
+ * The search for diverted parts reads all routes. It skips one round for every
+ * ROUTES_PER_ROUND routes, so that a large table costs no more CPU time than a
+ * small one.
  */
 #define ROUTES_PER_ROUND 10000
 /* stands for any host beyond the default route: 203.0.113.1 (RFC 5737) */
