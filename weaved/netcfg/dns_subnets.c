@@ -1,5 +1,6 @@
 #include <sys/socket.h>
 
+#include <netinet/in.h>
 #include <string.h>
 
 #include "common/array.h"
@@ -46,8 +47,8 @@ static struct {
 static void keep_address(void *, const struct ipnet *);
 static void read_namespace(int, struct addresses *);
 static void keep_port(void *, const struct netlink_link *);
-static bool search(void);
-static bool find(uint32_t, struct imsg_dns_networks *);
+static bool scan_namespaces(void);
+static bool find_networks(uint32_t, struct imsg_dns_networks *);
 static dispatch_handler handle_client, handle_silent;
 static void ended(void *, enum pipe_end);
 
@@ -61,7 +62,7 @@ keep_address(void *arg, const struct ipnet *address)
 {
 	struct addresses *addresses = arg;
 
-	if (address->family == AF_INET && address->bytes[0] != 127 &&
+	if (address->family == AF_INET && address->bytes[0] != IN_LOOPBACKNET &&
 	    addresses->n < DNS_NETWORKS_MAX)
 		addresses->list[addresses->n++] = *address;
 }
@@ -87,7 +88,7 @@ keep_port(void *arg, const struct netlink_link *link)
 
 /* Rebuilds clients.seen. Returns false if rate-limited, or on failure. */
 static bool
-search(void)
+scan_namespaces(void)
 {
 	uint64_t started = clock_us(CLOCK_MONOTONIC);
 	struct netlink_link bridge;
@@ -122,7 +123,7 @@ search(void)
  * unless the address is still where the last search found it.
  */
 static bool
-find(uint32_t addr, struct imsg_dns_networks *answer)
+find_networks(uint32_t addr, struct imsg_dns_networks *answer)
 {
 	struct addresses addresses = {0};
 	bool still_there = false;
@@ -132,13 +133,15 @@ find(uint32_t addr, struct imsg_dns_networks *answer)
 			read_namespace(clients.seen[i].nsid, &addresses);
 	for (size_t i = 0; i < addresses.n; i++)
 		still_there |= ipnet_ipv4(&addresses.list[i]) == addr;
-	for (size_t i = 0; still_there && i < addresses.n; i++) {
+	if (!still_there)
+		return false;
+	for (size_t i = 0; i < addresses.n; i++) {
 		ipnet_clear_host_bits(&addresses.list[i]);
 		answer->list[i].addr = ipnet_ipv4(&addresses.list[i]);
 		answer->list[i].len = addresses.list[i].len;
 		answer->n++;
 	}
-	return still_there;
+	return true;
 }
 
 static void
@@ -148,8 +151,8 @@ handle_client(void *arg, struct imsg *imsg)
 	struct imsg_dns_networks answer;
 
 	memset(&answer, 0, sizeof(answer));
-	if (!find(*addr, &answer) && search())
-		find(*addr, &answer);
+	if (!find_networks(*addr, &answer) && scan_namespaces())
+		find_networks(*addr, &answer);
 	pipe_send(clients.pipe, IMSG_DNS_NETWORKS, imsg->hdr.id, -1, &answer,
 	    sizeof(answer));
 }

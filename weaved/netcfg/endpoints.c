@@ -26,6 +26,8 @@ static void report_ended(void *, const struct netlink_link *);
 static int remove_pair(const char *);
 static int make_pair(
     const struct ctl_endpoint *, const char *, const char *, struct reason *);
+static void replace_pair(
+    const struct ctl_endpoint *, const char *, struct reason *);
 
 /* A missing pair is no error: it disappears with the container's namespace. */
 static int
@@ -33,9 +35,10 @@ remove_pair(const char *name)
 {
 	struct netlink_link port;
 
-	if (netlink_get_link(links_netlink(), name, &port) == -1 ||
-	    (pod_is_port(&port) &&
-		netlink_delete_link(links_netlink(), port.index) == -1))
+	if (netlink_get_link(links_netlink(), name, &port) == -1)
+		return errno == ENODEV ? 0 : -1;
+	if (pod_is_port(&port) &&
+	    netlink_delete_link(links_netlink(), port.index) == -1)
 		return errno == ENODEV ? 0 : -1;
 	return 0;
 }
@@ -130,28 +133,13 @@ report_ended(void *arg, const struct netlink_link *link)
 		    sizeof(row));
 }
 
-void
-endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
-    struct reason *why)
+/* Removes the endpoint's pair, and makes a new one if there is an address. */
+static void
+replace_pair(
+    const struct ctl_endpoint *endpoint, const char *bridge, struct reason *why)
 {
-	const struct ctl_endpoint *endpoint = imsg->data;
-	struct requester requester = {pipe, imsg->hdr.id};
 	char name[IF_NAMESIZE];
 
-	reason_set(why, CAUSE_NONE);
-	if (endpoint->tag[0] == '\0' && endpoint->owner[0] != '\0') {
-		if (!remove_unused(endpoint->owner))
-			reason_set_detail(
-			    why, CAUSE_ADDRESS_OWNED, "%s", endpoint->owner);
-		return;
-	}
-	if (endpoint->tag[0] == '\0') {
-		if (netlink_list_links(
-			links_netlink(), report_ended, &requester) == -1)
-			reason_set_detail(
-			    why, CAUSE_NO_LINKS, "%s", strerror(errno));
-		return;
-	}
 	snprintf(name, sizeof(name), DOCKER_PORT_PREFIX "%s", endpoint->tag);
 	if (remove_pair(name) == 0 &&
 	    (endpoint->addr == 0 ||
@@ -163,4 +151,24 @@ endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
 				      "kernel allows"
 				    : strerror(errno));
 	remove_pair(name);
+}
+
+void
+endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
+    struct reason *why)
+{
+	const struct ctl_endpoint *endpoint = imsg->data;
+	struct requester requester = {pipe, imsg->hdr.id};
+
+	reason_set(why, CAUSE_NONE);
+	if (endpoint->tag[0] != '\0') {
+		replace_pair(endpoint, bridge, why);
+	} else if (endpoint->owner[0] != '\0') {
+		if (!remove_unused(endpoint->owner))
+			reason_set_detail(
+			    why, CAUSE_ADDRESS_OWNED, "%s", endpoint->owner);
+	} else if (netlink_list_links(
+		       links_netlink(), report_ended, &requester) == -1) {
+		reason_set_detail(why, CAUSE_NO_LINKS, "%s", strerror(errno));
+	}
 }

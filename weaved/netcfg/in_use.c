@@ -56,6 +56,8 @@ struct digest {
 };
 
 static void digest_port(void *, const struct netlink_link *);
+static bool has_pod_alias(const struct netlink_link *);
+static bool is_own_port(const struct in_use *, const struct netlink_link *);
 static void collect_port(void *, const struct netlink_link *);
 static bool charge_address(struct port_addresses *, bool);
 static void report_if_allowed(struct scan *, uint32_t, uint8_t);
@@ -66,6 +68,22 @@ static void report_pod_addresses(struct scan *, struct port_addresses *);
 static void keep_learned(void *, const uint8_t[6], int);
 static void match_neighbour(void *, uint32_t, const uint8_t[6]);
 static void report_learned_addresses(struct scan *);
+static void report_empty_ports(struct scan *);
+static void report_bridge_addresses(struct scan *);
+
+static bool
+has_pod_alias(const struct netlink_link *link)
+{
+	return strncmp(link->alias, POD_ALIAS_PREFIX,
+		   strlen(POD_ALIAS_PREFIX)) == 0;
+}
+
+/* Returns true for the TAP and for the port of the health check. */
+static bool
+is_own_port(const struct in_use *in_use, const struct netlink_link *link)
+{
+	return strcmp(link->name, in_use->tap) == 0 || health_is_port(link);
+}
 
 /*
  * The link comes from the cache, because a dump of a thousand links would hold
@@ -79,14 +97,15 @@ collect_port(void *arg, const struct netlink_link *cached)
 	struct scan *scan = arg;
 	struct netlink_link link = *cached;
 	struct port_addresses *port;
+	const bool is_running_pod =
+	    pod_is_port(cached) && (cached->flags & IFF_RUNNING) != 0;
 
 	/* List a pod's port even if somebody has taken it out of the bridge. */
-	if ((link.master != scan->in_use->bridge &&
-		strncmp(link.alias, POD_ALIAS_PREFIX,
-		    sizeof(POD_ALIAS_PREFIX) - 1) != 0) ||
-	    strcmp(link.name, scan->in_use->tap) == 0 || health_is_port(&link))
+	if (link.master != scan->in_use->bridge && !has_pod_alias(&link))
 		return;
-	if ((!pod_is_port(&link) || (link.flags & IFF_RUNNING) == 0) &&
+	if (is_own_port(scan->in_use, &link))
+		return;
+	if (!is_running_pod &&
 	    netlink_get_link_by_index(scan->in_use->netlink, NETLINK_NSID_NONE,
 		cached->index, &link) == -1)
 		link = *cached;
@@ -102,7 +121,8 @@ charge_address(struct port_addresses *port, bool quiet)
 {
 	size_t most = port->hidden ? HIDDEN_ADDRESSES_MAX : PORT_ADDRESSES_MAX;
 
-	if (++port->naddresses == most + 1 && !quiet)
+	port->naddresses++;
+	if (port->naddresses == most + 1 && !quiet)
 		log_warn("more than %zu addresses are in use behind interface "
 			 "%s; IPAM may assign some of them a second time",
 		    most, port->link.name);
@@ -112,10 +132,12 @@ charge_address(struct port_addresses *port, bool quiet)
 static void
 report_if_allowed(struct scan *scan, uint32_t addr, uint8_t len)
 {
-	if (subnet_contains(scan->in_use->range, addr) &&
-	    (scan->port == NULL ||
-		charge_address(scan->port, scan->in_use->quiet)))
-		add_row(scan, addr, len);
+	if (!subnet_contains(scan->in_use->range, addr))
+		return;
+	if (scan->port != NULL &&
+	    !charge_address(scan->port, scan->in_use->quiet))
+		return;
+	add_row(scan, addr, len);
 }
 
 static void
@@ -235,6 +257,28 @@ report_learned_addresses(struct scan *scan)
 		    "cannot list the addresses in use behind the bridge");
 }
 
+/* Reports the address 0 for each port that has no address in the range. */
+static void
+report_empty_ports(struct scan *scan)
+{
+	for (size_t i = 0; i < scan->nports; i++)
+		if (scan->ports[i].naddresses == 0) {
+			scan->port = &scan->ports[i];
+			pod_port_id(&scan->port->link, scan->id);
+			add_row(scan, 0, 0);
+		}
+}
+
+static void
+report_bridge_addresses(struct scan *scan)
+{
+	scan->port = NULL;
+	strlcpy(scan->id, CTL_EXPOSE_ID, sizeof(scan->id));
+	if (netlink_list_addresses(scan->in_use->netlink, NETLINK_NSID_NONE,
+		scan->in_use->bridge, report_address, scan) == -1)
+		log_warn_errno("cannot list the addresses of the bridge");
+}
+
 bool
 in_use_list(const struct in_use *in_use)
 {
@@ -251,17 +295,8 @@ in_use_list(const struct in_use *in_use)
 	}
 	if (hidden)
 		report_learned_addresses(&scan);
-	for (size_t i = 0; i < scan.nports; i++)
-		if (scan.ports[i].naddresses == 0) {
-			scan.port = &scan.ports[i];
-			pod_port_id(&scan.port->link, scan.id);
-			add_row(&scan, 0, 0);
-		}
-	scan.port = NULL;
-	strlcpy(scan.id, CTL_EXPOSE_ID, sizeof(scan.id));
-	if (netlink_list_addresses(in_use->netlink, NETLINK_NSID_NONE,
-		in_use->bridge, report_address, &scan) == -1)
-		log_warn_errno("cannot list the addresses of the bridge");
+	report_empty_ports(&scan);
+	report_bridge_addresses(&scan);
 	if (scan.incomplete && !in_use->quiet)
 		log_warn(
 		    "too many addresses are in use behind the bridge; IPAM may "
@@ -280,8 +315,7 @@ digest_port(void *arg, const struct netlink_link *link)
 	struct digest *digest = arg;
 
 	if (link->master == digest->in_use->bridge && !pod_is_port(link) &&
-	    strcmp(link->name, digest->in_use->tap) != 0 &&
-	    !health_is_port(link))
+	    !is_own_port(digest->in_use, link))
 		digest->value = digest->value * UINT64_C(0x100000001b3) +
 		    ((uint64_t)link->index << 32 | link->flags);
 }

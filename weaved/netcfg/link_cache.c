@@ -29,10 +29,14 @@ static struct {
 	size_t n, capacity;
 } cache;
 
-static struct entry *find(int, bool);
+static size_t position_of(int);
+static struct entry *find_or_add(int);
+static struct entry *find(int);
 static void keep(void *, const struct netlink_link *);
 static void read_notifications(void);
+static bool needs_reading(const struct entry *);
 static int read_stale(void);
+static int read_all(void);
 
 bool
 link_cache_open(struct netlink *netlink)
@@ -53,26 +57,41 @@ link_cache_forget(void)
 	cache.complete = false;
 }
 
-/*
- * Finds the link's entry, or makes one if "add" is true. If memory is short,
- * forgets the whole list.
- */
-static struct entry *
-find(int index, bool add)
+/* Returns the position that the link has, or would have, in the list. */
+static size_t
+position_of(int index)
 {
-	size_t at = ARRAY_LOWER_BOUND_BY(
+	return ARRAY_LOWER_BOUND_BY(
 	    cache.list, cache.n, link.index, (uint32_t)index);
+}
+
+static struct entry *
+find(int index)
+{
+	const size_t at = position_of(index);
 
 	if (at < cache.n && cache.list[at].link.index == index)
 		return &cache.list[at];
-	if (!add)
-		return NULL;
+	return NULL;
+}
+
+/* If memory is short, forgets the whole list and returns NULL. */
+static struct entry *
+find_or_add(int index)
+{
+	struct entry *entry = find(index);
+	size_t at;
+
+	if (entry != NULL)
+		return entry;
 	if (!ARRAY_RESERVE(cache.list, cache.capacity, cache.n + 1, SIZE_MAX)) {
 		link_cache_forget();
 		return NULL;
 	}
+	at = position_of(index);
 	memmove(&cache.list[at + 1], &cache.list[at],
-	    (cache.n++ - at) * sizeof(*cache.list));
+	    (cache.n - at) * sizeof(*cache.list));
+	cache.n++;
 	cache.list[at] = (struct entry){.link.index = index};
 	return &cache.list[at];
 }
@@ -80,7 +99,7 @@ find(int index, bool add)
 static void
 keep(void *arg, const struct netlink_link *link)
 {
-	struct entry *entry = find(link->index, true);
+	struct entry *entry = find_or_add(link->index);
 
 	if (entry != NULL)
 		entry->link = *link;
@@ -98,17 +117,23 @@ read_notifications(void)
 		struct nlmsghdr hdr;
 		struct ifinfomsg head;
 	} report;
-	struct entry *entry;
-	ssize_t len;
 
-	while ((len = recv(cache.monitor, &report, sizeof(report),
-		    MSG_DONTWAIT)) != -1 ||
-	    errno == ENOBUFS)
+	for (;;) {
+		const ssize_t len =
+		    recv(cache.monitor, &report, sizeof(report), MSG_DONTWAIT);
+
+		if (len == -1 && errno != ENOBUFS)
+			return;
 		if (len != (ssize_t)sizeof(report))
 			link_cache_forget();
-		else if (cache.complete &&
-		    (entry = find(report.head.ifi_index, true)) != NULL)
-			entry->stale = true;
+		else if (cache.complete) {
+			struct entry *entry =
+			    find_or_add(report.head.ifi_index);
+
+			if (entry != NULL)
+				entry->stale = true;
+		}
+	}
 }
 
 /*
@@ -116,6 +141,14 @@ read_notifications(void)
  * and a pod's port is down while the plugin writes them. So such a port is
  * always read again.
  */
+static bool
+needs_reading(const struct entry *entry)
+{
+	return entry->stale ||
+	    (entry->link.master != 0 && (entry->link.flags & IFF_UP) == 0);
+}
+
+/* Reads the outdated entries again, and drops the links that are gone. */
 static int
 read_stale(void)
 {
@@ -126,9 +159,7 @@ read_stale(void)
 		struct entry *entry = &cache.list[i];
 		struct netlink_link link;
 
-		if (entry->stale ||
-		    ((entry->link.flags & IFF_UP) == 0 &&
-			entry->link.master != 0)) {
+		if (needs_reading(entry)) {
 			if (netlink_get_link_by_index(cache.netlink,
 				NETLINK_NSID_NONE, entry->link.index,
 				&link) == 0)
@@ -147,20 +178,28 @@ read_stale(void)
 	return error == 0 ? 0 : -1;
 }
 
+static int
+read_all(void)
+{
+	cache.n = 0;
+	cache.complete = true;
+	if (netlink_list_links(cache.netlink, keep, NULL) == -1) {
+		link_cache_forget();
+		return -1;
+	}
+	/* keep() clears the flag if memory runs out. */
+	if (!cache.complete) {
+		errno = ENOMEM;
+		return -1;
+	}
+	return 0;
+}
+
 int
 link_cache_list(void (*found)(void *, const struct netlink_link *), void *arg)
 {
 	read_notifications();
-	if (!cache.complete) {
-		cache.n = 0;
-		cache.complete = true;
-		if (netlink_list_links(cache.netlink, keep, NULL) == -1)
-			link_cache_forget();
-		else if (!cache.complete)
-			errno = ENOMEM;
-	} else if (read_stale() == -1)
-		return -1;
-	if (!cache.complete)
+	if ((cache.complete ? read_stale() : read_all()) == -1)
 		return -1;
 	for (size_t i = 0; i < cache.n; i++)
 		found(arg, &cache.list[i].link);
@@ -170,7 +209,7 @@ link_cache_list(void (*found)(void *, const struct netlink_link *), void *arg)
 int
 link_cache_label(int index, struct port_label *label)
 {
-	struct entry *entry = find(index, false);
+	struct entry *entry = find(index);
 
 	if (entry != NULL && entry->has_label) {
 		memcpy(label, &entry->label, sizeof(*label));

@@ -82,8 +82,12 @@ static struct {
 static bool fail(char *, const char *, ...)
     __attribute__((format(printf, 2, 3)));
 static bool get_link(const char *, struct netlink_link *, char *);
-static bool is_bridge(const struct netlink_link *, char *);
+static bool require_bridge(const struct netlink_link *, char *);
+static bool get_or_make_bridge(struct netlink_link *, char *);
+static struct ports take_ports_to_attach(bool);
+static bool configure_bridge(struct netlink_link *, bool, char *);
 static bool ensure_bridge(char *);
+static void warn_if_down(const struct netlink_link *);
 static bool is_still_up(const struct netlink_link *);
 static bool is_orphan(const struct netlink_link *);
 static void collect_orphan(void *, const struct netlink_link *);
@@ -108,6 +112,9 @@ static void remove_weave_net_links(void);
 static void collect_pod_link(void *, const struct netlink_link *);
 static bool ports_have(const struct ports *, int);
 static const struct bridge_port *find_port(const struct ports *, int);
+static bool is_address_change(
+    const struct nlmsghdr *, const struct ifaddrmsg *);
+static bool hide_all(struct reason *);
 
 /* Writes a message to "error", and returns false. */
 static bool
@@ -147,11 +154,19 @@ links_fd(void)
 	return nl_socket_get_fd(links.monitor);
 }
 
+/* Ignores IPv6 link-local addresses, because each new port gets one. */
+static bool
+is_address_change(const struct nlmsghdr *hdr, const struct ifaddrmsg *head)
+{
+	if (hdr->nlmsg_type != RTM_NEWADDR && hdr->nlmsg_type != RTM_DELADDR)
+		return false;
+	return head->ifa_family != AF_INET6 || head->ifa_scope != RT_SCOPE_LINK;
+}
+
 /*
  * Reads only the head of each notification, because the kernel drops some under
  * load; the caller reads the current state instead. A lost or short
- * notification counts as a change of addresses. Ignores IPv6 link-local
- * addresses, because each new port gets one.
+ * notification counts as a change of addresses.
  */
 bool
 links_drain(void)
@@ -160,19 +175,18 @@ links_drain(void)
 		struct nlmsghdr hdr;
 		struct ifaddrmsg head;
 	} report;
-	bool addresses = false;
-	ssize_t len;
+	bool addresses_changed = false;
 
-	while ((len = recv(
-		    links_fd(), &report, sizeof(report), MSG_DONTWAIT)) != -1 ||
-	    errno == ENOBUFS)
-		if (len != (ssize_t)sizeof(report))
-			addresses = true;
-		else if (report.hdr.nlmsg_type == RTM_NEWADDR ||
-		    report.hdr.nlmsg_type == RTM_DELADDR)
-			addresses |= report.head.ifa_family != AF_INET6 ||
-			    report.head.ifa_scope != RT_SCOPE_LINK;
-	return addresses;
+	for (;;) {
+		const ssize_t len =
+		    recv(links_fd(), &report, sizeof(report), MSG_DONTWAIT);
+
+		if (len == -1 && errno != ENOBUFS)
+			return addresses_changed;
+		if (len != (ssize_t)sizeof(report) ||
+		    is_address_change(&report.hdr, &report.head))
+			addresses_changed = true;
+	}
 }
 
 /*
@@ -190,8 +204,9 @@ get_link(const char *name, struct netlink_link *link, char *error)
 		strerror(errno));
 }
 
+/* Fails with a message if the link is another kind of device. */
 static bool
-is_bridge(const struct netlink_link *link, char *error)
+require_bridge(const struct netlink_link *link, char *error)
 {
 	return strcmp(link->kind, "bridge") == 0 ||
 	    fail(error,
@@ -201,15 +216,17 @@ is_bridge(const struct netlink_link *link, char *error)
 		link->kind);
 }
 
-/*
- * Returns true if links_setup() has run and the link is up. Logs if it went
- * down.
- */
-static bool
-is_still_up(const struct netlink_link *link)
+static void
+warn_if_down(const struct netlink_link *link)
 {
 	if (links.setup_done && (link->flags & IFF_UP) == 0)
 		log_warn("%s was down; setting it up", link->name);
+}
+
+/* Returns true if links_setup() has run and the link is up. */
+static bool
+is_still_up(const struct netlink_link *link)
+{
 	return links.setup_done && (link->flags & IFF_UP) != 0;
 }
 
@@ -299,19 +316,21 @@ bridge_mtu(void)
 static bool
 set_bridge_mtu(struct netlink_link *bridge, char *error)
 {
-	uint32_t mtu = bridge_mtu();
+	const uint32_t mtu = bridge_mtu();
+	const uint32_t other_mtu = mtu % 2 == 0 ? mtu + 1 : mtu - 1;
 
-	links.routes_have_mtu |= bridge->mtu > mtu;
+	if (bridge->mtu > mtu)
+		links.routes_have_mtu = true;
 	/*
 	 * Until somebody changes the bridge's MTU, the kernel keeps it equal to
 	 * the smallest MTU of the bridge's ports. Setting the value that the
-	 * bridge already has is no change, so set another one first. "mtu ^ 1"
-	 * differs by one, but does not fall below 1280, where the bridge would
-	 * lose its IPv6 addresses.
+	 * bridge already has is no change, so set another one first. The other
+	 * MTU never falls below 1280, where the bridge would lose its IPv6
+	 * addresses.
 	 */
 	if (bridge->mtu == mtu &&
-	    netlink_set_mtu(links.netlink, bridge->index, mtu ^ 1) == 0)
-		bridge->mtu ^= 1;
+	    netlink_set_mtu(links.netlink, bridge->index, other_mtu) == 0)
+		bridge->mtu = other_mtu;
 	return set_mtu_and_up(bridge, mtu, error);
 }
 
@@ -326,9 +345,10 @@ set_route_mtu(void)
 	bool needed =
 	    !links.ports.has_weave_mtu && links.ports.mtu > links.conf.mtu;
 
+	if (!needed && !links.routes_have_mtu)
+		return;
 	/* Go backwards, so that a subnet's first address stays the source. */
-	for (size_t i = links.conf.nexposed;
-	    i > 0 && (needed || links.routes_have_mtu); i--)
+	for (size_t i = links.conf.nexposed; i > 0; i--)
 		bridge_set_route_mtu(links.netlink, links.bridge,
 		    &links.conf.exposed[i - 1], needed ? links.conf.mtu : 0);
 	links.routes_have_mtu = needed;
@@ -361,6 +381,58 @@ links_mtu(struct reason *warning)
 	return links.conf.mtu;
 }
 
+static bool
+get_or_make_bridge(struct netlink_link *bridge, char *error)
+{
+	const char *name = links.conf.bridge;
+	uint8_t mac[PEERNAME_LEN];
+
+	if (!get_link(name, bridge, error))
+		return false;
+	if (bridge->index != 0)
+		return true;
+	if (links.setup_done)
+		log_warn("bridge %s was removed; creating it again", name);
+	peername_put(links.conf.name, mac);
+	if (netlink_make_bridge(links.netlink, name, mac) == -1)
+		return fail(error, "cannot create bridge %s: %s", name,
+		    strerror(errno));
+	return get_link(name, bridge, error);
+}
+
+/*
+ * Returns all ports of the previous bridge if the bridge is new, or else the
+ * pods' ports that were taken out of it. During links_setup(), also takes pods'
+ * links that we have never seen as ports. The caller frees the list.
+ */
+static struct ports
+take_ports_to_attach(bool bridge_is_new)
+{
+	struct ports to_attach = {0};
+
+	if (bridge_is_new) {
+		to_attach = links.ports;
+		links.ports = (struct ports){0};
+	} else
+		link_cache_list(collect_detached, &to_attach);
+	if (!links.setup_done)
+		link_cache_list(collect_orphan, &to_attach);
+	return to_attach;
+}
+
+/* Corrects the bridge's MAC address and MTU, and sets the bridge up. */
+static bool
+configure_bridge(struct netlink_link *bridge, bool is_new, char *error)
+{
+	if (!is_new) {
+		warn_if_down(bridge);
+		if (is_still_up(bridge) && mac_is_peer_id(bridge) &&
+		    bridge->mtu == bridge_mtu())
+			return true;
+	}
+	return set_mac(bridge, error) && set_bridge_mtu(bridge, error);
+}
+
 /*
  * Makes or adopts the bridge, corrects its MAC address and MTU, sets it up, and
  * attaches the ports that have lost it. A new bridge is configured completely
@@ -369,52 +441,23 @@ links_mtu(struct reason *warning)
 static bool
 ensure_bridge(char *error)
 {
-	const char *name = links.conf.bridge;
 	struct netlink_link bridge;
-	struct ports to_attach = {0};
-	uint8_t mac[PEERNAME_LEN];
-	bool is_new, intact, done;
+	struct ports to_attach;
+	bool is_new, done;
 
-	if (!get_link(name, &bridge, error))
-		return false;
-	if (bridge.index == 0) {
-		if (links.setup_done)
-			log_warn(
-			    "bridge %s was removed; creating it again", name);
-		peername_put(links.conf.name, mac);
-		if (netlink_make_bridge(links.netlink, name, mac) == -1)
-			return fail(error, "cannot create bridge %s: %s", name,
-			    strerror(errno));
-		if (!get_link(name, &bridge, error))
-			return false;
-	}
-	if (!is_bridge(&bridge, error))
+	if (!get_or_make_bridge(&bridge, error) ||
+	    !require_bridge(&bridge, error))
 		return false;
 	is_new = bridge.index != links.bridge;
 	links.bridge = bridge.index;
-	/*
-	 * Collect the ports to attach: all ports of a previous bridge, or else
-	 * the pods' ports that were taken out of this one. During
-	 * links_setup(), also take pods' links that we have never seen as
-	 * ports.
-	 */
-	if (is_new) {
-		to_attach = links.ports;
-		links.ports = (struct ports){0};
-	} else
-		link_cache_list(collect_detached, &to_attach);
-	if (!links.setup_done)
-		link_cache_list(collect_orphan, &to_attach);
+	to_attach = take_ports_to_attach(is_new);
 	if ((is_new || !links.setup_done) &&
 	    bridge_stop_snooping(links.netlink, bridge.index) == -1)
-		log_warn_errno(
-		    "cannot switch off multicast snooping on %s", name);
+		log_warn_errno("cannot switch off multicast snooping on %s",
+		    links.conf.bridge);
 	scan_ports();
 	choose_mtu();
-	intact = !is_new && is_still_up(&bridge) && mac_is_peer_id(&bridge) &&
-	    bridge.mtu == bridge_mtu();
-	done = intact ||
-	    (set_mac(&bridge, error) && set_bridge_mtu(&bridge, error));
+	done = configure_bridge(&bridge, is_new, error);
 	if (done)
 		attach_ports(&to_attach);
 	free(to_attach.list);
@@ -469,8 +512,7 @@ set_mtu_and_up(const struct netlink_link *link, uint32_t mtu, char *error)
 static bool
 attach_tap(char *error)
 {
-	uint32_t mtu =
-	    links.ports.mtu > links.conf.mtu ? links.ports.mtu : links.conf.mtu;
+	const uint32_t mtu = MAX(links.ports.mtu, links.conf.mtu);
 	struct netlink_link tap;
 
 	if (!get_link(links.conf.tap, &tap, error))
@@ -478,8 +520,11 @@ attach_tap(char *error)
 	if (tap.index == 0)
 		return links.setup_done ||
 		    fail(error, "there is no device %s", links.conf.tap);
-	if (tap.master == links.bridge && tap.mtu == mtu && is_still_up(&tap))
-		return true;
+	if (tap.master == links.bridge && tap.mtu == mtu) {
+		warn_if_down(&tap);
+		if (is_still_up(&tap))
+			return true;
+	}
 	if (tap.master != links.bridge &&
 	    netlink_set_port(links.netlink, tap.index, links.bridge, NULL) ==
 		-1)
@@ -530,20 +575,21 @@ static void
 scan_port(void *arg, const struct netlink_link *link)
 {
 	struct ports *current = arg;
+	const bool is_port = link->master == current->master;
 
-	if ((link->index != current->master &&
-		link->master != current->master) ||
-	    !ports_append(current, link))
+	if (!is_port && link->index != current->master)
 		return;
-	if (link->master == current->master && !health_is_port(link) &&
+	if (!ports_append(current, link))
+		return;
+	if (is_port && !health_is_port(link) &&
 	    strcmp(link->name, links.conf.tap) != 0) {
 		current->mtu = MAX(current->mtu, MIN(link->mtu, MTU_MAX));
 		if (current->smallest.mtu == 0 ||
 		    link->mtu < current->smallest.mtu)
 			current->smallest = *link;
 	}
-	current->has_weave_mtu |=
-	    link->mtu == POD_MTU_WEAVE && pod_is_port(link);
+	if (link->mtu == POD_MTU_WEAVE && pod_is_port(link))
+		current->has_weave_mtu = true;
 	if (find_port(&links.ports, link->index) == NULL)
 		links.conf.found(link->index);
 }
@@ -705,13 +751,26 @@ links_expose(const struct ctl_expose *address, struct reason *why)
 		reason_set_detail(why, CAUSE_EXPOSED_MAX, "%d", CTL_EXPOSE_MAX);
 		return false;
 	}
-	if ((known != NULL && known->len != address->len &&
-		!drop_address(known, why)) ||
-	    !put_address(address, why))
+	if (known != NULL && known->len != address->len &&
+	    !drop_address(known, why))
+		return false;
+	if (!put_address(address, why))
 		return false;
 	if (known == NULL)
 		known = &links.conf.exposed[links.conf.nexposed++];
 	*known = *address;
+	return true;
+}
+
+static bool
+hide_all(struct reason *why)
+{
+	while (links.conf.nexposed > 0) {
+		if (!drop_address(
+			&links.conf.exposed[links.conf.nexposed - 1], why))
+			return false;
+		links.conf.nexposed--;
+	}
 	return true;
 }
 
@@ -721,14 +780,8 @@ links_hide(const struct ctl_expose *address, struct reason *why)
 	struct ctl_expose *known;
 	char text[IPV4_STRLEN];
 
-	if (address->addr == 0) {
-		for (; links.conf.nexposed > 0; links.conf.nexposed--) {
-			known = &links.conf.exposed[links.conf.nexposed - 1];
-			if (!drop_address(known, why))
-				return false;
-		}
-		return true;
-	}
+	if (address->addr == 0)
+		return hide_all(why);
 	if ((known = find_exposed(address)) == NULL) {
 		reason_set_detail(why, CAUSE_NOT_EXPOSED, "%s",
 		    ipv4_format(address->addr, text));
@@ -833,17 +886,17 @@ links_check(char error[CTL_CAUSE_MAX])
 	struct netlink_link link;
 
 	return get_link(links.conf.bridge, &link, error) &&
-	    (link.index == 0 || is_bridge(&link, error));
+	    (link.index == 0 || require_bridge(&link, error));
 }
 
 bool
 links_setup(char error[CTL_CAUSE_MAX])
 {
-	if ((links.conf.range.len > 0 &&
-		!netcheck_configured(links.netlink, links.conf.range,
-		    &links.conf.ip6map, links.conf.bridge, error,
-		    CTL_CAUSE_MAX)) ||
-	    !ensure_bridge(error))
+	if (links.conf.range.len > 0 &&
+	    !netcheck_configured(links.netlink, links.conf.range,
+		&links.conf.ip6map, links.conf.bridge, error, CTL_CAUSE_MAX))
+		return false;
+	if (!ensure_bridge(error))
 		return false;
 	remove_weave_net_links();
 	/* Scan again, because ports have been attached and removed. */

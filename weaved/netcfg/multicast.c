@@ -26,6 +26,11 @@
 /* after the rules of policy/ports.c, and before br_netfilter */
 #define PRIORITY (-100)
 
+/* Parts of rules. */
+#define COUNT_IN_SET "update @%s { meta protocol counter }"
+#define IGMP_WITH_SOURCE "ip protocol igmp ip saddr != 0.0.0.0"
+#define MLD_QUERY "icmpv6 type 130"
+
 /* A link of the host, which need not be a port. */
 struct link {
 	int index;
@@ -64,8 +69,8 @@ static const struct link *find_link(const struct links *, int);
 static void collect_link(void *, const struct netlink_link *);
 static bool may_have_missed_reports(const struct link *);
 static void write_multicast_hook(struct nft_batch *, const char *, uint32_t);
-static void write_counters(
-    struct nft_batch *, const char *, const char *, bool);
+static void count_queries(struct nft_batch *, const char *, const char *);
+static void count_reports(struct nft_batch *, const char *, const char *);
 static void write_rules(struct nft_batch *);
 static void write_hairpin_changes(
     struct nft_batch *, const struct links *, const struct links *, bool);
@@ -73,8 +78,8 @@ static void write_input_hook(struct nft_batch *, const char *, int);
 static bool commit_input_table(struct reason *);
 static bool tables_exist(void);
 static void write_table(const struct links *);
-static bool drops_have_risen(uint8_t, int64_t *);
-static bool firewall_has_dropped(void);
+static bool record_new_drops(uint8_t, int64_t *);
+static bool poll_firewall_drops(void);
 static void poll_counters(evutil_socket_t, short, void *);
 
 /* Asks the engine to query the listeners, because a report may be lost. */
@@ -101,6 +106,8 @@ collect_link(void *arg, const struct netlink_link *found)
 	const struct link *known = find_link(&multicast.links, found->index);
 	struct links *links = arg;
 	const bool ours = found->master == links->bridge;
+	const bool never_forwarded =
+	    known == NULL || (known->fresh && !known->forwards);
 	struct link *link = ARRAY_APPEND(links->list, links->n, SIZE_MAX);
 
 	if (link == NULL) {
@@ -110,7 +117,7 @@ collect_link(void *arg, const struct netlink_link *found)
 	*link = (struct link){found->index, found->carrier_ups,
 	    .forwards = ours && found->forwards,
 	    .fresh = pod_is_port(found) && found->carrier_ups <= 1 &&
-		(known == NULL || (known->fresh && !known->forwards)),
+		never_forwarded,
 	    .hairpin = ours && found->hairpin && pod_is_port(found)};
 }
 
@@ -134,36 +141,38 @@ write_multicast_hook(struct nft_batch *batch, const char *chain, uint32_t hook)
 }
 
 /*
- * Counts the engine's queries in a set, and perhaps the reports that are
- * forwarded to the engine. A firewall may drop the query from 0.0.0.0, because
- * that is only a second copy. MLD counts only if pods have IPv6 addresses,
- * because many other hosts drop all IPv6.
+ * Counts the engine's queries in a set. A firewall may drop the query from
+ * 0.0.0.0, because that is only a second copy. MLD counts only if pods have
+ * IPv6 addresses, because many other hosts drop all IPv6.
  */
 static void
-write_counters(
-    struct nft_batch *batch, const char *chain, const char *set, bool reports)
+count_queries(struct nft_batch *batch, const char *chain, const char *set)
 {
 	const struct imsg_conf *conf = &multicast.conf;
-	const bool ipv6 = conf->set.ip6map.prefix.family != 0;
-	char mac[PEERNAME_STRLEN], count[64], match[64];
+	char mac[PEERNAME_STRLEN];
 
-	snprintf(
-	    count, sizeof(count), "update @%s { meta protocol counter }", set);
-	snprintf(match, sizeof(match), "ether saddr %s",
-	    peername_format(ctl_daemon_mac(conf->name), mac));
-	nft_add_rule(batch, chain, "%s ip protocol igmp ip saddr != 0.0.0.0 %s",
-	    match, count);
-	if (ipv6)
-		nft_add_rule(
-		    batch, chain, "%s icmpv6 type 130 %s", match, count);
-	if (!reports)
-		return;
+	peername_format(ctl_daemon_mac(conf->name), mac);
+	nft_add_rule(batch, chain,
+	    "ether saddr %s " IGMP_WITH_SOURCE " " COUNT_IN_SET, mac, set);
+	if (conf->set.ip6map.prefix.family != 0)
+		nft_add_rule(batch, chain,
+		    "ether saddr %s " MLD_QUERY " " COUNT_IN_SET, mac, set);
+}
+
+/* Counts the reports that are forwarded to the engine, in a set. */
+static void
+count_reports(struct nft_batch *batch, const char *chain, const char *set)
+{
+	const struct imsg_conf *conf = &multicast.conf;
+	char mac[PEERNAME_STRLEN], match[64];
+
 	snprintf(match, sizeof(match), "oifname \"%s\" ether saddr != %s",
 	    conf->tap, peername_format(conf->name, mac));
-	nft_add_rule(batch, chain, "%s ip protocol igmp %s", match, count);
-	if (ipv6)
-		nft_add_rule(
-		    batch, chain, "%s " GUARD_MLD_REPORT " %s", match, count);
+	nft_add_rule(
+	    batch, chain, "%s ip protocol igmp " COUNT_IN_SET, match, set);
+	if (conf->set.ip6map.prefix.family != 0)
+		nft_add_rule(batch, chain,
+		    "%s " GUARD_MLD_REPORT " " COUNT_IN_SET, match, set);
 }
 
 /*
@@ -185,13 +194,18 @@ write_rules(struct nft_batch *batch)
 	write_multicast_hook(batch, "prerouting", NF_BR_PRE_ROUTING);
 	write_multicast_hook(batch, "input", NF_BR_LOCAL_IN);
 	write_multicast_hook(batch, "postrouting", NF_BR_POST_ROUTING);
-	write_counters(batch, "prerouting", "sent", false);
-	write_counters(batch, "input", "passed", false);
-	write_counters(batch, "forward", "sent", true);
-	write_counters(batch, "postrouting", "passed", true);
+	count_queries(batch, "prerouting", "sent");
+	count_queries(batch, "input", "passed");
+	count_queries(batch, "forward", "sent");
+	count_reports(batch, "forward", "sent");
+	count_queries(batch, "postrouting", "passed");
+	count_reports(batch, "postrouting", "passed");
 }
 
-/* Adds or deletes the ports in hairpin mode that are not so in "others". */
+/*
+ * Adds to the set "hairpin", or deletes from it, each port that has hairpin
+ * mode in "links" but not in "others".
+ */
 static void
 write_hairpin_changes(struct nft_batch *batch, const struct links *links,
     const struct links *others, bool add)
@@ -216,18 +230,17 @@ static void
 write_input_hook(struct nft_batch *batch, const char *name, int priority)
 {
 	const struct settings *set = &multicast.conf.set;
-	char count[64];
 
-	snprintf(
-	    count, sizeof(count), "update @%s { meta protocol counter }", name);
 	nft_add_set(batch, name, "ether_type", NFT_SET_EVAL, 2);
 	nft_add_hook(batch, name, "filter", NF_INET_LOCAL_IN, priority);
 	nft_add_rule(batch, name,
-	    "iifname \"%s\" ip daddr 224.0.0.1 ip protocol igmp ip saddr != 0.0.0.0 %s",
-	    set->bridge, count);
+	    "iifname \"%s\" ip daddr 224.0.0.1 " IGMP_WITH_SOURCE
+	    " " COUNT_IN_SET,
+	    set->bridge, name);
 	if (set->ip6map.prefix.family != 0)
-		nft_add_rule(batch, name, "iifname \"%s\" icmpv6 type 130 %s",
-		    set->bridge, count);
+		nft_add_rule(batch, name,
+		    "iifname \"%s\" " MLD_QUERY " " COUNT_IN_SET, set->bridge,
+		    name);
 }
 
 /*
@@ -321,7 +334,7 @@ multicast_update(void)
  * difference too small, and never too large.
  */
 static bool
-drops_have_risen(uint8_t family, int64_t *known)
+record_new_drops(uint8_t family, int64_t *known)
 {
 	const uint64_t sent = denied_count(family, multicast.table, "sent");
 	const int64_t dropped =
@@ -339,12 +352,12 @@ drops_have_risen(uint8_t family, int64_t *known)
  * because otherwise it has no listeners of its own.
  */
 static bool
-firewall_has_dropped(void)
+poll_firewall_drops(void)
 {
 	const bool on_bridge =
-	    drops_have_risen(NFPROTO_BRIDGE, &multicast.bridge_dropped);
+	    record_new_drops(NFPROTO_BRIDGE, &multicast.bridge_dropped);
 	const bool at_input =
-	    drops_have_risen(NFPROTO_INET, &multicast.input_dropped);
+	    record_new_drops(NFPROTO_INET, &multicast.input_dropped);
 	size_t exposed;
 
 	links_exposed(&exposed);
@@ -366,7 +379,7 @@ poll_counters(evutil_socket_t fd, short what, void *arg)
 	if (multicast.in_sync && !tables_exist())
 		multicast_update();
 	netlink_get_link(links_netlink(), multicast.conf.tap, &tap);
-	if (firewall_has_dropped() || tap.tx_dropped != multicast.tap_dropped ||
+	if (poll_firewall_drops() || tap.tx_dropped != multicast.tap_dropped ||
 	    guard_dropped != multicast.guard_dropped)
 		request_probe();
 	multicast.tap_dropped = tap.tx_dropped;

@@ -44,10 +44,11 @@ static struct {
 	bool found;
 } search;
 
-static void pod_cb(const struct imsg_in_use *);
+static void match_old_pod(const struct imsg_in_use *);
 static bool has_pods(struct in_use, struct subnet);
 static struct ip6map ip6map_around(const struct ipnet *, uint8_t);
-static void ip6_cb(void *, const struct ipnet *);
+static bool same_host_bits(uint32_t, uint32_t, unsigned);
+static void match_old_ip6(void *, const struct ipnet *);
 static void retire_ip6(
     struct in_use, const struct ctl_expose *, struct reason *);
 
@@ -56,7 +57,7 @@ static void retire_ip6(
  * one, but then their prefix lengths differ.
  */
 static void
-pod_cb(const struct imsg_in_use *address)
+match_old_pod(const struct imsg_in_use *address)
 {
 	search.found |= address->addr != 0 && address->len == search.len &&
 	    strcmp(address->id, CTL_EXPOSE_ID) != 0;
@@ -68,7 +69,7 @@ has_pods(struct in_use bridge, struct subnet range)
 {
 	bridge.range = range;
 	bridge.quiet = true;
-	bridge.found = pod_cb;
+	bridge.found = match_old_pod;
 	search.len = range.len;
 	search.found = false;
 	return !in_use_list(&bridge) || search.found;
@@ -88,23 +89,30 @@ ip6map_around(const struct ipnet *address, uint8_t len)
 	return ip6map;
 }
 
+static bool
+same_host_bits(uint32_t a, uint32_t b, unsigned prefix_len)
+{
+	/* The shift discards the network bits. */
+	return (uint32_t)((uint64_t)(a ^ b) << prefix_len) == 0;
+}
+
 /*
  * Finds a previous IPv6 address for "ipv4". Whatever the prefix, it has the
  * same prefix length and host bits.
  */
 static void
-ip6_cb(void *arg, const struct ipnet *address)
+match_old_ip6(void *arg, const struct ipnet *address)
 {
 	struct old_ip6 *old = arg;
 	const struct ip6map ip6map = ip6map_around(address, old->ipv4->len);
 	struct ipnet unmapped = *address;
 
-	/* The shift discards the network bits, and leaves the host bits. */
-	if (address->len == IP6MAP_PREFIX_BITS + old->ipv4->len &&
-	    !ipnet_equal_address(address, &old->present) &&
-	    ip6_unmap(&ip6map, &unmapped) &&
-	    (uint32_t)((uint64_t)(ipnet_ipv4(&unmapped) ^ old->ipv4->addr)
-		<< old->ipv4->len) == 0)
+	if (address->len != IP6MAP_PREFIX_BITS + old->ipv4->len ||
+	    ipnet_equal_address(address, &old->present))
+		return;
+	if (ip6_unmap(&ip6map, &unmapped) &&
+	    same_host_bits(
+		ipnet_ipv4(&unmapped), old->ipv4->addr, old->ipv4->len))
 		old->found = *address;
 }
 
@@ -121,8 +129,8 @@ retire_ip6(
 	char text[IPNET_STRLEN];
 	struct ip6map old_range;
 
-	netlink_list_addresses(
-	    bridge.netlink, NETLINK_NSID_NONE, bridge.bridge, ip6_cb, &old);
+	netlink_list_addresses(bridge.netlink, NETLINK_NSID_NONE, bridge.bridge,
+	    match_old_ip6, &old);
 	if (old.found.family == 0)
 		return;
 	ipnet_format(&old.found, text);

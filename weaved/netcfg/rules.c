@@ -17,6 +17,7 @@
  */
 #include <sys/utsname.h>
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -39,6 +40,7 @@ static void write_input(struct nft_batch *, const struct rules *);
 static void write_forward(struct nft_batch *, const struct rules *);
 static void write_sources(struct nft_batch *, const struct rules *);
 static void write_untracked(struct nft_batch *, const struct rules *);
+static struct nft_key address_key(const struct rules *, uint32_t, bool);
 static void write_local(struct nft_batch *, const struct rules *, bool);
 static void write_masquerade(
     struct nft_batch *, const char *, const struct ipnet *);
@@ -174,6 +176,19 @@ masquerades(const struct rules *rules)
 	return false;
 }
 
+/* Returns the key for a pod's IPv4 address, or for its mapped address. */
+static struct nft_key
+address_key(const struct rules *rules, uint32_t addr, bool ipv6)
+{
+	const struct ipnet net = ipv6 ? ip6_embed(&rules->ip6map, addr, 32)
+				      : ipnet_from_ipv4(addr, 32);
+	struct nft_key key = {0};
+
+	nft_key_add(&key, net.bytes,
+	    ipv6 ? sizeof(struct in6_addr) : sizeof(struct in_addr));
+	return key;
+}
+
 /*
  * Exempts connections to this host's pods from masquerading, by a set of their
  * IPv4 or IPv6 addresses.
@@ -187,18 +202,12 @@ write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 	nft_add_set(
 	    batch, set, ipv6 ? "ipv6_addr" : "ipv4_addr", NFT_SET_INTERVAL, 0);
 	for (size_t i = 0; i < local->n; i++) {
-		const uint32_t ends[2] = {
-		    local->ranges[i].start, local->ranges[i].end - 1};
-		struct nft_key keys[2] = {0};
+		const struct nft_key first =
+		    address_key(rules, local->ranges[i].start, ipv6);
+		const struct nft_key last =
+		    address_key(rules, local->ranges[i].end - 1, ipv6);
 
-		for (size_t j = 0; j < 2; j++) {
-			const struct ipnet net = ipv6
-			    ? ip6_embed(&rules->ip6map, ends[j], 32)
-			    : ipnet_from_ipv4(ends[j], 32);
-
-			nft_key_add(&keys[j], net.bytes, ipv6 ? 16 : 4);
-		}
-		nft_add_range(batch, set, &keys[0], &keys[1]);
+		nft_add_range(batch, set, &first, &last);
 	}
 	nft_add_rule(batch, "postrouting", "%s daddr @%s return",
 	    ipv6 ? "ip6" : "ip", set);
@@ -291,7 +300,9 @@ write_postrouting(struct nft_batch *batch, const struct rules *rules)
 		size_t n =
 		    ip6map_expand(ip6map, exposed->addr, exposed->len, nets);
 
-		for (size_t j = 0; j < n && !exposed->no_masquerade; j++) {
+		if (exposed->no_masquerade)
+			continue;
+		for (size_t j = 0; j < n; j++) {
 			ipnet_clear_host_bits(&nets[j]);
 			if (nets[j].family == AF_INET || rules->masquerade6)
 				write_masquerade(

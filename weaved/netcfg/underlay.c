@@ -72,7 +72,7 @@ link_payload_mtu(const struct search *search, const struct netlink_link *link)
 }
 
 static void
-link_cb(void *arg, const struct netlink_link *link)
+lower_to_link_mtu(void *arg, const struct netlink_link *link)
 {
 	struct search *search = arg;
 	uint32_t payload_mtu = link_payload_mtu(search, link);
@@ -86,23 +86,28 @@ uint32_t
 underlay_mtu(
     struct netlink *netlink, int bridge, struct ipaddr listen, bool encrypted)
 {
-	/* Looking up documentation addresses finds the default routes. */
+	/*
+	 * The documentation addresses 203.0.113.1 and 2001:db8::1 find the
+	 * default routes.
+	 */
 	const struct ipaddr destinations[] = {
 	    listen, IPADDR4(0xcb007101), {{0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
+	const size_t ndestinations =
+	    sizeof(destinations) / sizeof(destinations[0]);
 	uint32_t overhead = encrypted ? OVERHEAD_ENCRYPTED : OVERHEAD_PLAIN;
 	struct search search = {netlink, bridge,
 	    ipaddr_is_set(listen) && !ipaddr_is_ipv4(listen), 0};
 	struct netlink_route route;
 	struct netlink_link link;
 
-	for (size_t i = 0; i < 3 && search.payload_mtu == 0; i++)
+	for (size_t i = 0; i < ndestinations && search.payload_mtu == 0; i++)
 		if (ipaddr_is_dialable(destinations[i]) &&
 		    netlink_lookup(netlink, destinations[i], &route) == 0 &&
 		    netlink_get_link_by_index(
 			netlink, NETLINK_NSID_NONE, route.index, &link) == 0)
-			link_cb(&search, &link);
+			lower_to_link_mtu(&search, &link);
 	if (search.payload_mtu == 0)
-		link_cache_list(link_cb, &search);
+		link_cache_list(lower_to_link_mtu, &search);
 	if (search.payload_mtu == 0)
 		return 0;
 	return MIN(
