@@ -31,6 +31,7 @@
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/privsep/child.h"
 
+#define FAMILIES 2 /* the index of IPv4 is 0, and that of IPv6 is 1 */
 #define NAMED_MAX 5 /* most nodes that a warning names */
 
 _Static_assert(POLICY_TOTAL_NODES_MAX >= 2 * NODES_MAX, "room for all nodes");
@@ -75,11 +76,17 @@ static size_t last_index(const struct node_info *, size_t);
 static void add_candidate(const struct node_info *, const char *, void *);
 static int compare_candidates(const void *, const void *);
 static int compare_listed(const void *, const void *);
+static bool is_listed(const struct node_info *);
+static bool pair_uses_last_address(const struct node_info *);
 static void count_node(const struct node_info *, const char *, void *);
 static void count_nodes(void);
 static uint32_t disputed_ports(const struct node_info *);
 static size_t make_list(struct policy_node *);
 static void send_list(void);
+static bool covers_ipv6(const struct settings *);
+static bool is_pod_address(const struct settings *, struct ipaddr);
+static void update_own_addresses(void);
+static void update_list(void);
 
 /*
  * Returns the scope in force: the lower of our annotation and our setting. Our
@@ -123,30 +130,48 @@ pair_covers_first(const struct node_info *node)
 }
 
 /*
+ * With host-ranges no IPv6 address can be covered, because the only IPv6
+ * addresses in that table are those of pods.
+ */
+static bool
+covers_ipv6(const struct settings *set)
+{
+	return set->ip6map.prefix.family != 0 && !settings_have_ranges(set);
+}
+
+static bool
+is_pod_address(const struct settings *set, struct ipaddr addr)
+{
+	struct ipnet pods[2];
+	const size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
+	    set->ipalloc_range.len, pods);
+
+	return ipnet_any_contains(pods, n, addr);
+}
+
+/*
  * Returns the node's address with this index, or an unset one if it cannot be
- * covered: its family is not in use, it is a last address that equals the
- * first, or it is in the pods' range. With host-ranges no IPv6 address can,
- * because that table has no IPv6 addresses but those of pods.
+ * covered.
  */
 struct ipaddr
 encryption_scope_address(const struct node_info *node, size_t index)
 {
 	const struct settings *set = child_settings();
+	const struct ipaddr none = {0};
 	const bool ipv6 = POLICY_OWN_IS_IPV6(index);
+	const bool is_last = index >= POLICY_OWN_LAST;
 	const struct ipaddr first = ipv6 ? node->addr6 : node->addr;
-	const struct ipaddr addr =
-	    index < POLICY_OWN_LAST ? first : node->last[ipv6];
-	struct ipnet pods[2];
-	const size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
-	    set->ipalloc_range.len, pods);
+	const struct ipaddr addr = is_last ? node->last[ipv6 ? 1 : 0] : first;
 
-	if (set->scope == SCOPE_POD_TO_POD ||
-	    (ipv6 ? set->ip6map.prefix.family == 0 || settings_have_ranges(set)
-		  : set->ip6map.only || !ipaddr_is_ipv4(addr)) ||
-	    (index >= POLICY_OWN_LAST && ipaddr_equal(addr, first)) ||
-	    ipnet_any_contains(pods, n, addr))
-		return (struct ipaddr){0};
-	return addr;
+	if (set->scope == SCOPE_POD_TO_POD)
+		return none;
+	if (ipv6 && !covers_ipv6(set))
+		return none;
+	if (!ipv6 && (set->ip6map.only || !ipaddr_is_ipv4(addr)))
+		return none;
+	if (is_last && ipaddr_equal(addr, first))
+		return none;
+	return is_pod_address(set, addr) ? none : addr;
 }
 
 /*
@@ -173,10 +198,13 @@ add_candidate(const struct node_info *node, const char *detail, void *arg)
 	const bool first = pair_covers_first(node);
 	struct candidates *all = arg;
 
-	for (size_t family = 0; family < 2 && own != NULL; family++) {
+	if (own == NULL)
+		return;
+	for (size_t family = 0; family < FAMILIES; family++) {
 		const size_t ours = first ? family : last_index(own, family);
-		const struct ipaddr addr = encryption_scope_address(
-		    node, first ? family : last_index(node, family));
+		const size_t theirs = first ? family : last_index(node, family);
+		const struct ipaddr addr =
+		    encryption_scope_address(node, theirs);
 
 		if (ipaddr_is_set(addr) && ipaddr_is_set(scope.own[ours]) &&
 		    !ipaddr_equal(addr, scope.own[family]) &&
@@ -205,33 +233,60 @@ compare_listed(const void *addr, const void *node)
 	    ((const struct policy_node *)node)->addr);
 }
 
+/* Returns true if the list has one of the node's first addresses. */
+static bool
+is_listed(const struct node_info *node)
+{
+	for (size_t family = 0; family < FAMILIES; family++) {
+		const struct ipaddr addr =
+		    encryption_scope_address(node, family);
+		const struct policy_node *entry = bsearch(
+		    &addr, scope.list, scope.n, sizeof(*entry), compare_listed);
+
+		if (entry != NULL && entry->bridge == node->bridge)
+			return true;
+	}
+	return false;
+}
+
+/* Returns true if we or the node cover a last address instead of the first. */
+static bool
+pair_uses_last_address(const struct node_info *node)
+{
+	if (pair_covers_first(node))
+		return false;
+	for (size_t family = 0; family < FAMILIES; family++) {
+		const bool node_has_last = last_index(node, family) != family;
+		const bool we_have_last =
+		    ipaddr_is_set(scope.own[POLICY_OWN_LAST + family]);
+
+		if (ipaddr_is_set(scope.own[family]) &&
+		    (node_has_last || we_have_last))
+			return true;
+	}
+	return false;
+}
+
 /* Counts a node as covered or lacking, for the status. */
 static void
 count_node(const struct node_info *node, const char *detail, void *arg)
 {
 	const size_t len = strlen(scope.names);
-	bool listed = false, uses_last_address = false;
 
 	if (node == nodes_own(scope.nodes))
 		return;
-	for (size_t i = 0; i < 2; i++) {
-		const struct ipaddr addr = encryption_scope_address(node, i);
-		const struct policy_node *entry = bsearch(
-		    &addr, scope.list, scope.n, sizeof(*entry), compare_listed);
-
-		listed |= entry != NULL && entry->bridge == node->bridge;
-		uses_last_address |= ipaddr_is_set(scope.own[i]) &&
-		    !pair_covers_first(node) &&
-		    (last_index(node, i) != i ||
-			ipaddr_is_set(scope.own[POLICY_OWN_LAST + i]));
-	}
 	scope.others++;
-	if (listed && !uses_last_address &&
-	    pair_scope(node) == child_settings()->scope)
+	if (is_listed(node) && !pair_uses_last_address(node) &&
+	    pair_scope(node) == child_settings()->scope) {
 		scope.covered++;
-	else if (!node->foreign && scope.lacking++ < NAMED_MAX)
+		return;
+	}
+	if (node->foreign)
+		return;
+	if (scope.lacking < NAMED_MAX)
 		snprintf(scope.names + len, sizeof(scope.names) - len, "%s%s",
 		    len == 0 ? "" : ", ", node->name);
+	scope.lacking++;
 }
 
 /* The status must not call a node covered before the kernel has its routes. */
@@ -273,7 +328,7 @@ static size_t
 make_list(struct policy_node *list)
 {
 	struct candidates all = {
-	    calloc(2 * nodes_count(scope.nodes) + 1, sizeof(*all.list))};
+	    calloc(FAMILIES * nodes_count(scope.nodes) + 1, sizeof(*all.list))};
 	size_t n = 0;
 
 	if (list == NULL || all.list == NULL)
@@ -283,14 +338,16 @@ make_list(struct policy_node *list)
 	for (size_t i = 0; i < all.n; i++) {
 		const struct candidate *candidate = &all.list[i];
 		const uint32_t pair = pair_scope(candidate->node);
+		const bool duplicate = i > 0 &&
+		    ipaddr_equal(all.list[i - 1].addr, candidate->addr);
 
-		if (pair != SCOPE_POD_TO_POD &&
-		    (i == 0 ||
-			!ipaddr_equal(candidate[-1].addr, candidate->addr)))
-			list[n++] = (struct policy_node){candidate->addr,
-			    candidate->node->bridge, pair == SCOPE_NODE_TO_NODE,
-			    (uint32_t)candidate->own,
-			    disputed_ports(candidate->node)};
+		if (pair == SCOPE_POD_TO_POD || duplicate)
+			continue;
+		list[n++] = (struct policy_node){.addr = candidate->addr,
+		    .bridge = candidate->node->bridge,
+		    .all = pair == SCOPE_NODE_TO_NODE,
+		    .own = (uint32_t)candidate->own,
+		    .disputed = disputed_ports(candidate->node)};
 	}
 	free(all.list);
 	return n;
@@ -335,33 +392,49 @@ encryption_scope_set_leaving(bool leaving)
 	scope.changed = true;
 }
 
-void
-encryption_scope_send(void)
+/* Updates scope.own, and clears scope.sent if an address has changed. */
+static void
+update_own_addresses(void)
 {
-	const struct node_info *own;
-	struct policy_node *list;
-	size_t n;
+	const struct node_info *own = nodes_own(scope.nodes);
 
-	if (!scope.changed || child_settings()->scope == SCOPE_POD_TO_POD ||
-	    !nodes_listed(scope.nodes))
+	if (own == NULL)
 		return;
-	scope.changed = false;
-	own = nodes_own(scope.nodes);
-	for (size_t i = 0; i < POLICY_OWN_MAX && own != NULL; i++) {
-		const struct ipaddr addr = scope.leaving
-		    ? (struct ipaddr){0}
-		    : encryption_scope_address(own, i);
+	for (size_t i = 0; i < POLICY_OWN_MAX; i++) {
+		struct ipaddr addr = {0};
 
-		scope.sent &= ipaddr_equal(scope.own[i], addr);
+		if (!scope.leaving)
+			addr = encryption_scope_address(own, i);
+		if (!ipaddr_equal(scope.own[i], addr))
+			scope.sent = false;
 		scope.own[i] = addr;
 	}
-	list = calloc(2 * nodes_count(scope.nodes) + 1, sizeof(*list));
-	n = make_list(list);
+}
+
+/* Rebuilds scope.list, and clears scope.sent if the list has changed. */
+static void
+update_list(void)
+{
+	struct policy_node *list =
+	    calloc(FAMILIES * nodes_count(scope.nodes) + 1, sizeof(*list));
+	const size_t n = make_list(list);
+
 	scope.sent = scope.sent && n == scope.n &&
 	    memcmp(list, scope.list, n * sizeof(*list)) == 0;
 	free(scope.list);
 	scope.list = list;
 	scope.n = n;
+}
+
+void
+encryption_scope_send(void)
+{
+	if (!scope.changed || child_settings()->scope == SCOPE_POD_TO_POD ||
+	    !nodes_listed(scope.nodes))
+		return;
+	scope.changed = false;
+	update_own_addresses();
+	update_list();
 	if (!scope.sent)
 		send_list();
 	count_nodes();

@@ -102,10 +102,10 @@ list_remove(void *store, const json_t *object)
 static void
 exempt_reconcile(void)
 {
-	if (!watcher_synced(exempt.watcher) || exempt.listing ||
-	    (exempt.has_sent &&
-		memcmp(&exempt.list, &exempt.last_sent, sizeof(exempt.list)) ==
-		    0))
+	if (!watcher_synced(exempt.watcher) || exempt.listing)
+		return;
+	if (exempt.has_sent &&
+	    memcmp(&exempt.list, &exempt.last_sent, sizeof(exempt.list)) == 0)
 		return;
 	exempt.last_sent = exempt.list;
 	exempt.has_sent = true;

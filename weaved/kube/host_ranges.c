@@ -19,13 +19,15 @@ static struct {
 	char identity[NODE_HOST_MAX];
 	uint64_t name; /* our peer ID */
 	char *text; /* table last sent to the parent, unless saving it failed */
-	/* a save is in progress; the parent has answered at least one */
-	bool saving, delivered;
+	bool saving; /* a save is in progress */
+	bool delivered; /* the parent has answered at least one save */
 	struct reason unsaved;
 } table;
 
 static void on_file_loaded(struct evbuffer *);
 static void saved(const char *);
+static const char *host_key_text(const struct node_info *);
+static bool parse_identity(const struct node_info *, uint64_t *);
 static void write_node(const struct node_info *, const char *, void *);
 static void write_table(evutil_socket_t, short, void *);
 
@@ -74,6 +76,31 @@ host_ranges_identity(void)
 	return table.identity;
 }
 
+/* Returns the second word of the node's annotation "PEER-ID HOST-KEY". */
+static const char *
+host_key_text(const struct node_info *node)
+{
+	return node->host + PEERNAME_STRLEN;
+}
+
+/* Returns true if the node's annotation has a valid peer ID and host key. */
+static bool
+parse_identity(const struct node_info *node, uint64_t *peer)
+{
+	const char *key = host_key_text(node);
+	uint8_t bytes[CTL_HOST_KEY_LEN] = {0};
+	char name[PEERNAME_STRLEN];
+	size_t len;
+
+	strlcpy(name, node->host, sizeof(name));
+	if (!peername_parse(name, peer) || *peer == PEERNAME_UNKNOWN)
+		return false;
+	if (sodium_base642bin(bytes, sizeof(bytes), key, strlen(key), NULL,
+		&len, NULL, sodium_base64_VARIANT_ORIGINAL_NO_PADDING) != 0)
+		return false;
+	return len == sizeof(bytes) && !sodium_is_zero(bytes, len);
+}
+
 /*
  * Writes a node's line of the table. Another node's annotation is ignored if it
  * has our peer ID: that node could otherwise lend us its range, and withdraw it
@@ -85,26 +112,18 @@ write_node(const struct node_info *node, const char *detail, void *out)
 {
 	const struct subnet all = child_settings()->ipalloc_range;
 	const struct ipnet *cidr = &node->cidrs[0];
-	const char *key = node->host + PEERNAME_STRLEN;
 	char net[IPNET_STRLEN], name[PEERNAME_STRLEN];
 	char owner[NODE_HOST_MAX + 1] = "";
-	uint8_t bytes[CTL_HOST_KEY_LEN] = {0};
 	uint64_t peer;
-	size_t len;
 
 	if (cidr->family == 0 || cidr->len < all.len ||
 	    !subnet_contains(all, ipnet_ipv4(cidr)))
 		return;
-	strlcpy(name, node->host, sizeof(name));
 	if (node == nodes_own(table.nodes))
 		snprintf(owner, sizeof(owner), " %s", table.identity);
-	else if (peername_parse(name, &peer) && peer != table.name &&
-	    peer != PEERNAME_UNKNOWN &&
-	    sodium_base642bin(bytes, sizeof(bytes), key, strlen(key), NULL,
-		&len, NULL, sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0 &&
-	    len == sizeof(bytes) && !sodium_is_zero(bytes, len))
+	else if (parse_identity(node, &peer) && peer != table.name)
 		snprintf(owner, sizeof(owner), " %s %s",
-		    peername_format(peer, name), key);
+		    peername_format(peer, name), host_key_text(node));
 	fprintf(out, "%s%s # %s\n", ipnet_format(cidr, net), owner, node->name);
 	/* With an encryption-scope, frames have the node's own address, too. */
 	for (size_t i = 0; i < POLICY_OWN_MAX; i++) {

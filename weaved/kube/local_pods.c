@@ -37,6 +37,7 @@ static void store_end(void *);
 static enum watch_result store_put(void *, const json_t *);
 static bool store_remove(void *, const json_t *);
 static bool is_at_port(const struct local_pod *, const struct ctl_port *);
+static bool is_undecided(const struct local_pod *);
 
 const struct watch_kind local_pods_watch = {
     .path = "/api/v1/pods",
@@ -160,9 +161,11 @@ store_put(void *store, const json_t *pod)
 		if (ip == NULL || !ipnet_parse_address(ip, &new.addrs[i]))
 			new.addrs[i] = (struct ipnet){0};
 	}
-	if ((known = find(local_pods, new.name)) == NULL &&
-	    (known = ARRAY_APPEND(
-		 local_pods->list, local_pods->n, LOCAL_PODS_MAX)) == NULL)
+	known = find(local_pods, new.name);
+	if (known == NULL)
+		known = ARRAY_APPEND(
+		    local_pods->list, local_pods->n, LOCAL_PODS_MAX);
+	if (known == NULL)
 		return WATCH_LEFT_OUT;
 	/*
 	 * Different addresses mean a new attachment, so reset the pod's state.
@@ -188,13 +191,19 @@ store_remove(void *store, const json_t *pod)
 	return true;
 }
 
+/* Returns true until scans have found the pod's port, or missed it enough. */
+static bool
+is_undecided(const struct local_pod *pod)
+{
+	return !pod->scanned ||
+	    (pod->misses > 0 && pod->misses < MISSES_TO_WARN);
+}
+
 uint64_t
 local_pods_due(const struct local_pods *local_pods)
 {
 	for (size_t i = 0; i < local_pods->n; i++)
-		if (!local_pods->list[i].scanned ||
-		    (local_pods->list[i].misses > 0 &&
-			local_pods->list[i].misses < MISSES_TO_WARN))
+		if (is_undecided(&local_pods->list[i]))
 			return local_pods->scan_began + LOCAL_PODS_SOON_MS;
 	return local_pods->n == 0
 	    ? UINT64_MAX
@@ -205,9 +214,10 @@ void
 local_pods_begin(struct local_pods *local_pods, uint64_t now)
 {
 	local_pods->scan_began = now;
-	for (size_t i = 0; i < local_pods->n; i++)
-		local_pods->list[i].in_scan = local_pods->list[i].port_missing =
-		    true;
+	for (size_t i = 0; i < local_pods->n; i++) {
+		local_pods->list[i].in_scan = true;
+		local_pods->list[i].port_missing = true;
+	}
 }
 
 /*
@@ -260,9 +270,13 @@ local_pods_warn(const struct local_pods *local_pods, struct reason *warning)
 	char addr[IPNET_STRLEN] = "no address", more[32] = "";
 	size_t n = 0;
 
-	for (size_t i = 0; i < local_pods->n; i++)
-		if (local_pods->list[i].misses == MISSES_TO_WARN && n++ == 0)
+	for (size_t i = 0; i < local_pods->n; i++) {
+		if (local_pods->list[i].misses != MISSES_TO_WARN)
+			continue;
+		if (first == NULL)
 			first = &local_pods->list[i];
+		n++;
+	}
 	reason_set(warning, CAUSE_NONE);
 	if (first == NULL)
 		return;

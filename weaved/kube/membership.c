@@ -98,8 +98,8 @@ struct membership {
 	 * must now remove that peer from the cluster's list
 	 */
 	bool taken;
-	uint64_t
-	    orphans_due; /* when to list the orphans that were seen, or 0 */
+	/* when to list the orphans that were seen, or 0 */
+	uint64_t orphans_due;
 	uint64_t not_ready_delay; /* last delay of wait_not_ready(), or 0 */
 	bool node_deleted; /* a node has gone during this pass */
 	size_t peer_index; /* index in "peers" of the next peer to check */
@@ -109,6 +109,7 @@ struct membership {
 static void wait_until(struct membership *, uint64_t);
 static void retry_later(struct membership *, const char *, uint64_t);
 static void read_map(struct membership *);
+static void request_snapshot(struct membership *);
 static void put_map(struct membership *, enum membership_state, bool, uint64_t);
 static void handle_map(struct membership *, uint64_t);
 static bool is_gone(const struct membership *, const struct peers_entry *);
@@ -127,7 +128,8 @@ static bool is_left_to_other(const struct membership *, uint64_t);
 static void ask_node(struct membership *);
 static void handle_node_answer(
     struct membership *, const char *, size_t, uint64_t);
-static bool handle_refusal(struct membership *, unsigned, uint64_t);
+static void handle_refusal(
+    struct membership *, unsigned, const char *, uint64_t);
 
 struct membership *
 membership_new(struct nodes *nodes, uint64_t own_peer, const char *own_node,
@@ -174,14 +176,13 @@ retry_later(struct membership *membership, const char *error, uint64_t now)
 	if (membership->backoff > BACKOFF_MAX_MS)
 		membership->backoff = BACKOFF_MAX_MS;
 	half = (uint32_t)membership->backoff / 2;
-	from = now + half < membership->not_before ? membership->not_before
-						   : now + half;
+	from = MAX(now + half, membership->not_before);
 	wait_until(
 	    membership, from + membership->ops->random(membership->arg, half));
 	if (log_limit_pass(&membership->limit, now, &suppressed))
 		log_warn("cannot update the cluster's list of peers: %s; "
 			 "trying again in %u s",
-		    error, (unsigned)((membership->due - now + 999) / 1000));
+		    error, (unsigned)(howmany(membership->due - now, 1000)));
 }
 
 uint64_t
@@ -189,8 +190,8 @@ membership_tick(struct membership *membership, bool complete, uint64_t now)
 {
 	membership->nodes_complete = complete;
 	if (membership->state == MEMBERSHIP_IDLE && membership->due <= now) {
-		membership->snapshot_done = membership->takeover_deferred =
-		    false;
+		membership->snapshot_done = false;
+		membership->takeover_deferred = false;
 		membership->node_deleted = false;
 		membership->peer_index = 0;
 		read_map(membership);
@@ -218,6 +219,13 @@ read_map(struct membership *membership)
 {
 	membership->state = MEMBERSHIP_READING;
 	membership->ops->request(membership->arg, "GET", MAP, NULL);
+}
+
+static void
+request_snapshot(struct membership *membership)
+{
+	membership->state = MEMBERSHIP_SNAPSHOTTING;
+	membership->ops->peer_snapshot(membership->arg);
 }
 
 /*
@@ -296,11 +304,11 @@ handle_map(struct membership *membership, uint64_t now)
 		return;
 	}
 	if (must_add_self) {
-		put_map(membership, MEMBERSHIP_ADDING,
-		    peers_remove(peers, membership->own_peer) &&
-			peers_add(
-			    peers, membership->own_peer, membership->own_node),
-		    now);
+		const bool edited = peers_remove(peers, membership->own_peer) &&
+		    peers_add(
+			peers, membership->own_peer, membership->own_node);
+
+		put_map(membership, MEMBERSHIP_ADDING, edited, now);
 		return;
 	}
 	membership->cleared = false;
@@ -371,14 +379,14 @@ lists_all_nodes(const struct membership *membership)
 static void
 wait_not_ready(struct membership *membership, uint64_t now)
 {
-	membership->not_ready_delay = membership->not_ready_delay == 0
-	    ? NOT_READY_MS
-	    : MIN(2 * membership->not_ready_delay, PERIOD_MS);
-	wait_until(membership,
-	    now +
-		(membership->node_deleted || membership->takeover_deferred
-			? NOT_READY_MS
-			: membership->not_ready_delay));
+	const bool urgent =
+	    membership->node_deleted || membership->takeover_deferred;
+	uint64_t delay = NOT_READY_MS;
+
+	if (membership->not_ready_delay != 0)
+		delay = MIN(2 * membership->not_ready_delay, PERIOD_MS);
+	membership->not_ready_delay = delay;
+	wait_until(membership, now + (urgent ? NOT_READY_MS : delay));
 }
 
 static json_t *
@@ -400,10 +408,11 @@ is_outsider(const struct membership *membership, uint64_t peer)
 }
 
 /*
- * Records the unlisted owners that are reachable, and forgets the outsiders
- * that are listed. Returns true if it has changed our copy of the ConfigMap.
- * Those that own nothing any more are dropped only with such a change, so that
- * nodes whose rings differ do not undo each other's changes.
+ * Updates the annotation OUTSIDERS: adds the reachable owners of addresses that
+ * are not in the list of peers, and removes those that are. Returns true if our
+ * copy of the ConfigMap has changed. An outsider that no longer owns addresses
+ * is dropped only together with such a change, so that nodes whose rings differ
+ * do not undo each other's changes.
  */
 static bool
 update_outsiders(struct membership *membership)
@@ -480,8 +489,7 @@ reconcile(struct membership *membership, uint64_t now)
 	uint64_t orphan;
 
 	if (!membership->snapshot_done) {
-		membership->state = MEMBERSHIP_SNAPSHOTTING;
-		membership->ops->peer_snapshot(membership->arg);
+		request_snapshot(membership);
 		return;
 	}
 	if (update_outsiders(membership)) {
@@ -509,20 +517,20 @@ static void
 next_peer(struct membership *membership, uint64_t now)
 {
 	struct peers *peers = &membership->peers;
+	const bool nodes_are_reliable = membership->nodes_complete &&
+	    nodes_has(membership->nodes, membership->own_node);
 	struct peers_entry entry;
 
 	membership->taking = PEERNAME_UNKNOWN;
 	membership->taken = false;
-	for (; membership->nodes_complete &&
-	    nodes_has(membership->nodes, membership->own_node) &&
-	    membership->peer_index < peers_count(peers);
+	for (;
+	    nodes_are_reliable && membership->peer_index < peers_count(peers);
 	    membership->peer_index++) {
 		if (!peers_get(peers, membership->peer_index, &entry) ||
 		    !is_gone(membership, &entry))
 			continue;
 		if (!membership->snapshot_done) {
-			membership->state = MEMBERSHIP_SNAPSHOTTING;
-			membership->ops->peer_snapshot(membership->arg);
+			request_snapshot(membership);
 			return;
 		}
 		if (membership->ops->alive(membership->arg, entry.peer) ||
@@ -654,25 +662,26 @@ membership_abort(struct membership *membership, uint64_t now)
 		wait_until(membership, now + BACKOFF_MS);
 }
 
-/*
- * Handles a PUT that conflicts with another change, and a missing ConfigMap.
- * Returns false if the server refused the request for another reason.
- */
-static bool
-handle_refusal(struct membership *membership, unsigned status, uint64_t now)
+/* Handles a request that has failed. "error" is NULL without an answer. */
+static void
+handle_refusal(struct membership *membership, unsigned status,
+    const char *error, uint64_t now)
 {
-	if (status == HTTP_CONFLICT) /* another peer changed the ConfigMap */
+	const struct membership_ops *ops = membership->ops;
+
+	if (status == HTTP_CONFLICT) {
+		/* Another peer has changed the ConfigMap. */
 		wait_until(membership,
-		    now +
-			membership->ops->random(membership->arg, CONFLICT_MS));
-	else if (status == HTTP_NOT_FOUND &&
+		    now + ops->random(membership->arg, CONFLICT_MS));
+	} else if (status == HTTP_NOT_FOUND &&
 	    membership->state == MEMBERSHIP_READING) {
 		membership->state = MEMBERSHIP_CREATING;
-		membership->ops->request(
-		    membership->arg, "POST", MAPS, NEW_MAP);
-	} else
-		return false;
-	return true;
+		ops->request(membership->arg, "POST", MAPS, NEW_MAP);
+	} else {
+		retry_later(membership,
+		    error == NULL ? "no answer from the API server" : error,
+		    now);
+	}
 }
 
 void
@@ -690,11 +699,7 @@ membership_done(struct membership *membership, unsigned status,
 	if (state == MEMBERSHIP_IDLE)
 		return;
 	if (status != HTTP_OK && status != HTTP_CREATED) {
-		if (!handle_refusal(membership, status, now))
-			retry_later(membership,
-			    error == NULL ? "no answer from the API server"
-					  : error,
-			    now);
+		handle_refusal(membership, status, error, now);
 		return;
 	}
 	if (state == MEMBERSHIP_ASKING) {

@@ -101,19 +101,26 @@ static size_t node_addr_index(const struct node_info *, struct ipaddr);
 static void add_other_addresses(
     const json_t *, const char *, struct node_info *);
 static void node_families(const json_t *, struct node_info *);
-static bool node_foreign(const json_t *);
+static bool node_is_foreign(const json_t *);
+static bool blames_network_plugin(const char *);
 static void node_conditions(const json_t *, struct node_info *);
 static char *node_detail(const json_t *);
 static void node_forget(struct nodes *, struct node *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
 static enum tcp_probe node_tcp_probe(struct node *, const struct nodes_view *);
-static bool node_is_in_other_network(
-    struct node *, const struct node_info *, const struct nodes_view *);
+static bool node_is_in_other_network(const struct node *, enum tcp_probe,
+    const struct node_info *, const struct nodes_view *);
 static void store_begin(void *);
 static void store_end(void *);
 static enum watch_result store_put(void *, const json_t *);
 static bool store_remove(void *, const json_t *);
+static bool is_name_char(unsigned char);
+static bool same_dial_addrs(const struct node_info *, const struct node_info *);
+static bool same_properties(const struct node_info *, const struct node_info *);
+static bool is_dialled(const struct node *, size_t);
+static size_t append_dialled(
+    const struct nodes *, size_t, size_t, struct ipaddr *, size_t, size_t);
 
 const struct watch_kind nodes_watch = {
     .path = "/api/v1/nodes",
@@ -145,6 +152,12 @@ node_compare(const struct node *a, const struct node *b)
 	return strcmp(a->info.name, b->info.name);
 }
 
+static bool
+is_name_char(unsigned char c)
+{
+	return isascii(c) && (islower(c) || isdigit(c) || c == '-' || c == '.');
+}
+
 /* Kubernetes allows only names that are DNS subdomains. */
 bool
 node_name_valid(const char *name)
@@ -154,10 +167,7 @@ node_name_valid(const char *name)
 	if (len == 0 || len >= NODE_NAME_MAX)
 		return false;
 	for (size_t i = 0; i < len; i++)
-		if (!isascii((unsigned char)name[i]) ||
-		    (!islower((unsigned char)name[i]) &&
-			!isdigit((unsigned char)name[i]) && name[i] != '-' &&
-			name[i] != '.'))
+		if (!is_name_char((unsigned char)name[i]))
 			return false;
 	return true;
 }
@@ -280,9 +290,10 @@ add_other_addresses(
 	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
 	    i++) {
 		if (!entry_parse(json_array_get(list, i), type, &addr) ||
-		    node_addr_index(info, addr) != NODE_ADDRS_MAX ||
-		    (free_index = node_addr_index(info, (struct ipaddr){0})) ==
-			NODE_ADDRS_MAX)
+		    node_addr_index(info, addr) != NODE_ADDRS_MAX)
+			continue;
+		free_index = node_addr_index(info, (struct ipaddr){0});
+		if (free_index == NODE_ADDRS_MAX)
 			continue;
 		info->others[free_index - 1] = addr;
 		info->internal[free_index - 1] =
@@ -328,7 +339,7 @@ node_families(const json_t *object, struct node_info *info)
 		else
 			info->ipv6 = true;
 		if (ipnet_parse(text, &net))
-			info->cidrs[net.family == AF_INET6] = net;
+			info->cidrs[net.family == AF_INET6 ? 1 : 0] = net;
 	}
 	if (info->ipv4 || info->ipv6)
 		return;
@@ -340,7 +351,7 @@ node_families(const json_t *object, struct node_info *info)
 
 /* Returns true for nodes that cannot run weaved: Windows and virtual nodes. */
 static bool
-node_foreign(const json_t *labels)
+node_is_foreign(const json_t *labels)
 {
 	static const char *const virtual[][2] = {{"type", "virtual-kubelet"},
 	    {"eks.amazonaws.com/compute-type", "fargate"}};
@@ -354,6 +365,14 @@ node_foreign(const json_t *labels)
 	}
 	value = json_string_value(json_object_get(labels, "kubernetes.io/os"));
 	return value != NULL && strcmp(value, "linux") != 0;
+}
+
+static bool
+blames_network_plugin(const char *message)
+{
+	return message != NULL &&
+	    (strstr(message, "NetworkReady=false") != NULL ||
+		strstr(message, "cni plugin") != NULL);
 }
 
 /*
@@ -377,11 +396,11 @@ node_conditions(const json_t *status, struct node_info *info)
 		if (type == NULL || value == NULL ||
 		    strcmp(value, "False") != 0)
 			continue;
-		info->available |= strcmp(type, "NetworkUnavailable") == 0;
-		info->no_plugin |= strcmp(type, "Ready") == 0 &&
-		    message != NULL &&
-		    (strstr(message, "NetworkReady=false") != NULL ||
-			strstr(message, "cni plugin") != NULL);
+		if (strcmp(type, "NetworkUnavailable") == 0)
+			info->available = true;
+		if (strcmp(type, "Ready") == 0 &&
+		    blames_network_plugin(message))
+			info->no_plugin = true;
 	}
 }
 
@@ -428,7 +447,7 @@ node_parse(const json_t *object, struct node_info *info)
 	    sizeof(info->created));
 	node_families(object, info);
 	node_conditions(status, info);
-	info->foreign = node_foreign(json_object_get(meta, "labels"));
+	info->foreign = node_is_foreign(json_object_get(meta, "labels"));
 	return true;
 }
 
@@ -516,25 +535,35 @@ nodes_find(const struct nodes *nodes, const char *name)
 	return RB_FIND(node_tree, &tree, &key);
 }
 
+static bool
+same_dial_addrs(const struct node_info *a, const struct node_info *b)
+{
+	return ipaddr_equal(a->addr, b->addr) &&
+	    memcmp(a->others, b->others, sizeof(a->others)) == 0;
+}
+
+/* Compares the other fields whose change must be reported to the watcher. */
+static bool
+same_properties(const struct node_info *a, const struct node_info *b)
+{
+	return ipaddr_equal(a->addr6, b->addr6) && a->bridge == b->bridge &&
+	    memcmp(a->last, b->last, sizeof(a->last)) == 0 &&
+	    a->scope == b->scope && a->covers_first == b->covers_first &&
+	    strcmp(a->exempt, b->exempt) == 0 &&
+	    strcmp(a->host, b->host) == 0 && a->ipv4 == b->ipv4 &&
+	    a->ipv6 == b->ipv6 &&
+	    memcmp(a->cidrs, b->cidrs, sizeof(a->cidrs)) == 0 &&
+	    a->foreign == b->foreign && a->no_plugin == b->no_plugin &&
+	    a->available == b->available;
+}
+
 enum watch_result
 nodes_put(struct nodes *nodes, const struct node_info *info)
 {
 	struct node *node = nodes_find(nodes, info->name);
-	bool same_addrs = node != NULL &&
-	    ipaddr_equal(node->info.addr, info->addr) &&
-	    memcmp(node->info.others, info->others, sizeof(info->others)) == 0;
-	bool same = same_addrs && ipaddr_equal(node->info.addr6, info->addr6) &&
-	    node->info.bridge == info->bridge &&
-	    memcmp(node->info.last, info->last, sizeof(info->last)) == 0 &&
-	    node->info.scope == info->scope &&
-	    node->info.covers_first == info->covers_first &&
-	    strcmp(node->info.exempt, info->exempt) == 0 &&
-	    strcmp(node->info.host, info->host) == 0 &&
-	    node->info.ipv4 == info->ipv4 && node->info.ipv6 == info->ipv6 &&
-	    memcmp(node->info.cidrs, info->cidrs, sizeof(info->cidrs)) == 0 &&
-	    node->info.foreign == info->foreign &&
-	    node->info.no_plugin == info->no_plugin &&
-	    node->info.available == info->available;
+	const bool same_addrs =
+	    node != NULL && same_dial_addrs(&node->info, info);
+	const bool same = same_addrs && same_properties(&node->info, info);
 	const bool rolled_back =
 	    node != NULL && node->info.rolled_back && info->covers_first;
 
@@ -656,29 +685,51 @@ compare_addrs(const void *a, const void *b)
 	return memcmp(a, b, sizeof(struct ipaddr));
 }
 
-size_t
-nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
+static bool
+is_dialled(const struct node *node, size_t index)
+{
+	return (node->dialled & (1u << index)) != 0;
+}
+
+/*
+ * Appends to the n entries of "addrs" those dialled addresses of each node
+ * whose rank, counted from 0 within the node, is at least "from" and below
+ * "to". Returns the new number of entries, at most "max".
+ */
+static size_t
+append_dialled(const struct nodes *nodes, size_t from, size_t to,
+    struct ipaddr *addrs, size_t n, size_t max)
 {
 	struct node_tree tree = nodes->tree;
 	struct node *node;
-	size_t n = 0, kept = 0;
+
+	RB_FOREACH(node, node_tree, &tree) {
+		size_t rank = 0;
+
+		if (node->info.foreign ||
+		    strcmp(node->info.name, nodes->own) == 0)
+			continue;
+		for (size_t i = 0; i < NODE_ADDRS_MAX && n < max; i++) {
+			const struct ipaddr addr = node_addr(&node->info, i);
+
+			if (!is_dialled(node, i))
+				continue;
+			if (rank >= from && rank < to && ipaddr_is_set(addr))
+				addrs[n++] = addr;
+			rank++;
+		}
+	}
+	return n;
+}
+
+size_t
+nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
+{
+	size_t n, kept = 0;
 
 	/* List one address of each node before any further addresses. */
-	for (int pass = 0; pass < 2; pass++)
-		RB_FOREACH(node, node_tree, &tree) {
-			/* x & (x - 1) clears the lowest bit that is set. */
-			unsigned further = node->dialled & (node->dialled - 1);
-			unsigned lowest = node->dialled & ~further;
-			unsigned bits = pass == 0 ? lowest : further;
-
-			if (node->info.foreign ||
-			    strcmp(node->info.name, nodes->own) == 0)
-				continue;
-			for (size_t i = 0; bits >> i != 0 && n < max; i++)
-				if ((bits >> i & 1) != 0 &&
-				    ipaddr_is_set(node_addr(&node->info, i)))
-					addrs[n++] = node_addr(&node->info, i);
-		}
+	n = append_dialled(nodes, 0, 1, addrs, 0, max);
+	n = append_dialled(nodes, 1, NODE_ADDRS_MAX, addrs, n, max);
 	qsort(addrs, n, sizeof(*addrs), compare_addrs);
 	for (size_t i = 0; i < n; i++)
 		if (kept == 0 || !ipaddr_equal(addrs[kept - 1], addrs[i]))
@@ -746,11 +797,9 @@ node_tcp_probe(struct node *node, const struct nodes_view *view)
  * suggest a shared network.
  */
 static bool
-node_is_in_other_network(struct node *node, const struct node_info *own,
-    const struct nodes_view *view)
+node_is_in_other_network(const struct node *node, enum tcp_probe result,
+    const struct node_info *own, const struct nodes_view *view)
 {
-	enum tcp_probe result = node_tcp_probe(node, view);
-
 	if (view->now >= node->failing_since + FIRST_TIMEOUT_MS)
 		return true;
 	if (node->same_network ||
@@ -780,11 +829,14 @@ node_choose(struct node *node, const struct node_info *own,
 			node->dialled = DIAL_FIRST;
 	} else if (node->dialled != DIAL_ALL) {
 		/* rule 5 */
-		const bool elsewhere =
-		    view->stuck(view->arg, node->info.addr) &&
-		    node_is_in_other_network(node, own, view);
+		node->dialled |= DIAL_FIRST;
+		if (view->stuck(view->arg, node->info.addr)) {
+			const enum tcp_probe result =
+			    node_tcp_probe(node, view);
 
-		node->dialled |= elsewhere ? DIAL_ALL : DIAL_FIRST;
+			if (node_is_in_other_network(node, result, own, view))
+				node->dialled = DIAL_ALL;
+		}
 	}
 }
 
@@ -827,9 +879,10 @@ store_put(void *nodes, const json_t *object)
 	struct node *node;
 	char *detail;
 
-	if (!node_parse(object, &info) ||
-	    (result = nodes_put(nodes, &info)) == WATCH_LEFT_OUT ||
-	    (detail = node_detail(object)) == NULL)
+	if (!node_parse(object, &info))
+		return WATCH_LEFT_OUT;
+	result = nodes_put(nodes, &info);
+	if (result == WATCH_LEFT_OUT || (detail = node_detail(object)) == NULL)
 		return WATCH_LEFT_OUT;
 	node = nodes_find(nodes, info.name);
 	if (node->detail == NULL || strcmp(node->detail, detail) != 0)

@@ -41,6 +41,7 @@ static void add_scope(char[ANNOTATIONS_MAX]);
 static bool write_is_due(void);
 static void patch_data(void *, const void *, size_t);
 static void patch_done(void *, unsigned, unsigned, const char *);
+static void add_due_annotations(char[ANNOTATIONS_MAX]);
 
 static const struct api_ops patch_ops = {patch_data, patch_done};
 
@@ -164,6 +165,22 @@ add_scope(char list[ANNOTATIONS_MAX])
 	    list, NODE_EXEMPT_ANNOTATION, exempt[0] == '\0' ? NULL : exempt);
 }
 
+static void
+add_due_annotations(char list[ANNOTATIONS_MAX])
+{
+	char addr[IPV4_STRLEN];
+
+	if (bridge_is_due())
+		add_annotation(list, NODE_BRIDGE_ANNOTATION,
+		    own_node.bridge == 0 ? ""
+					 : ipv4_format(own_node.bridge, addr));
+	if (identity_is_due())
+		add_annotation(
+		    list, NODE_HOST_ANNOTATION, host_ranges_identity());
+	if (scope_is_due())
+		add_scope(list);
+}
+
 /*
  * Reports to the API server that this node has a network. The reason and the
  * message are the same as Weave Net's, because other programs may search for
@@ -174,21 +191,13 @@ own_node_write(uint64_t now)
 {
 	char body[ANNOTATIONS_MAX + 384], path[NODE_NAME_MAX + 64],
 	    error[API_ERROR_MAX];
-	char at[TEXT_TIME_MAX], addr[IPV4_STRLEN];
+	char at[TEXT_TIME_MAX];
 	char list[ANNOTATIONS_MAX] = "", metadata[ANNOTATIONS_MAX + 32] = "";
 
 	text_time_utc(time(NULL), at);
 	snprintf(path, sizeof(path), "/api/v1/nodes/%s/status", own_node.name);
 	own_node.annotating = bridge_is_needed() ? own_node.bridge : 0;
-	if (bridge_is_due())
-		add_annotation(list, NODE_BRIDGE_ANNOTATION,
-		    own_node.bridge == 0 ? ""
-					 : ipv4_format(own_node.bridge, addr));
-	if (identity_is_due())
-		add_annotation(
-		    list, NODE_HOST_ANNOTATION, host_ranges_identity());
-	if (scope_is_due())
-		add_scope(list);
+	add_due_annotations(list);
 	if (list[0] != '\0')
 		snprintf(metadata, sizeof(metadata),
 		    "\"metadata\":{\"annotations\":{%s}},", list);

@@ -11,7 +11,10 @@
 static json_t *annotations(const struct peers *);
 static void new_owner_key(uint64_t, char[KEY_MAX]);
 static bool entry_is(const json_t *, uint64_t);
+static void remove_entries(struct peers *, uint64_t);
 static bool store(struct peers *);
+static json_t *parse_list(const char *);
+static bool names_new_owner(const char *, const json_t *, const char *);
 
 static json_t *
 annotations(const struct peers *peers)
@@ -31,6 +34,22 @@ new_owner_key(uint64_t peer, char key[KEY_MAX])
 			*c = '_';
 }
 
+/* Returns the list in this annotation, or NULL if the text is malformed. */
+static json_t *
+parse_list(const char *text)
+{
+	json_t *record = json_loads(text, 0, NULL);
+	json_t *list = json_object_get(record, "Peers");
+	json_t *result = NULL;
+
+	if (json_is_array(list) && json_array_size(list) <= PEERS_MAX)
+		result = json_incref(list);
+	else if (json_is_object(record) && (list == NULL || json_is_null(list)))
+		result = json_array();
+	json_decref(record);
+	return result;
+}
+
 /*
  * Returns false if the list cannot be parsed. The caller must then not
  * overwrite the list, because other nodes use it, too.
@@ -39,7 +58,7 @@ bool
 peers_parse(struct peers *peers, const char *data, size_t len)
 {
 	const char *text;
-	json_t *meta, *record = NULL, *list = NULL;
+	json_t *meta;
 
 	peers_clear(peers);
 	peers->map = json_loadb(data, len, JSON_ALLOW_NUL, NULL);
@@ -50,22 +69,10 @@ peers_parse(struct peers *peers, const char *data, size_t len)
 	    json_object_set_new(meta, "annotations", json_object()) == -1)
 		goto bad;
 	text = json_string_value(json_object_get(annotations(peers), LIST_KEY));
-	if (text != NULL) {
-		record = json_loads(text, 0, NULL);
-		list = json_object_get(record, "Peers");
-		if (!json_is_object(record) ||
-		    (list != NULL && !json_is_array(list) &&
-			!json_is_null(list)) ||
-		    json_array_size(list) > PEERS_MAX)
-			goto bad;
-	}
-	peers->list = json_is_array(list) ? json_incref(list) : json_array();
-	json_decref(record);
+	peers->list = text == NULL ? json_array() : parse_list(text);
 	if (peers->list != NULL)
 		return true;
-	record = NULL;
 bad:
-	json_decref(record);
 	peers_clear(peers);
 	return false;
 }
@@ -179,6 +186,14 @@ peers_new_owner(const struct peers *peers, uint64_t peer, uint64_t *new_owner)
 	return true;
 }
 
+static void
+remove_entries(struct peers *peers, uint64_t peer)
+{
+	for (size_t i = json_array_size(peers->list); i-- > 0;)
+		if (entry_is(json_array_get(peers->list, i), peer))
+			json_array_remove(peers->list, i);
+}
+
 /* Writes the list of peers back to its annotation in the ConfigMap. */
 static bool
 store(struct peers *peers)
@@ -204,9 +219,7 @@ peers_add(struct peers *peers, uint64_t peer, const char *node)
 {
 	char name[PEERNAME_STRLEN];
 
-	for (size_t i = json_array_size(peers->list); i-- > 0;)
-		if (entry_is(json_array_get(peers->list, i), peer))
-			json_array_remove(peers->list, i);
+	remove_entries(peers, peer);
 	return json_array_append_new(peers->list,
 		   json_pack("{s:s, s:s}", "PeerName",
 		       peername_format(peer, name), "NodeName", node)) == 0 &&
@@ -223,6 +236,15 @@ peers_set_new_owner(struct peers *peers, uint64_t peer, uint64_t new_owner)
 		   json_string(peername_format(new_owner, name))) == 0;
 }
 
+/* Returns true for an annotation by which this peer takes over ranges. */
+static bool
+names_new_owner(const char *key, const json_t *value, const char *peer)
+{
+	return strncmp(key, PREFIX, strlen(PREFIX)) == 0 &&
+	    json_is_string(value) &&
+	    strcmp(json_string_value(value), peer) == 0;
+}
+
 bool
 peers_remove(struct peers *peers, uint64_t peer)
 {
@@ -234,14 +256,12 @@ peers_remove(struct peers *peers, uint64_t peer)
 	new_owner_key(peer, key);
 	json_object_del(object, key);
 	peername_format(peer, name);
-	json_object_foreach_safe(object, next, annotation,
-	    value) if (strncmp(annotation, PREFIX, sizeof(PREFIX) - 1) == 0 &&
-	    json_is_string(value) &&
-	    strcmp(json_string_value(value), name) == 0)
-	    json_object_del(object, annotation);
-	for (size_t i = json_array_size(peers->list); i-- > 0;)
-		if (entry_is(json_array_get(peers->list, i), peer))
-			json_array_remove(peers->list, i);
+	json_object_foreach_safe(object, next, annotation, value)
+	{
+		if (names_new_owner(annotation, value, name))
+			json_object_del(object, annotation);
+	}
+	remove_entries(peers, peer);
 	return store(peers);
 }
 

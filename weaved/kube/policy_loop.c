@@ -106,8 +106,11 @@ static void learner_ended(void *, enum pipe_end);
 static void update_names_problem(void);
 static void warn_of_limits(struct finding_slot *);
 static void netcfg_gone(enum pipe_end);
+static void handle_netcfg_state(const struct policy_state *);
 static void netcfg_answer(uint32_t, const void *);
 static void netcfg_drained(void);
+static bool service_has_room(void);
+static bool is_filtering(uint32_t);
 
 static const struct enforcer_ops enforcer_ops = {
     .watch = list_watch,
@@ -239,6 +242,25 @@ netcfg_gone(enum pipe_end end)
 }
 
 static void
+handle_netcfg_state(const struct policy_state *state)
+{
+	/* If more packets were blocked, ask immediately which ones. */
+	if (state->blocked != policies.netcfg.blocked)
+		policies.poll_at = 0;
+	policies.netcfg = *state;
+	update_names_problem();
+	if (policies.netcfg.tiered)
+		enforcer_expect_tiers(policies.enforcer);
+	/* netcfg sends its first state after it has reported all ports. */
+	if (!policies.connected) {
+		enforcer_connected(policies.enforcer, proc_now());
+		recorder_connected(true);
+	}
+	policies.connected = true;
+	denied_ask();
+}
+
+static void
 netcfg_answer(uint32_t type, const void *data)
 {
 	if (type == POLICY_NODES_READY || type == POLICY_NODES_FAILED)
@@ -249,24 +271,9 @@ netcfg_answer(uint32_t type, const void *data)
 		enforcer_result(policies.enforcer, data, proc_now());
 	else if (type == POLICY_PORT)
 		enforcer_port(policies.enforcer, data, proc_now());
-	else if (type == POLICY_STATE) {
-		const struct policy_state *state = data;
-
-		/* More packets were blocked, so ask now which ones. */
-		if (state->blocked != policies.netcfg.blocked)
-			policies.poll_at = 0;
-		policies.netcfg = *state;
-		update_names_problem();
-		if (policies.netcfg.tiered)
-			enforcer_expect_tiers(policies.enforcer);
-		/* The first state follows the last of the ports. */
-		if (!policies.connected) {
-			enforcer_connected(policies.enforcer, proc_now());
-			recorder_connected(true);
-		}
-		policies.connected = true;
-		denied_ask();
-	} else if (type == POLICY_DENIED) {
+	else if (type == POLICY_STATE)
+		handle_netcfg_state(data);
+	else if (type == POLICY_DENIED) {
 		denied_row(data);
 		return;
 	} else if (type == POLICY_DENIED_END)
@@ -323,13 +330,26 @@ service_row(void *arg, uint32_t type, const void *row, size_t len)
 	pipe_row(policies.service, *id, type, row, len);
 }
 
+static bool
+service_has_room(void)
+{
+	return policies.service != NULL &&
+	    pipe_pending(policies.service) < SERVICE_PENDING_MAX;
+}
+
 /* Like service_row(), but cuts a list that would overflow the pipe. */
 static void
 list_row(void *arg, uint32_t type, const void *row, size_t len)
 {
-	if (policies.service != NULL &&
-	    pipe_pending(policies.service) < SERVICE_PENDING_MAX)
+	if (service_has_room())
 		service_row(arg, type, row, len);
+}
+
+static bool
+is_filtering(uint32_t state)
+{
+	return state == CTL_NETPOL_ENFORCED || state == CTL_NETPOL_INCOMPLETE ||
+	    state == CTL_NETPOL_NO_ROOM;
 }
 
 static void
@@ -343,7 +363,6 @@ handle_status(void *arg, struct imsg *imsg)
 	    .restored = netcfg->restored,
 	    .blocked = netcfg->blocked,
 	}};
-	uint32_t *state = &status.policies.state;
 
 	policies_reconcile();
 	if (policies.enforcer != NULL)
@@ -354,10 +373,8 @@ handle_status(void *arg, struct imsg *imsg)
 	refusals_get_counters(status.refused);
 	encryption_scope_describe(&status.scope);
 	finding_each(send_finding, NULL);
-	if ((*state == CTL_NETPOL_ENFORCED || *state == CTL_NETPOL_INCOMPLETE ||
-		*state == CTL_NETPOL_NO_ROOM) &&
-	    netcfg->bypassed)
-		*state = CTL_NETPOL_BYPASSED;
+	if (netcfg->bypassed && is_filtering(status.policies.state))
+		status.policies.state = CTL_NETPOL_BYPASSED;
 	pipe_send(
 	    policies.service, IMSG_POLICIES, 0, -1, &status, sizeof(status));
 }
@@ -402,8 +419,7 @@ pod_bound(void *arg, uint32_t id, bool done)
 static void
 pod_announce(void *arg, const struct pod_address *pod)
 {
-	if (policies.service != NULL &&
-	    pipe_pending(policies.service) < SERVICE_PENDING_MAX)
+	if (service_has_room())
 		pipe_send(policies.service, IMSG_POD_ADDRESS, 0, -1, pod,
 		    sizeof(*pod));
 }
@@ -442,11 +458,12 @@ handle_denied(void *arg, struct imsg *imsg)
 {
 	struct request_ids *waiting = &policies.waiting;
 
-	if (!policies.connected || policies.enforcer == NULL ||
-	    waiting->n == REQUESTS_MAX) {
-		service_end(imsg->hdr.id,
-		    policies.enforcer == NULL ? REASON(NO_KUBE)
-					      : REASON(POLICIES_READING));
+	if (policies.enforcer == NULL) {
+		service_end(imsg->hdr.id, REASON(NO_KUBE));
+		return;
+	}
+	if (!policies.connected || waiting->n == REQUESTS_MAX) {
+		service_end(imsg->hdr.id, REASON(POLICIES_READING));
 		return;
 	}
 	waiting->ids[waiting->n++] = imsg->hdr.id;
@@ -592,12 +609,12 @@ update_names_problem(void)
 		snprintf(problem, size,
 		    "pods ask the name server %s, which is not in policy-dns",
 		    ipaddr_format(policies.netcfg.other_server, server));
-	else
+	else if (policies.netcfg.no_names)
 		strlcpy(problem,
-		    policies.netcfg.no_names
-			? "the kernel cannot enforce them; see weavectl status"
-			: "",
+		    "the kernel cannot enforce them; see weavectl status",
 		    size);
+	else
+		problem[0] = '\0';
 }
 
 static void

@@ -7,6 +7,7 @@
 static size_t index_of(const struct ipaddr *, size_t, struct ipaddr);
 static bool *find_stuck(struct sync_targets *, struct ipaddr);
 static bool is_stuck(void *, struct ipaddr);
+static bool contains(const struct ipaddr *, size_t, struct ipaddr);
 
 /*
  * Returns the index of addr in a sorted array, or the index where it belongs.
@@ -25,6 +26,14 @@ index_of(const struct ipaddr *list, size_t n, struct ipaddr addr)
 			n = middle;
 	}
 	return low;
+}
+
+static bool
+contains(const struct ipaddr *list, size_t n, struct ipaddr addr)
+{
+	const size_t at = index_of(list, n, addr);
+
+	return at < n && ipaddr_equal(list[at], addr);
 }
 
 void
@@ -110,21 +119,16 @@ sync_targets_next(
 {
 	const struct ipaddr *applied = sync_targets->applied,
 			    *wanted = sync_targets->wanted;
-	size_t at;
 
 	for (size_t i = 0; i < sync_targets->napplied; i++) {
-		at = index_of(wanted, sync_targets->nwanted, applied[i]);
-		if (at < sync_targets->nwanted &&
-		    ipaddr_equal(wanted[at], applied[i]))
+		if (contains(wanted, sync_targets->nwanted, applied[i]))
 			continue;
 		*addr = applied[i];
 		*add = false;
 		return true;
 	}
 	for (size_t i = 0; i < sync_targets->nwanted; i++) {
-		at = index_of(applied, sync_targets->napplied, wanted[i]);
-		if (at < sync_targets->napplied &&
-		    ipaddr_equal(applied[at], wanted[i]))
+		if (contains(applied, sync_targets->napplied, wanted[i]))
 			continue;
 		*addr = wanted[i];
 		*add = true;
