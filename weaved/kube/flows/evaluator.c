@@ -91,6 +91,8 @@ static void collect_pods(const struct evaluator *, struct stand_in *);
 static json_t *name_decider(const struct side *);
 static void add_deciders(const struct connection *, bool, json_t *);
 static void add_reasons(const struct connection *, json_t *);
+static bool admin_egress_changes(
+    const struct evaluator *, const struct sample *);
 static void try_sample(
     const struct evaluator *, const struct sample *, struct tally *);
 static uint32_t next_port(const struct evaluator *, const struct sample *);
@@ -539,6 +541,30 @@ evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
 	return passes ? PASSES : REFUSED;
 }
 
+/* Returns true if the dry run changes the client's rules in the tier Admin. */
+static bool
+admin_egress_changes(
+    const struct evaluator *evaluator, const struct sample *sample)
+{
+	const struct cluster *cluster = evaluator->flows->cluster;
+	struct tier_walk before, after;
+	const struct intern *rule;
+	struct pod current, tried;
+
+	sample_conn_end(cluster, sample, EGRESS, CURRENT, &current);
+	sample_conn_end(cluster, sample, EGRESS, DRY_RUN, &tried);
+	before =
+	    (struct tier_walk){current.namespace->cluster, &current, EGRESS};
+	after = (struct tier_walk){tried.namespace->cluster, &tried, EGRESS};
+	/* Equal rules are interned, so they have the same address. */
+	do {
+		rule = tiers_next(&before);
+		if (rule != tiers_next(&after))
+			return true;
+	} while (rule != NULL);
+	return false;
+}
+
 static void
 try_sample(const struct evaluator *evaluator, const struct sample *sample,
     struct tally *tally)
@@ -557,7 +583,7 @@ try_sample(const struct evaluator *evaluator, const struct sample *sample,
 		tally->broken++;
 	/* No NetworkPolicy can refuse what the tier Admin accepts. */
 	if (after == BY_NAME &&
-	    (before == PASSES || evaluator->dry_run->has_tiers))
+	    (before == PASSES || admin_egress_changes(evaluator, sample)))
 		tally->by_name++;
 }
 

@@ -739,6 +739,14 @@ TEST(appended_records_load_as_the_whole_one)
 	end();
 }
 
+#define EGRESS_OF(app)                                               \
+	TIERED("new",                                                \
+	    "'spec': {'tier': 'Admin', 'priority': 0, "              \
+	    "'subject': {'pods': {'namespaceSelector': {}, "         \
+	    "'podSelector': {'matchLabels': {'app': '" app "'}}}}, " \
+	    "'egress': [{'action': 'Deny', "                         \
+	    "'to': [{'networks': ['192.0.2.0/24']}]}]}")
+
 TEST(flow_that_only_a_name_could_allow_is_not_called_allowed)
 {
 	begin();
@@ -750,6 +758,9 @@ TEST(flow_that_only_a_name_could_allow_is_not_called_allowed)
 		"{'action': 'Accept', 'to': [{'domainNames': ['a.test']}]}, "
 		"{'action': 'Deny', 'to': [{'networks': ['0.0.0.0/0']}]}]}}"));
 	ATF_CHECK_EQ(1, count(NULL, "'Allowed':false,'DependsOnNames':true"));
+	/* Only a policy for the client leaves a trial in doubt. */
+	ATF_CHECK_STREQ("harmless", verdict(EGRESS_OF("other")));
+	ATF_CHECK_STREQ("cannot tell", verdict(EGRESS_OF("web")));
 	end();
 }
 
