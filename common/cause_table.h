@@ -855,8 +855,8 @@ FINDING(506, SERVICES_INSIDE, WARNING, BY_PARENT, NONE,
     "10.42.0.0/16)")
 FINDING(507, NO_PLUGIN, WARNING, BY_KUBE, NONE,
     "this node is not Ready, because the kubelet finds no network plugin",
-    "see the log of the container weave-cni, and check that it writes to the "
-    "directories that the container runtime reads")
+    "check that the container weave-cni writes to the directories that the "
+    "container runtime reads; a new pod of weaved restores deleted files")
 /* %s: PODS */
 FINDING(508, PODS_ELSEWHERE, WARNING, BY_KUBE, NONE,
     "pods are not on weaved's network, so they are neither encrypted nor "

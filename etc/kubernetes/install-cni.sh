@@ -8,7 +8,9 @@
 #
 #   install-cni [stay]
 #
-# With "stay", it looks at the configuration again whenever that has changed.
+# With "stay", it looks at the configuration again whenever that has changed, and
+# restores a deleted plugin. A deleted configuration may make way for another
+# network, so it stays away.
 #
 # The kubelet reports its node as Ready as soon as there is a configuration. So
 # with WAIT_FOR_BRIDGE, the configuration appears only when that bridge has an
@@ -217,7 +219,9 @@ if [ "${1:-}" = stay ]; then
 		wait $!
 		is_active || continue
 		now=$(term)
-		[ "$now" = "$placed" ] || ! place_ours || placed=$now
+		if [ "$now" != "$placed" ] || [ ! -s "$bin/weave-net" ]; then
+			! place_ours || placed=$now
+		fi
 		now=$(fingerprint)
 		[ "$now" = "$seen" ] || [ ! -s "$ours" ] || fit_chain || :
 		seen=$now

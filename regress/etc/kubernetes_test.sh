@@ -193,6 +193,9 @@ install_cni_keeps_other_plugins_body() {
 	rm host/opt/cni/bin/weave-ipam
 	sh "$install" stay &
 	until [ -e host/opt/cni/bin/weave-ipam ]; do :; done
+	# It puts a deleted plugin back.
+	rm host/opt/cni/bin/weave-net
+	atf_check timeout 60 sh -c 'until [ -s host/opt/cni/bin/weave-net ]; do sleep 0.1; done'
 	atf_check kill -0 $!
 	kill $!
 	wait $! || atf_fail "ended with $?"
