@@ -55,6 +55,8 @@ static void report_no_route(const char *, struct ipaddr, int,
     const struct trace *, struct doctor_check *);
 static void try_large_pings(
     const struct trace *, int, struct doctor_pings *, struct doctor_check *);
+static void check_group_route(
+    const struct trace *, const struct trace *, struct doctor_check *);
 static void walk_from_client(
     struct trace *, struct trace *, int, struct doctor_checks *);
 
@@ -491,6 +493,24 @@ walk_from_host(struct call *call, struct trace *client, struct trace *server,
 	trace_walk(server, NULL, checks);
 }
 
+/* Corrects "check" if the client's route to the group misses the bridge. */
+static void
+check_group_route(const struct trace *client, const struct trace *group,
+    struct doctor_check *check)
+{
+	struct netlink_route route;
+
+	if (netlink_lookup(group->client_netlink, group->at.addr, &route) ==
+		-1 ||
+	    route.index == client->pod.port.peer)
+		return;
+	doctor_set_result(check, DOCTOR_PROBLEM,
+	    "the pod sends to %s by another interface, outside the mesh",
+	    group->address);
+	doctor_advise(check,
+	    "add a route for the group, or let the program name its interface");
+}
+
 /*
  * Probes from the client's namespace, which the caller has entered, and returns
  * to "host_ns". Then adds lines in this order: the client's steps, the server's
@@ -515,6 +535,8 @@ walk_from_client(struct trace *client, struct trace *server, int host_ns,
 	    binds ? client->at.addr : (struct ipaddr){0}, host_ns, server,
 	    &result);
 	netlink_leave(host_ns);
+	if (group)
+		check_group_route(client, server, &result);
 	/* The steps make their own probes, from this host. */
 	server->probe = (struct doctor_probe){0};
 	trace_walk(client, &result, checks);

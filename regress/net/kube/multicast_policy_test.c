@@ -1,5 +1,6 @@
 /* Multicast beside network policies. */
 #include <string.h>
+#include <unistd.h>
 
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/tenants.h"
@@ -99,6 +100,24 @@ TEST(doctor_names_the_policy_that_refuses_a_listener)
 	tenants_deny(api, "camera", "Admin");
 	NET_WAIT(says(node, "doctor 10.32.0.1 " GROUP,
 	    "tv/camera is the sender, but the policy camera"));
+}
+
+TEST(doctor_notices_a_group_route_by_another_interface)
+{
+	static const char doctor[] = "doctor 10.32.0.1 " GROUP;
+
+	begin();
+	/* Doctor finds a container's namespace by its processes. */
+	if (net_fork() == 0) {
+		net_enter(camera->ns);
+		pause();
+	}
+	NET_WAIT(says(node, doctor, "has a route to " GROUP));
+	net_run(camera->ns,
+	    "ip link add other up type veth && ip route add " GROUP
+	    " dev other");
+	ATF_CHECK_MSG(
+	    says(node, doctor, "by another interface"), "%s", printed);
 }
 
 TEST(doctor_refers_to_the_host_of_a_listener)
