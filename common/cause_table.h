@@ -1221,6 +1221,10 @@ FINDING(692, STATE_STALLED, WARNING, BY_PARENT, NONE,
 FINDING(693, LOG_STALLED, WARNING, BY_PARENT, NONE,
     "nothing reads weaved's log, so its lines are dropped",
     "check journald, syslog or the container runtime")
+/* %s: SETTING | ADDRESS */
+FINDING(694, HTTP_ADDRESS, WARNING, BY_PARENT, NONE,
+    "nobody can read %s by HTTP, because this host lacks the address %s",
+    "change that setting, and run weavectl config reload")
 
 /* Egress by DNS name, and the log of refusals. */
 /* %s: ADDRESS */

@@ -183,13 +183,11 @@ descriptors_bind(int fd, struct endpoint at)
 static int
 descriptors_open_tcp(struct endpoint at, char *error)
 {
-	int fd, on = 1, tries = 0;
+	int fd, on = 1;
 
 	/* descriptors_bind() waits only for IPv6 addresses. */
-	while (ipaddr_is_ipv4(at.addr) &&
-	    descriptors_address_is_missing(at.addr) &&
-	    descriptors_wait_retry(&tries, ADDRESS_TRIES))
-		;
+	if (ipaddr_is_ipv4(at.addr))
+		descriptors_await_address(at.addr);
 	fd = descriptors_socket(at, SOCK_STREAM);
 	if (fd == -1)
 		return descriptors_fail(error, "TCP", "socket");
@@ -214,8 +212,8 @@ descriptors_open_tcp(struct endpoint at, char *error)
 }
 
 int
-descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
-    char error[CONF_ERROR_MAX])
+descriptors_open_http(struct endpoint endpoint, int shared, bool freebind,
+    const char *key, char error[CONF_ERROR_MAX])
 {
 	char address[ENDPOINT_STRLEN];
 	int fd, on = 1, off = 0;
@@ -225,6 +223,7 @@ descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
 		return descriptors_fail(error, key, "socket");
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &shared, sizeof(shared));
+	descriptors_set_option(fd, IPPROTO_IP, IP_FREEBIND, freebind);
 	if (descriptors_bind(fd, endpoint) == -1 ||
 	    listen(fd, LISTEN_BACKLOG) == -1) {
 		descriptors_fail(
@@ -297,12 +296,26 @@ descriptors_address_is_missing(struct ipaddr addr)
 {
 	const struct endpoint at = {addr, 0};
 	int fd = descriptors_socket(at, SOCK_DGRAM);
-	bool missing = fd != -1 && descriptors_bind(fd, at) == -1 &&
-	    errno == EADDRNOTAVAIL;
+	union sockaddr_ip name;
+	const socklen_t len = sockaddr_put(at, &name);
+	bool missing;
 
-	if (fd != -1)
-		close(fd);
+	if (fd == -1)
+		return false;
+	missing = bind(fd, &name.sa, len) == -1 && errno == EADDRNOTAVAIL;
+	close(fd);
 	return missing;
+}
+
+bool
+descriptors_await_address(struct ipaddr addr)
+{
+	int tries = 0;
+
+	while (descriptors_address_is_missing(addr))
+		if (!descriptors_wait_retry(&tries, ADDRESS_TRIES))
+			return false;
+	return true;
 }
 
 /*

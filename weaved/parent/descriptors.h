@@ -49,6 +49,8 @@ void descriptors_open_dns(struct descriptors *fds, struct endpoint at);
 int descriptors_open_loopback(void);
 /* Returns true if no interface of this host has the address. */
 bool descriptors_address_is_missing(struct ipaddr addr);
+/* Waits a few seconds for it. Returns false if it is still missing. */
+bool descriptors_await_address(struct ipaddr addr);
 /* Makes the TAP device. netcfg sets it up. */
 int descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX]);
@@ -74,8 +76,8 @@ int descriptors_open_unix(const char *path, uint32_t gid, const char *key,
  * for the address. "shared" is the new socket's value of SO_REUSEPORT. It must
  * be 1 if another socket of ours still listens on this port.
  */
-int descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
-    char error[CONF_ERROR_MAX]);
+int descriptors_open_http(struct endpoint endpoint, int shared, bool freebind,
+    const char *key, char error[CONF_ERROR_MAX]);
 /* Makes the directory EMPTY_ROOT and the one above it. */
 int descriptors_make_root(char error[CONF_ERROR_MAX]);
 

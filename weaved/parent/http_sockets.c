@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/finding.h"
 #include "common/log.h"
 #include "weaved/parent/http_sockets.h"
 #include "weaved/parent/parent_internal.h"
@@ -72,7 +73,8 @@ http_share_port(uint16_t port, int on)
 }
 
 bool
-http_sockets_prepare(const struct conf *conf, char error[CONF_ERROR_MAX])
+http_sockets_prepare(
+    const struct conf *conf, bool starting, char error[CONF_ERROR_MAX])
 {
 	const struct endpoint wanted[HTTP_ENDPOINTS] = {
 	    [HTTP_METRICS] = conf->set.metrics,
@@ -87,8 +89,8 @@ http_sockets_prepare(const struct conf *conf, char error[CONF_ERROR_MAX])
 		if ((http.next[i].fd = http_find(wanted[i])) != -1)
 			continue;
 		shared = http_share_port(wanted[i].port, 1);
-		http.next[i].fd =
-		    descriptors_open_http(wanted[i], shared, keys[i], error);
+		http.next[i].fd = descriptors_open_http(
+		    wanted[i], shared, starting, keys[i], error);
 		http_share_port(wanted[i].port, 0);
 		if (http.next[i].fd == -1) {
 			http_discard(i);
@@ -128,6 +130,25 @@ http_sockets_commit(void)
 	}
 	memcpy(http.now, http.next, sizeof(http.now));
 	return changed;
+}
+
+void
+http_sockets_warn(void)
+{
+	static struct finding_slot slot;
+	char text[IPADDR_STRLEN];
+	struct reason warning;
+
+	for (size_t i = 0; i < HTTP_ENDPOINTS; i++) {
+		const struct endpoint at = http.now[i].address;
+
+		if (at.port == 0 || !descriptors_address_is_missing(at.addr))
+			continue;
+		reason_set_detail(&warning, CAUSE_HTTP_ADDRESS, "%s\t%s",
+		    keys[i], ipaddr_format(at.addr, text));
+		finding_add(&slot, &warning);
+	}
+	finding_commit(&slot);
 }
 
 bool

@@ -10,9 +10,11 @@
 
 /*
  * Opens the sockets of a new configuration that are not open yet. Returns false
- * with the reason in error; in that case, nothing has changed.
+ * with the reason in error; in that case, nothing has changed. If the daemon is
+ * starting, a missing address is no error, because pods do not depend on it.
  */
-bool http_sockets_prepare(const struct conf *conf, char error[CONF_ERROR_MAX]);
+bool http_sockets_prepare(
+    const struct conf *conf, bool starting, char error[CONF_ERROR_MAX]);
 /*
  * Closes the sockets that http_sockets_prepare() opened, but not those that
  * were open before.
@@ -24,6 +26,8 @@ void http_sockets_abandon(void);
  * has changed.
  */
 bool http_sockets_commit(void);
+/* Sets or clears the warning that the host lacks the address of a socket. */
+void http_sockets_warn(void);
 /*
  * Returns true if the http process is needed, because it has a socket to serve.
  */

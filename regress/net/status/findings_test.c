@@ -917,6 +917,8 @@ static const enum cause exempt[] = {
     CAUSE_PEER_FLAPS, CAUSE_HEALTH_PORT, CAUSE_DNS_UPSTREAM,
     CAUSE_HEALTH_TARGET_UNUSED, CAUSE_INPUT_DROPS, CAUSE_RANGE_DIVERTED,
     CAUSE_UPLINK_NO_FORWARDING, CAUSE_ANSWERS_DIVERTED,
+    /* http_test.c has this. */
+    CAUSE_HTTP_ADDRESS,
     /* stall_test.c has these. */
     CAUSE_STATE_STALLED, CAUSE_LOG_STALLED,
     /* These need another kernel. */

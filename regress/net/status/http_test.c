@@ -15,6 +15,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/clients/web.h"
 #include "regress/lib/test.h"
 
@@ -557,4 +558,17 @@ TEST(healthz_fails_when_engine_hangs)
 	    pair.b, "/healthz", 503, "weaved's engine process does not answer");
 	ATF_REQUIRE(kill(engine, SIGCONT) == 0);
 	NET_WAIT(http_is(pair.b, "/healthz", 200));
+}
+
+/* DHCP may have given the host another address since the last start. */
+TEST(missing_address_does_not_stop_the_daemon)
+{
+	struct host *host = net_host(net_new(NET_ENCRYPTED));
+
+	host_option(host, "metrics", "10.77.0.99:6782");
+	host_start(host);
+	NET_WAIT(says(host, "status", "lacks the address 10.77.0.99"));
+	net_run(host->ns, "ip address add 10.77.0.99/24 dev u0");
+	NET_WAIT(web_get(host, "10.77.0.99:6782", "/metrics")->status == 200);
+	NET_WAIT(!says(host, "status", "lacks the address"));
 }
