@@ -343,8 +343,10 @@ report_progress(struct diagnosis *diag, bool may_guess)
 	if (may_guess && !failure->inside && !host_is_sender(diag) &&
 	    on_host->out != 0 && !on_host->answered &&
 	    ipaddr_equal(on_host->source, diag->from))
-		append_clause(
-		    diag, "look for a notrack rule, or " DOCTOR_MASQUERADE);
+		append_clause(diag, "%s",
+		    entered_overlay
+			? "if the client's gateway is another host, run weavectl doctor with this target there"
+			: "look for a notrack rule, or " DOCTOR_MASQUERADE);
 	/* An ARP request may have left, if no packet was seen. */
 	if (failure->elsewhere != NULL && (entered_overlay || !on_host->seen))
 		append_clause(diag, "%s", failure->elsewhere);

@@ -55,8 +55,8 @@ static void report_no_route(const char *, struct ipaddr, int,
     const struct trace *, struct doctor_check *);
 static void try_large_pings(
     const struct trace *, int, struct doctor_pings *, struct doctor_check *);
-static void check_group_route(
-    const struct trace *, const struct trace *, struct doctor_check *);
+static bool bypasses_mesh(const struct trace *, const struct trace *);
+static void report_group_bypass(const struct trace *, struct doctor_check *);
 static void walk_from_client(
     struct trace *, struct trace *, int, struct doctor_checks *);
 
@@ -493,17 +493,20 @@ walk_from_host(struct call *call, struct trace *client, struct trace *server,
 	trace_walk(server, NULL, checks);
 }
 
-/* Corrects "check" if the client's route to the group misses the bridge. */
-static void
-check_group_route(const struct trace *client, const struct trace *group,
-    struct doctor_check *check)
+/* Returns true if the client routes to the target by another interface. */
+static bool
+bypasses_mesh(const struct trace *client, const struct trace *target)
 {
 	struct netlink_route route;
 
-	if (netlink_lookup(group->client_netlink, group->at.addr, &route) ==
-		-1 ||
-	    route.index == client->pod.port.peer)
-		return;
+	return netlink_lookup(
+		   target->client_netlink, target->at.addr, &route) == 0 &&
+	    route.index != client->pod.port.peer;
+}
+
+static void
+report_group_bypass(const struct trace *group, struct doctor_check *check)
+{
 	doctor_set_result(check, DOCTOR_PROBLEM,
 	    "the pod sends to %s by another interface, outside the mesh",
 	    group->address);
@@ -521,9 +524,10 @@ walk_from_client(struct trace *client, struct trace *server, int host_ns,
     struct doctor_checks *checks)
 {
 	const bool group = ipaddr_is_group(server->at.addr);
-	/* Bind to the client's address only if the user gave it. */
+	const bool bypasses = !server->inside && bypasses_mesh(client, server);
+	/* Bind to the client's address if the user gave it, and it is of use. */
 	const bool binds = client->net.family == server->net.family &&
-	    strcmp(client->name, client->address) == 0;
+	    strcmp(client->name, client->address) == 0 && !bypasses;
 	struct doctor_check result = {"answer"};
 	char name[TEXT_CLEAN_MAX];
 	size_t server_first;
@@ -535,8 +539,8 @@ walk_from_client(struct trace *client, struct trace *server, int host_ns,
 	    binds ? client->at.addr : (struct ipaddr){0}, host_ns, server,
 	    &result);
 	netlink_leave(host_ns);
-	if (group)
-		check_group_route(client, server, &result);
+	if (group && bypasses)
+		report_group_bypass(server, &result);
 	/* The steps make their own probes, from this host. */
 	server->probe = (struct doctor_probe){0};
 	trace_walk(client, &result, checks);

@@ -31,6 +31,7 @@ static bool locate(struct trace *, const char *, bool);
 static bool probe_for_peer(struct trace *);
 static void cut_protocol(struct trace *);
 static void cut_port(struct trace *);
+static bool has_other_port(const struct trace *, const struct doctor *);
 static bool names_peer(struct trace *, const struct doctor *);
 static bool is_placeholder(const char *);
 
@@ -201,14 +202,29 @@ cut_port(struct trace *trace)
 		*colon = '\0';
 }
 
+/* Returns true if the user gave a port that the mesh does not use there. */
+static bool
+has_other_port(const struct trace *trace, const struct doctor *host)
+{
+	struct endpoint connected = {0};
+
+	if (host->connection != NULL)
+		endpoint_parse(host->connection->address, &connected);
+	return trace->at.port != 0 &&
+	    trace->at.port != trace->report->status.port &&
+	    trace->at.port != connected.port;
+}
+
 /*
- * A host that weaved was told to dial, or that has departed, is always a peer.
- * Any other address can be a peer only outside the pods' network. May probe the
- * address.
+ * A host that weaved was told to dial, or that has departed, is a peer, unless
+ * the user means another service there. Any other address can be a peer only
+ * outside the pods' network. May probe the address.
  */
 static bool
 names_peer(struct trace *trace, const struct doctor *host)
 {
+	if (!trace->inside && has_other_port(trace, host))
+		return probe_for_peer(trace);
 	if (host->target || host->gone != NULL)
 		return true;
 	if (trace->inside)

@@ -265,6 +265,46 @@ TEST(gateway_in_smaller_subnet_is_no_problem)
 	    printed);
 }
 
+/* As with Docker, the default route is on another interface than the mesh. */
+TEST(client_reaches_outside_by_its_other_interface)
+{
+	begin(false);
+	net_run(a->ns, "ip address add 172.17.0.1/32 dev lo");
+	net_run(web->ns,
+	    "ip link add other up type veth peer name docker0 netns %d && "
+	    "ip address add 172.17.0.2/24 dev other && "
+	    "ip route replace default via 172.17.0.1",
+	    (int)a->pid);
+	net_run(a->ns,
+	    "ip link set docker0 up && ip route add 172.17.0.0/24 dev docker0");
+	net_run(outside->ns, "ip route add 172.17.0.0/24 via %s", a->address);
+	ATF_CHECK_MSG(exits_saying(a, "doctor 10.32.0.2 " OUTSIDE ":80", 0,
+			  "accepts the connection"),
+	    "%s", printed);
+}
+
+TEST(other_port_of_a_peer_is_tried)
+{
+	begin(true);
+	ATF_CHECK_MSG(
+	    exits_saying(a, "doctor 10.77.0.2:81", 1, "refuses TCP port 81"),
+	    "%s", printed);
+	ATF_CHECK_MSG(
+	    exits_saying(a, "doctor 10.77.0.2:6783", 0, "established"), "%s",
+	    printed);
+}
+
+TEST(gateway_on_another_host_is_suspected)
+{
+	begin(true);
+	net_run(db->ns, "ip route replace default via 10.32.0.1");
+	net_run(a->ns, "sysctl -qw net.ipv4.ip_forward=0");
+	ATF_CHECK_MSG(exits_saying(b, "doctor db " OUTSIDE ":80", 1,
+			  "gateway is another host"),
+	    "%s", printed);
+	ATF_CHECK_MSG(strstr(printed, "notrack") == NULL, "%s", printed);
+}
+
 TEST(killed_doctor_leaves_no_trace)
 {
 	begin(false);
