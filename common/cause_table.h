@@ -687,9 +687,10 @@ FINDING(435, MTU_MIXED, WARNING, BY_NETCFG, NONE,
     "have up to %s", "replace the pods whose MTU differs from the setting mtu")
 FINDING(436, NO_FORWARDING6, WARNING, BY_PARENT, NONE,
     "IPv6 forwarding is off, so pods cannot reach other networks by IPv6",
-    "run: echo net.ipv6.conf.all.forwarding=1 | tee -a "
-    "/etc/sysctl.d/weaved.conf | sysctl -p -; if routers advertise this "
-    "host's routes, first set net.ipv6.conf.INTERFACE.accept_ra=2 in that way")
+    "if routers advertise this host's routes, first set the sysctl "
+    "net.ipv6.conf.INTERFACE.accept_ra=2; then run: echo "
+    "net.ipv6.conf.all.forwarding=1 | tee -a /etc/sysctl.d/weaved.conf | "
+    "sysctl -p -")
 /* %s: FAMILY | RANGES */
 FINDING(437, CLUSTER_FAMILY, WARNING, BY_KUBE, NONE,
     "this node has %s in Kubernetes, but pods get no such addresses, so "
