@@ -662,7 +662,7 @@ membership_abort(struct membership *membership, uint64_t now)
 		wait_until(membership, now + BACKOFF_MS);
 }
 
-/* Handles a request that has failed. "error" is NULL without an answer. */
+/* Handles a request that has failed. "error" says why, or is NULL. */
 static void
 handle_refusal(struct membership *membership, unsigned status,
     const char *error, uint64_t now)

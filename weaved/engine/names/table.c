@@ -36,7 +36,7 @@ struct node {
 	 */
 	bool queued;
 	bool pod;
-	bool primary; /* only for own entries; see change_own() */
+	bool primary; /* only for own entries; see marks_primary() */
 	bool missed; /* its port or its host was missing in the last check */
 };
 SLIST_HEAD(queue, node);

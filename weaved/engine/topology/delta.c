@@ -295,7 +295,10 @@ form_of(const struct topology_peer *peer, uint64_t since)
 	return nchanges <= peer->nconns / 2 + 1 ? FORM_CHANGES : FORM_WHOLE;
 }
 
-/* Like form_of(), but chooses a notice for more than CHANGES_MAX changes. */
+/*
+ * Like form_of(), but chooses a notice if that form would carry more than
+ * CHANGES_MAX connections.
+ */
 static enum form
 announced_form(const struct topology_peer *peer, uint64_t since)
 {

@@ -500,7 +500,7 @@ may_pass_origin(const struct listing *listing, const struct foreign_rule *rule)
 	    (rule->ports && listing->hook->hook == NF_INET_LOCAL_IN);
 }
 
-/* A test of only the destination may be meant for packets between pods. */
+/* A test of the destination may be meant for packets between pods. */
 static bool
 may_match_between_pods(
     const struct listing *listing, const struct foreign_rule *rule)

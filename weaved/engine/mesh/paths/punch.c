@@ -200,7 +200,7 @@ record_answer(struct punch *punch, struct punch_pair pair, uint8_t number)
 
 /*
  * Accepting end: adds the pair if it is new, and sets *number to its index
- * plus 1. Returns false if the table is full.
+ * plus 1. Returns false if the pair is new and the table is full.
  */
 static bool
 assign_number(struct punch *punch, struct punch_pair pair, int *number)
