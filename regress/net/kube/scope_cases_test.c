@@ -366,6 +366,31 @@ TEST(node_that_sends_in_clear_is_named)
 	ATF_CHECK(says(b, "status", "node 10.77.0.2 are dropped"));
 }
 
+/* The Service has b's address as its externalIP, and its endpoint on a. */
+TEST(node_reaches_itself_by_the_address_of_another)
+{
+	start_covered("node-to-node");
+	net_run(a->ns,
+	    "nft insert rule ip proxy services ip daddr %s tcp dport 8080 dnat to %s:80",
+	    b->address, a->address);
+	EXPECT(HIDDEN, a->ns, b->address, 8080, a->ns, 80);
+}
+
+/* The first hop is in clear, and the second one covered. */
+TEST(floating_nodeport_passes_rp_filter_with_marks)
+{
+	int ends[2];
+
+	start_covered("node-to-node");
+	net_run(b->ns,
+	    "sysctl -qw net.ipv4.conf.all.src_valid_mark=1 && "
+	    "ip address add 10.77.0.200/32 dev " UPLINK " && "
+	    "nft insert rule ip proxy services ip daddr 10.77.0.200 tcp dport 30002 dnat to %s:80",
+	    c->address);
+	NET_WAIT(connects(a->ns, "10.77.0.200", 30002, c->ns, 80, ends));
+	ATF_CHECK_EQ(CLEAR, exchange(ends));
+}
+
 /* Node a gets the new list first, and later loses it first. */
 TEST(exempt_port_works_while_the_lists_differ)
 {

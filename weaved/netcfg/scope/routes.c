@@ -6,7 +6,9 @@
  *
  * The first rule is for a packet that has come by the overlay, and goes on in
  * clear to another node. It needs SCOPE_MARK so that rp_filter finds the route
- * back by the second rule, but must not follow that rule itself.
+ * back by the second rule, but must not follow that rule itself. A packet in
+ * the opposite direction has the same marks: it follows the second rule, and
+ * rp_filter takes the first.
  *
  * The kernel puts a rule that has no priority, like those of wg-quick(8),
  * before all others. Ours then move in front again; they affect only our marks.

@@ -7,8 +7,8 @@
 #include "weaved/netcfg/scope/scope.h"
 
 /*
- * Beside SCOPE_MARK: the packet has come by the overlay, and goes on in clear.
- * routes.c says why that needs a bit of its own.
+ * Beside SCOPE_MARK: a node's packet has come by the overlay and goes on in
+ * clear, or the reverse. routes.c says why that needs a bit of its own.
  */
 #define SCOPE_MARK_ONWARD 0x800
 

@@ -474,6 +474,8 @@ write_arrive(struct nft_batch *batch, const struct settings *set,
 	/* The mark also lets rp_filter find the route back; see ingress.c. */
 	nft_add_rule(batch, chain, "%s goto cover", by_overlay);
 	nft_add_rule(batch, chain, "iifname \"%s\" return", set->bridge);
+	/* After DNAT, our own server can answer with another node's address. */
+	nft_add_rule(batch, chain, "iifname \"lo\" return");
 
 	/*
 	 * A node that boots sends in clear until it has this table. Complete no
@@ -570,6 +572,12 @@ write_forward(struct nft_batch *batch, const struct settings *set,
 	for (const struct side *side = sides; side < sides + n; side++)
 		nft_add_rule(batch, "forward", "%s daddr @%s jump %s", side->ip,
 		    side->nodes, side->select);
+	/* Mark the packets that enter or leave the overlay here; see routes.c. */
+	for (const struct side *side = sides; side < sides + n; side++)
+		nft_add_rule(batch, "forward",
+		    "%s saddr @%s iifname != \"%s\" meta mark & " MARK
+		    " != 0 meta mark set meta mark | %#x",
+		    side->ip, side->nodes, set->bridge, SCOPE_MARK_ONWARD);
 	for (const struct side *side = sides; side < sides + n; side++)
 		nft_add_rule(batch, "forward",
 		    "%s saddr @%s iifname \"%s\" " LABELLED " meta mark & " MARK
