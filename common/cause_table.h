@@ -1257,6 +1257,6 @@ FINDING(740, ALONE_REFUSED, WARNING, BY_ENGINE, PASSWORD,
     "if the mesh has changed its password, run weavectl join with a new token, "
     "or copy its password file and restart weaved")
 FINDING(741, LEFT_MESH, WARNING, BY_PARENT, CONNECTION,
-    "this host has left its mesh, and has joined none since",
+    "this host has left its mesh or lost its state, and has joined none since",
     "run weavectl join, weavectl peer add ADDRESS or weavectl init; to retire "
     "the host, disable weaved")

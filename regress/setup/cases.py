@@ -126,6 +126,15 @@ def join_tries_all_addresses_and_waits(a, b, stranger):
     await_ok(b, a)
 
 
+def member_without_its_state_warns(a, b):
+    mesh(a, b)
+    for host, other in (b, a), (a, b):
+        host.must('systemctl stop weaved && rm -r /var/lib/weaved && ip link delete weave && systemctl start weaved')
+        wait(lambda: f'a warning: {host.verdict()}', lambda: 'lost its state' in host.verdict())
+        host.must('weavectl join', other.must('weavectl peer token'))
+        check('lost its state' not in host.verdict(), host.verdict())
+
+
 def join_succeeds_beside_a_dead_host(a, b, c):
     token = mesh(a, b)
     b.must('systemctl stop weaved')

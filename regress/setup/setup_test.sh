@@ -18,6 +18,9 @@ random_sequences_keep_membership_consistent_body() {
 	run sequences.py "$SOAK_SEED" "${SOAK_SEQUENCES:-$count}"
 }
 
+member_without_its_state_warns_body() {
+	run cases.py member_without_its_state_warns
+}
 join_adds_no_target_body() {
 	run cases.py join_adds_no_target
 }

@@ -26,6 +26,7 @@
 /* Bytes of the lines for weaved.conf. Quoting can double a value. */
 #define LINES_MAX (TOKEN_KEYS * 2 * OPTION_MAX)
 
+static bool begin_history(const char *);
 static bool uses_password_file(const struct service *, const struct report *);
 static bool probe_daemon(struct service *, const struct call *);
 static bool has_line(const char *);
@@ -295,11 +296,27 @@ service_write_password(struct service *service, const char *password)
 	bool done;
 
 	service->password_written = true;
-	done = history_begin(path, password, strlen(password)) == 0 &&
-	    replace_path(path, line, (size_t)len) == 0;
+	history_remove(path);
+	done = replace_path(path, line, (size_t)len) == 0;
 	if (!done)
 		print_error("%s: %s", path, strerror(errno));
 	explicit_bzero(line, sizeof(line));
+	return done;
+}
+
+/* Records that we have written the password with which the daemon runs. */
+static bool
+begin_history(const char *path)
+{
+	char password[TOKEN_PASSWORD_MAX + 1];
+	bool done;
+
+	if (!service_read_password(path, password))
+		return false;
+	done = history_begin(path, password, strlen(password)) == 0;
+	if (!done)
+		print_error("%s: %s", path, strerror(errno));
+	explicit_bzero(password, sizeof(password));
 	return done;
 }
 
@@ -319,7 +336,8 @@ service_start(struct service *service, bool restart)
 	call->link = NULL;
 	if ((!service->started || programs_control("restart")) &&
 	    call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL)
-		return true;
+		return !service->password_written ||
+		    begin_history(service->password_file);
 	print_error("weaved does not start; to see why, run: journalctl -u "
 		    "weaved. Then repeat this command");
 	return false;

@@ -1,19 +1,41 @@
 /*
- * A host that has left its mesh looks like the first host of a new one. So the
- * daemon keeps a mark (common/files/membership.h), and warns until the host has
- * a neighbour again.
+ * A host that has left its mesh, or lost its state directory, looks like the
+ * first host of a new mesh. So the daemon keeps a mark
+ * (common/files/membership.h), and warns until the host has a neighbour again.
  */
+#include "common/files/history.h"
 #include "common/files/membership.h"
 #include "common/log.h"
+#include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
 
 static struct finding_slot slot;
 static bool marked;
 
-void
-left_start(void)
+static bool has_lost_state(const struct passwords_read *);
+
+/* After "init" or "join", only the state directory says where the mesh is. */
+static bool
+has_lost_state(const struct passwords_read *read)
 {
-	marked = membership_has_left(parent.conf->state_directory, NULL);
+	const struct password *password = read->password[PASSWORD_COMMON];
+	const struct password_source *source = &read->source[PASSWORD_COMMON];
+
+	return password != NULL && source->origin == PASSWORD_FILE &&
+	    parent.conf->npeers == 0 &&
+	    !membership_has_id(parent.conf->state_directory) &&
+	    history_has(source->path, password->bytes, password->len);
+}
+
+void
+left_start(const struct passwords_read *read)
+{
+	const char *directory = parent.conf->state_directory;
+
+	if (has_lost_state(read) && membership_mark_left(directory) == -1)
+		log_warn_errno(
+		    "cannot record that this host has lost its state");
+	marked = membership_has_left(directory, NULL);
 	if (marked)
 		finding_set(&slot, REASON(LEFT_MESH));
 }
