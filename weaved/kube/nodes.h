@@ -1,7 +1,7 @@
 /*
  * The nodes of the cluster, with name, address and condition, and the parser
- * for the API server's Node objects. Also chooses the addresses at which each
- * node is dialled; nodes.c has the rules. This code does no I/O.
+ * for the API server's Node objects (node_parse.c). Also chooses the addresses
+ * at which each node is dialled; nodes.c has the rules. This code does no I/O.
  */
 #ifndef KUBE_NODES_H
 #define KUBE_NODES_H
@@ -86,6 +86,15 @@ bool kube_ipv4_parse(const char *text, char last, uint32_t *addr);
 bool node_list_count(const char *data, size_t len, size_t *count);
 /* Returns false if object is not a Node with a valid name. */
 bool node_parse(const json_t *object, struct node_info *info);
+/* Returns the node's labels and addresses as JSON, or NULL if out of memory. */
+char *node_detail(const json_t *object);
+/* Index 0 is the first address; the other addresses follow from index 1. */
+struct ipaddr node_addr(const struct node_info *info, size_t index);
+/*
+ * Returns the index of this address, or NODE_ADDRS_MAX if the node does not
+ * have it.
+ */
+size_t node_addr_index(const struct node_info *info, struct ipaddr addr);
 
 /* "own" is the name of this node, whose address nodes_addrs() leaves out. */
 struct nodes *nodes_new(const char *own);

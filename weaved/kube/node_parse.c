@@ -1,0 +1,371 @@
+/* Reads the API server's Node objects into struct node_info; see nodes.h. */
+#include <sys/socket.h>
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/addr.h"
+#include "common/ctl.h"
+#include "weaved/kube/nodes.h"
+
+#define ADDRESSES_MAX 64 /* maximum number of addresses read per node */
+#define CONDITIONS_MAX 64
+#define LABELS_BYTES_MAX 16384 /* longest labels of a node, as JSON */
+
+/* The first and the last of some addresses; unset if there are none. */
+struct first_last {
+	struct ipaddr first, last;
+};
+
+static bool address_parse(const json_t *, struct ipaddr *);
+static bool entry_parse(const json_t *, const char *, struct ipaddr *);
+static struct first_last node_first_last(const json_t *, const char *, bool);
+static struct first_last node_preferred(const json_t *, bool);
+static void node_addresses(const json_t *, struct node_info *);
+static const char *node_annotation(const json_t *, const char *);
+static void add_other_addresses(
+    const json_t *, const char *, struct node_info *);
+static void node_families(const json_t *, struct node_info *);
+static bool node_is_foreign(const json_t *);
+static bool blames_network_plugin(const char *);
+static void node_conditions(const json_t *, struct node_info *);
+static bool is_name_char(unsigned char);
+
+static bool
+is_name_char(unsigned char c)
+{
+	return isascii(c) && (islower(c) || isdigit(c) || c == '-' || c == '.');
+}
+
+/* Kubernetes allows only names that are DNS subdomains. */
+bool
+node_name_valid(const char *name)
+{
+	size_t len = strlen(name);
+
+	if (len == 0 || len >= NODE_NAME_MAX)
+		return false;
+	for (size_t i = 0; i < len; i++)
+		if (!is_name_char((unsigned char)name[i]))
+			return false;
+	return true;
+}
+
+bool
+kube_ipv4_parse(const char *text, char last, uint32_t *addr)
+{
+	if (strncasecmp(text, KUBE_MAPPED, strlen(KUBE_MAPPED)) == 0)
+		text += strlen(KUBE_MAPPED);
+	*addr = 0;
+	for (int i = 0; i < 4; i++) {
+		unsigned long part;
+		char *end;
+
+		if (!isdigit((unsigned char)*text) ||
+		    (part = strtoul(text, &end, 10)) > UINT8_MAX ||
+		    *end != (i < 3 ? '.' : last))
+			return false;
+		*addr = *addr << 8 | (uint32_t)part;
+		text = end + 1;
+	}
+	return true;
+}
+
+static bool
+address_parse(const json_t *json, struct ipaddr *addr)
+{
+	const char *text = json_string_value(json);
+	uint32_t ipv4;
+
+	if (text == NULL)
+		return false;
+	if (!kube_ipv4_parse(text, '\0', &ipv4))
+		return ipaddr_parse(text, addr);
+	*addr = ipaddr_from_ipv4(ipv4);
+	return true;
+}
+
+/*
+ * Returns true if the entry has this type, and an address that can be dialled.
+ */
+static bool
+entry_parse(const json_t *entry, const char *type, struct ipaddr *addr)
+{
+	const char *entry_type =
+	    json_string_value(json_object_get(entry, "type"));
+
+	return entry_type != NULL && strcmp(entry_type, type) == 0 &&
+	    address_parse(json_object_get(entry, "address"), addr) &&
+	    ipaddr_is_unicast(*addr) && !ipaddr_is_loopback(*addr) &&
+	    !ipaddr_needs_zone(*addr);
+}
+
+static struct first_last
+node_first_last(const json_t *status, const char *type, bool ipv4)
+{
+	const json_t *list = json_object_get(status, "addresses");
+	struct first_last first_last = {0};
+	struct ipaddr addr;
+
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
+	    i++) {
+		if (!entry_parse(json_array_get(list, i), type, &addr) ||
+		    ipaddr_is_ipv4(addr) != ipv4)
+			continue;
+		if (!ipaddr_is_set(first_last.first))
+			first_last.first = addr;
+		first_last.last = addr;
+	}
+	return first_last;
+}
+
+/*
+ * Returns the InternalIPs of one family or, if there is none, the ExternalIPs.
+ */
+static struct first_last
+node_preferred(const json_t *status, bool ipv4)
+{
+	const struct first_last internal =
+	    node_first_last(status, "InternalIP", ipv4);
+
+	return ipaddr_is_set(internal.first)
+	    ? internal
+	    : node_first_last(status, "ExternalIP", ipv4);
+}
+
+struct ipaddr
+node_addr(const struct node_info *info, size_t index)
+{
+	return index == 0 ? info->addr : info->others[index - 1];
+}
+
+size_t
+node_addr_index(const struct node_info *info, struct ipaddr addr)
+{
+	size_t i = 0;
+
+	while (i < NODE_ADDRS_MAX && !ipaddr_equal(node_addr(info, i), addr))
+		i++;
+	return i;
+}
+
+/*
+ * Adds the addresses of this type to info->others, without duplicates, until
+ * that is full. The search for the unset address finds a free entry.
+ */
+static void
+add_other_addresses(
+    const json_t *status, const char *type, struct node_info *info)
+{
+	const json_t *list = json_object_get(status, "addresses");
+	struct ipaddr addr;
+	size_t free_index;
+
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
+	    i++) {
+		if (!entry_parse(json_array_get(list, i), type, &addr) ||
+		    node_addr_index(info, addr) != NODE_ADDRS_MAX)
+			continue;
+		free_index = node_addr_index(info, (struct ipaddr){0});
+		if (free_index == NODE_ADDRS_MAX)
+			continue;
+		info->others[free_index - 1] = addr;
+		info->internal[free_index - 1] =
+		    strcmp(type, "InternalIP") == 0 &&
+		    ipaddr_is_ipv4(addr) == ipaddr_is_ipv4(info->addr);
+	}
+}
+
+static void
+node_addresses(const json_t *status, struct node_info *info)
+{
+	const struct first_last ipv4 = node_preferred(status, true);
+	const struct first_last ipv6 = node_preferred(status, false);
+
+	info->addr = ipaddr_is_set(ipv4.first) ? ipv4.first : ipv6.first;
+	info->addr6 = ipv6.first;
+	info->last[0] = ipv4.last;
+	info->last[1] = ipv6.last;
+	add_other_addresses(status, "ExternalIP", info);
+	add_other_addresses(status, "InternalIP", info);
+}
+
+/*
+ * Reads the node's podCIDRs and their address families. A node without podCIDRs
+ * has the families of its InternalIPs.
+ */
+static void
+node_families(const json_t *object, struct node_info *info)
+{
+	const json_t *list =
+	    json_object_get(json_object_get(object, "spec"), "podCIDRs");
+	const json_t *status = json_object_get(object, "status");
+
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
+	    i++) {
+		const char *text = json_string_value(json_array_get(list, i));
+		struct ipnet net;
+
+		if (text == NULL)
+			continue;
+		if (strchr(text, ':') == NULL)
+			info->ipv4 = true;
+		else
+			info->ipv6 = true;
+		if (ipnet_parse(text, &net))
+			info->cidrs[net.family == AF_INET6 ? 1 : 0] = net;
+	}
+	if (info->ipv4 || info->ipv6)
+		return;
+	info->ipv4 =
+	    ipaddr_is_set(node_first_last(status, "InternalIP", true).first);
+	info->ipv6 =
+	    ipaddr_is_set(node_first_last(status, "InternalIP", false).first);
+}
+
+/* Returns true for nodes that cannot run weaved: Windows and virtual nodes. */
+static bool
+node_is_foreign(const json_t *labels)
+{
+	static const char *const virtual[][2] = {{"type", "virtual-kubelet"},
+	    {"eks.amazonaws.com/compute-type", "fargate"}};
+	const char *value;
+
+	for (size_t i = 0; i < sizeof(virtual) / sizeof(virtual[0]); i++) {
+		value =
+		    json_string_value(json_object_get(labels, virtual[i][0]));
+		if (value != NULL && strcmp(value, virtual[i][1]) == 0)
+			return true;
+	}
+	value = json_string_value(json_object_get(labels, "kubernetes.io/os"));
+	return value != NULL && strcmp(value, "linux") != 0;
+}
+
+static bool
+blames_network_plugin(const char *message)
+{
+	return message != NULL &&
+	    (strstr(message, "NetworkReady=false") != NULL ||
+		strstr(message, "cni plugin") != NULL);
+}
+
+/*
+ * Sets "available" and "no_plugin". Both follow from a condition that is False.
+ */
+static void
+node_conditions(const json_t *status, struct node_info *info)
+{
+	const json_t *list = json_object_get(status, "conditions");
+
+	for (size_t i = 0; i < json_array_size(list) && i < CONDITIONS_MAX;
+	    i++) {
+		const json_t *entry = json_array_get(list, i);
+		const char *type =
+		    json_string_value(json_object_get(entry, "type"));
+		const char *value =
+		    json_string_value(json_object_get(entry, "status"));
+		const char *message =
+		    json_string_value(json_object_get(entry, "message"));
+
+		if (type == NULL || value == NULL ||
+		    strcmp(value, "False") != 0)
+			continue;
+		if (strcmp(type, "NetworkUnavailable") == 0)
+			info->available = true;
+		if (strcmp(type, "Ready") == 0 &&
+		    blames_network_plugin(message))
+			info->no_plugin = true;
+	}
+}
+
+/* Returns an empty text if the annotation is missing. */
+static const char *
+node_annotation(const json_t *meta, const char *key)
+{
+	const char *value = json_string_value(
+	    json_object_get(json_object_get(meta, "annotations"), key));
+
+	return value == NULL ? "" : value;
+}
+
+bool
+node_parse(const json_t *object, struct node_info *info)
+{
+	const json_t *meta = json_object_get(object, "metadata");
+	const json_t *status = json_object_get(object, "status");
+	const char *name = json_string_value(json_object_get(meta, "name"));
+	const char *host = node_annotation(meta, NODE_HOST_ANNOTATION);
+	const char *scope = node_annotation(meta, NODE_SCOPE_ANNOTATION);
+	const char *created =
+	    json_string_value(json_object_get(meta, "creationTimestamp"));
+
+	memset(info, 0, sizeof(*info));
+	if (name == NULL || !node_name_valid(name))
+		return false;
+	strlcpy(info->name, name, sizeof(info->name));
+	node_addresses(status, info);
+	if (!ipv4_parse(
+		node_annotation(meta, NODE_BRIDGE_ANNOTATION), &info->bridge))
+		info->bridge = 0;
+	for (uint32_t i = 0; i < SCOPES; i++)
+		if (strcmp(scope, ctl_scope_name(i)) == 0)
+			info->scope = i;
+	info->covers_first =
+	    strcmp(node_annotation(meta, NODE_COVERS_ANNOTATION),
+		NODE_COVERS_FIRST) == 0;
+	strlcpy(info->exempt, node_annotation(meta, NODE_EXEMPT_ANNOTATION),
+	    sizeof(info->exempt));
+	if (strlen(host) == NODE_HOST_MAX - 1)
+		strlcpy(info->host, host, sizeof(info->host));
+	strlcpy(info->created, created != NULL ? created : "",
+	    sizeof(info->created));
+	node_families(object, info);
+	node_conditions(status, info);
+	info->foreign = node_is_foreign(json_object_get(meta, "labels"));
+	return true;
+}
+
+char *
+node_detail(const json_t *object)
+{
+	const json_t *list =
+	    json_object_get(json_object_get(object, "status"), "addresses");
+	json_t *labels =
+	    json_object_get(json_object_get(object, "metadata"), "labels");
+	json_t *addresses = json_array(), *detail;
+	char text[IPADDR_STRLEN], *dump;
+	struct ipaddr addr;
+
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX; i++)
+		if (address_parse(
+			json_object_get(json_array_get(list, i), "address"),
+			&addr))
+			json_array_append_new(
+			    addresses, json_string(ipaddr_format(addr, text)));
+	if (json_dumpb(labels, NULL, 0, JSON_COMPACT) > LABELS_BYTES_MAX)
+		labels = json_false();
+	detail =
+	    json_pack("{s:O?, s:o}", "labels", labels, "addresses", addresses);
+	dump = json_dumps(detail, JSON_COMPACT);
+	json_decref(detail);
+	return dump;
+}
+
+/*
+ * Accepts null for an empty list of items, because the API server may send
+ * that.
+ */
+bool
+node_list_count(const char *data, size_t len, size_t *count)
+{
+	json_t *list = json_loadb(data, len, JSON_ALLOW_NUL, NULL);
+	const char *kind = json_string_value(json_object_get(list, "kind"));
+	const json_t *items = json_object_get(list, "items");
+	bool good = kind != NULL && strcmp(kind, "NodeList") == 0 &&
+	    (json_is_array(items) || json_is_null(items));
+
+	*count = json_array_size(items);
+	json_decref(list);
+	return good;
+}
