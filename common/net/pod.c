@@ -1,5 +1,5 @@
 /*
- * Attaches pods to the bridge, checks them and detaches them; see pod.h.
+ * Attaches pods to the bridge and detaches them; see pod.h.
  * Functions get a netlink socket for either end of the veth pair: "host" in the
  * caller's namespace, "inside" in the pod's.
  *
@@ -45,19 +45,11 @@ struct matches {
 	size_t n;
 };
 
-/* An address or a route that pod_check() looks for. */
-struct wanted {
-	const struct netlink_route *route;
-	const struct ipnet *address;
-	bool found;
-};
-
 static void alias_of(const char *, char[NETLINK_ALIAS_MAX]);
 static void port_name(const char *, uint8_t, char[IF_NAMESIZE]);
 static bool is_port_of(const struct netlink_link *, const char *);
 static void match_port(void *, const struct netlink_link *);
 static int find_ports(struct netlink *, struct matches *, bool);
-static int find_port(struct netlink *, const char *, struct netlink_link *);
 static int remove_ports(struct netlink *, const char *, bool, char *);
 static bool is_weave_net_link(
     struct netlink *, int, const struct netlink_link *, struct netlink_link *);
@@ -81,12 +73,6 @@ static void set_pod_sysctl(
 static void wait_forwarding(struct netlink *, struct netlink_link *);
 static int attach(struct netlink *, struct netlink *, const struct pod *,
     struct pod_links *, char *);
-static void match_address(void *, const struct ipnet *);
-static void match_route(void *, const struct netlink_route *);
-static int check_port(
-    struct netlink *, const struct pod *, struct pod_links *, char *);
-static int check_inside(
-    struct netlink *, const struct pod *, struct pod_links *, char *);
 static void choose_mac(const struct pod *, uint8_t[6]);
 static int update_label(struct netlink *, const struct pod *, int,
     const struct port_label *, unsigned, char *);
@@ -228,9 +214,8 @@ find_ports(struct netlink *host, struct matches *matches, bool maybe_adopted)
 	return netlink_list_links(host, match_port, matches);
 }
 
-/* Returns -1 unless the id has exactly one port. */
-static int
-find_port(struct netlink *host, const char *id, struct netlink_link *port)
+int
+pod_find_port(struct netlink *host, const char *id, struct netlink_link *port)
 {
 	struct matches matches = {.id = id};
 
@@ -579,7 +564,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	fill_label(pod, &label);
 	if (make_pair(host, pod, label.mac, error) == -1)
 		return -1;
-	if (find_port(host, pod->id, &links->port) == -1)
+	if (pod_find_port(host, pod->id, &links->port) == -1)
 		return pod_fail(
 		    error, "the new veth was removed by another program");
 	ignore_router_advertisements(port);
@@ -724,110 +709,6 @@ pod_attach(
 	return result;
 }
 
-static void
-match_address(void *arg, const struct ipnet *address)
-{
-	struct wanted *wanted = arg;
-
-	if (ipnet_equal_address(address, wanted->address) &&
-	    address->len == wanted->address->len)
-		wanted->found = true;
-}
-
-static void
-match_route(void *arg, const struct netlink_route *route)
-{
-	struct wanted *wanted = arg;
-
-	if (ipnet_equal_address(&route->dst, &wanted->route->dst) &&
-	    route->dst.len == wanted->route->dst.len &&
-	    (wanted->route->table == 0 || wanted->route->table == route->table))
-		wanted->found = true;
-}
-
-static int
-check_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
-    char *error)
-{
-	const struct netlink_link *port = &links->port;
-
-	if (netlink_get_link(host, pod->bridge, &links->bridge) == -1)
-		return pod_fail(error, "cannot find the bridge %s: %s",
-		    pod->bridge, strerror(errno));
-	if (find_port(host, pod->id, &links->port) == -1)
-		return pod_fail(error, "the host's end of the veth is missing");
-	if (port->master != links->bridge.index)
-		return pod_fail(
-		    error, "%s is not a port of %s", port->name, pod->bridge);
-	if ((port->flags & IFF_UP) == 0)
-		return pod_fail(error, "%s is down", port->name);
-	if (port->hairpin != pod->hairpin)
-		return pod_fail(error,
-		    "the hairpin mode of %s is %s, unlike in the network "
-		    "configuration",
-		    port->name, port->hairpin ? "on" : "off");
-	return 0;
-}
-
-static int
-check_inside(struct netlink *inside, const struct pod *pod,
-    struct pod_links *links, char *error)
-{
-	struct netlink_link *link = &links->inside;
-	struct wanted wanted;
-	char text[IPNET_STRLEN];
-
-	if (netlink_get_link(inside, pod->ifname, link) == -1)
-		return pod_fail(
-		    error, "the pod has no interface %s", pod->ifname);
-	if (link->peer != links->port.index || links->port.peer != link->index)
-		return pod_fail(error, "%s of the pod is not a veth to %s",
-		    pod->ifname, links->port.name);
-	if ((link->flags & IFF_UP) == 0)
-		return pod_fail(error, "%s of the pod is down", pod->ifname);
-	if (pod->mtu != 0 && link->mtu != pod->mtu)
-		return pod_fail(error, "%s of the pod has the MTU %u, not %u",
-		    pod->ifname, link->mtu, pod->mtu);
-	if (pod->has_mac && memcmp(link->mac, pod->mac, 6) != 0)
-		return pod_fail(error, "%s of the pod has another MAC address",
-		    pod->ifname);
-	for (size_t i = 0; i < pod->naddresses; i++) {
-		wanted = (struct wanted){.address = &pod->addresses[i]};
-		if (netlink_list_addresses(inside, NETLINK_NSID_NONE,
-			link->index, match_address, &wanted) == -1 ||
-		    !wanted.found)
-			return pod_fail(error,
-			    "%s of the pod has no address %s", pod->ifname,
-			    ipnet_format(wanted.address, text));
-	}
-	for (size_t i = 0; i < pod->nroutes; i++) {
-		wanted = (struct wanted){.route = &pod->routes[i]};
-		if (netlink_list_routes(inside, match_route, &wanted) == -1 ||
-		    !wanted.found)
-			return pod_fail(error, "the pod has no route to %s",
-			    ipnet_format(&wanted.route->dst, text));
-	}
-	return 0;
-}
-
-int
-pod_check(
-    const struct pod *pod, struct pod_links *links, char error[POD_ERROR_MAX])
-{
-	struct netlink *host = netlink_open(-1);
-	struct netlink *inside = netlink_open(pod->ns);
-	int result;
-
-	if (host == NULL || inside == NULL)
-		result = pod_fail(
-		    error, "cannot open a netlink socket: %s", strerror(errno));
-	else if ((result = check_port(host, pod, links, error)) == 0)
-		result = check_inside(inside, pod, links, error);
-	netlink_close(host);
-	netlink_close(inside);
-	return result;
-}
-
 int
 pod_update_label_mac(const struct pod *pod, const struct pod_links *links,
     char error[POD_ERROR_MAX])
@@ -888,7 +769,7 @@ change_label(struct netlink *host, const struct pod *pod,
 	struct port_label old, new;
 	struct netlink_link port;
 
-	if (find_port(host, pod->id, &port) == -1 ||
+	if (pod_find_port(host, pod->id, &port) == -1 ||
 	    port_read(host, port.index, &old) == -1)
 		return pod_fail(error, "the host's end of the veth is missing");
 	new = old;
