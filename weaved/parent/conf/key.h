@@ -180,6 +180,19 @@ int conf_ranges_apply(struct conf *conf, char error[CONF_ERROR_MAX]);
 /* Refuses settings with which encryption-scope could not keep its promise. */
 int conf_scope_check(const struct conf *conf, char error[CONF_ERROR_MAX]);
 
+/* Returns the member of "conf" that holds the value of this key. */
+void *conf_field(const struct conf_key *key, struct conf *conf);
+const void *conf_field_const(
+    const struct conf_key *key, const struct conf *conf);
+/*
+ * Parses a number from min to max. If that fails, writes the reason to "cause",
+ * after the text "what", which may be empty.
+ */
+bool conf_number_parse(const char *text, uint32_t min, uint32_t max,
+    uint32_t *number, const char *what, char cause[CONF_CAUSE_MAX]);
+/* Prints valid UTF-8 as YAML, in quotes if it needs them. */
+void conf_text_print(const char *text, FILE *out);
+
 /* Returns true if text is valid UTF-8 without control characters. */
 bool conf_text_check(const char *text, char cause[CONF_CAUSE_MAX]);
 bool conf_text_check_mesh(const char *text, char cause[CONF_CAUSE_MAX]);
