@@ -1,0 +1,500 @@
+/*
+ * Loads and saves the parent's own files in the state directory, each in its
+ * format; see state.h.
+ */
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/addr.h"
+#include "common/ctl.h"
+#include "common/ipnet.h"
+#include "weaved/parent/rotation/rotation.h"
+#include "weaved/parent/state/state_internal.h"
+
+/* not files, but words in the file STATE_EXPOSED */
+#define WORD_NO_MASQUERADE "no-masquerade"
+#define WORD_FROM_IPAM "ipam"
+
+/* a line of STATE_MEMBERS: peer ID, blank, 64-bit time and newline, bytes */
+#define MEMBER_LINE_MAX 40
+
+/* The file STATE_HOST_KEY. Version 0.3.0 neither writes nor reads "check". */
+struct host_key_file {
+	uint8_t name[PEERNAME_LEN];
+	uint8_t seed[KX3_KEY_LEN];
+	uint8_t check[crypto_generichash_BYTES_MIN]; /* hash of the above */
+};
+#define HOST_KEY_CHECKED_LEN offsetof(struct host_key_file, check)
+
+static const char *state_rotation_file(bool);
+static bool state_parse_exposed(char *, struct ctl_expose *);
+static bool host_key_is_intact(const struct host_key_file *, ssize_t);
+static int host_key_create(
+    const struct state *, uint64_t, struct host_key_file *);
+static bool host_key_is_expected(const struct state *);
+static bool neighbours_are_recent(FILE *);
+static size_t neighbours_read(FILE *, const char *, struct endpoint *, size_t);
+static bool rotation_id_parse(const char *, uint8_t[SESSION_ROTATION_LEN]);
+
+uint64_t
+state_load_name(const struct state *state)
+{
+	FILE *file = state_fopen(state, STATE_NAME);
+	uint64_t name = PEERNAME_UNKNOWN;
+	char line[64];
+
+	if (file == NULL)
+		return PEERNAME_UNKNOWN;
+	if (fgets(line, sizeof(line), file) != NULL) {
+		line[strcspn(line, "\n")] = '\0';
+		if (!peername_parse(line, &name) || !peername_is_mac(name))
+			name = PEERNAME_UNKNOWN;
+	}
+	fclose(file);
+	return name;
+}
+
+int
+state_save_name(const struct state *state, uint64_t name)
+{
+	char text[PEERNAME_STRLEN + 1];
+
+	peername_format(name, text);
+	strlcat(text, "\n", sizeof(text));
+	return state_replace(state, STATE_NAME, text, strlen(text));
+}
+
+bool
+state_load_machine(
+    const struct state *state, uint8_t machine[STATE_MACHINE_LEN])
+{
+	FILE *file = state_fopen(state, STATE_MACHINE);
+	size_t len;
+
+	if (file == NULL)
+		return false;
+	len = fread(machine, 1, STATE_MACHINE_LEN, file);
+	fclose(file);
+	return len == STATE_MACHINE_LEN;
+}
+
+int
+state_save_machine(
+    const struct state *state, const uint8_t machine[STATE_MACHINE_LEN])
+{
+	uint8_t saved[STATE_MACHINE_LEN];
+
+	if (state_load_machine(state, saved) &&
+	    memcmp(saved, machine, sizeof(saved)) == 0)
+		return 0;
+	return state_replace(state, STATE_MACHINE, machine, STATE_MACHINE_LEN);
+}
+
+int
+state_secret(const struct state *state, uint8_t *secret, size_t size)
+{
+	FILE *file = state_fopen(state, STATE_SECRET);
+	size_t len = 0;
+
+	if (file != NULL) {
+		len = fread(secret, 1, size, file);
+		fclose(file);
+	}
+	if (len == size)
+		return 0;
+	randombytes_buf(secret, size);
+	return state_replace(state, STATE_SECRET, secret, size);
+}
+
+/* Returns true if "file", of which "len" bytes were read, is undamaged. */
+static bool
+host_key_is_intact(const struct host_key_file *file, ssize_t len)
+{
+	uint8_t check[sizeof(file->check)];
+
+	/* A file of version 0.3.0 ends before the checksum. */
+	if (len == (ssize_t)HOST_KEY_CHECKED_LEN)
+		return peername_get(file->name) != 0;
+	crypto_generichash(check, sizeof(check), (const uint8_t *)file,
+	    HOST_KEY_CHECKED_LEN, NULL, 0);
+	return memcmp(check, file->check, sizeof(check)) == 0;
+}
+
+/* Fills in *file with a random seed, and saves it. */
+static int
+host_key_create(
+    const struct state *state, uint64_t name, struct host_key_file *file)
+{
+	randombytes_buf(file, HOST_KEY_CHECKED_LEN);
+	peername_put(name, file->name);
+	crypto_generichash(file->check, sizeof(file->check),
+	    (const uint8_t *)file, HOST_KEY_CHECKED_LEN, NULL, 0);
+	return state_replace(state, STATE_HOST_KEY, file, sizeof(*file));
+}
+
+/*
+ * A host that has saved its peers' keys has had a key of its own. That key must
+ * still exist, unless state_quarantine() has moved it.
+ */
+static bool
+host_key_is_expected(const struct state *state)
+{
+	return state_has(state, STATE_HOSTS) && !state_has_quarantine(state);
+}
+
+int
+state_host_seed(const struct state *state, uint64_t name,
+    uint8_t seed[KX3_KEY_LEN], bool *lost)
+{
+	struct host_key_file file = {0};
+	const int fd = openat(
+	    state->dir, STATE_HOST_KEY, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	const bool exists = fd != -1;
+	const ssize_t len = exists ? read(fd, &file, sizeof(file)) : -1;
+	const bool unreadable = len == -1 && errno != ENOENT;
+	int result = 0;
+
+	if (exists)
+		close(fd);
+	*lost = false;
+	if (unreadable)
+		result = -1;
+	else if (!host_key_is_intact(&file, len)) {
+		*lost = exists || host_key_is_expected(state);
+		result = host_key_create(state, name, &file);
+	} else if (peername_get(file.name) != name)
+		result = host_key_create(state, name, &file);
+	memcpy(seed, file.seed, KX3_KEY_LEN);
+	sodium_memzero(&file, sizeof(file));
+	return result;
+}
+
+FILE *
+state_open_hosts(const struct state *state)
+{
+	return state_fopen(state, STATE_HOSTS);
+}
+
+int
+state_save_hosts(const struct state *state, const char *text, size_t len)
+{
+	/* The peers' keys are saved at exit, which may follow state_erase(). */
+	if (state->dir == -1)
+		return 0;
+	return state_replace(state, STATE_HOSTS, text, len);
+}
+
+FILE *
+state_open_evictions(const struct state *state)
+{
+	return state_fopen(state, STATE_EVICTIONS);
+}
+
+int
+state_save_evictions(const struct state *state, const void *data, size_t len)
+{
+	return state_replace(state, STATE_EVICTIONS, data, len);
+}
+
+size_t
+state_load_targets(const struct state *state, char ***targets)
+{
+	FILE *file = state_fopen(state, STATE_TARGETS);
+	char line[CTL_TEXT_MAX], error[CONF_ERROR_MAX];
+	size_t n = 0;
+
+	*targets = NULL;
+	if (file == NULL)
+		return 0;
+	if ((*targets = calloc(CONF_PEERS_MAX, sizeof(char *))) == NULL) {
+		fclose(file);
+		return 0;
+	}
+	while (n < CONF_PEERS_MAX && fgets(line, sizeof(line), file) != NULL) {
+		line[strcspn(line, "\n")] = '\0';
+		if (conf_check_peer(line, error) &&
+		    ((*targets)[n] = strdup(line)) != NULL)
+			n++;
+	}
+	fclose(file);
+	return n;
+}
+
+int
+state_save_targets(
+    const struct state *state, const char *const *targets, size_t n)
+{
+	char *bytes = NULL;
+	size_t len = 0, old_len = 0;
+	FILE *out = open_memstream(&bytes, &len);
+	uint8_t *old;
+	int result;
+
+	if (out == NULL)
+		return -1;
+	for (size_t i = 0; i < n; i++)
+		fprintf(out, "%s\n", targets[i]);
+	if (fclose(out) == EOF)
+		return -1;
+	old = state_read_whole(state, STATE_TARGETS, STATE_FILE_MAX, &old_len);
+	result = state_replace(state, STATE_TARGETS, bytes, len);
+	/*
+	 * After EBUSY the write stays queued, but the caller reports failure.
+	 * So queue the old contents, which undo the change.
+	 */
+	if (result == -1 && errno == EBUSY)
+		state_replace(state, STATE_TARGETS, old, old_len);
+	free(old);
+	free(bytes);
+	return result;
+}
+
+static bool
+neighbours_are_recent(FILE *file)
+{
+	const time_t now = time(NULL);
+	struct stat st;
+
+	return fstat(fileno(file), &st) == 0 && st.st_mtime <= now &&
+	    now - st.st_mtime <= STATE_NEIGHBOURS_S;
+}
+
+/* Reads one endpoint from each line, if the first line begins with "key". */
+static size_t
+neighbours_read(FILE *file, const char *key, struct endpoint *list, size_t max)
+{
+	char line[64] = "";
+	size_t n = 0;
+
+	if (fgets(line, sizeof(line), file) == NULL ||
+	    strncmp(line, key, strlen(key)) != 0)
+		return 0;
+	while (n < max && fgets(line, sizeof(line), file) != NULL) {
+		line[strcspn(line, "\n")] = '\0';
+		if (endpoint_parse(line, &list[n]) && list[n].port != 0)
+			n++;
+	}
+	return n;
+}
+
+size_t
+state_take_neighbours(const struct state *state, const char *key,
+    struct endpoint *list, size_t max)
+{
+	FILE *file = state_fopen(state, STATE_NEIGHBOURS);
+	size_t n = 0;
+
+	if (file == NULL)
+		return 0;
+	if (neighbours_are_recent(file))
+		n = neighbours_read(file, key, list, max);
+	fclose(file);
+	state_write(state->writer,
+	    &(struct state_write){STATE_REMOVE, state->dir, STATE_NEIGHBOURS});
+	return n;
+}
+
+int
+state_save_neighbours(const struct state *state, const char *key,
+    const struct endpoint *list, size_t n)
+{
+	size_t size = STATE_KEY_STRLEN + n * ENDPOINT_STRLEN + 1, len;
+	char *text = malloc(size);
+	int result;
+
+	if (text == NULL)
+		return -1;
+	len = (size_t)snprintf(text, size, "%s\n", key);
+	for (size_t i = 0; i < n; i++) {
+		endpoint_format(list[i], text + len);
+		len += strlen(text + len);
+		text[len++] = '\n';
+	}
+	result = state_replace(state, STATE_NEIGHBOURS, text, len);
+	free(text);
+	return result;
+}
+
+/*
+ * Parses a line such as "10.32.0.1/12", which may end in the word
+ * "no-masquerade" or "ipam".
+ */
+static bool
+state_parse_exposed(char *line, struct ctl_expose *exposed)
+{
+	struct ipnet net;
+	char *word;
+
+	memset(exposed, 0, sizeof(*exposed));
+	line[strcspn(line, "\n")] = '\0';
+	if ((word = strchr(line, ' ')) != NULL)
+		*word++ = '\0';
+	if (!ipnet_parse(line, &net) || net.family != AF_INET)
+		return false;
+	exposed->addr = ipnet_ipv4(&net);
+	exposed->len = net.len;
+	exposed->no_masquerade =
+	    word != NULL && strcmp(word, WORD_NO_MASQUERADE) == 0;
+	if (word != NULL && strcmp(word, WORD_FROM_IPAM) == 0)
+		exposed->origin = CTL_ORIGIN_IPAM;
+	return ctl_expose_ok(exposed);
+}
+
+int
+state_load_exposed(const struct state *state,
+    struct ctl_expose exposed[CTL_EXPOSE_MAX], size_t *n)
+{
+	FILE *file = state_fopen(state, STATE_EXPOSED);
+	char line[CTL_TEXT_MAX];
+
+	*n = 0;
+	if (file == NULL)
+		return -1;
+	while (*n < CTL_EXPOSE_MAX && fgets(line, sizeof(line), file) != NULL)
+		if (state_parse_exposed(line, &exposed[*n]))
+			++*n;
+	fclose(file);
+	return 0;
+}
+
+int
+state_save_exposed(
+    const struct state *state, const struct ctl_expose *exposed, size_t n)
+{
+	char text[CTL_EXPOSE_MAX * CTL_TEXT_MAX] = "", net[IPNET_STRLEN];
+
+	for (size_t i = 0; i < n; i++) {
+		struct ipnet address =
+		    ipnet_from_ipv4(exposed[i].addr, exposed[i].len);
+
+		strlcat(text, ipnet_format(&address, net), sizeof(text));
+		if (exposed[i].no_masquerade)
+			strlcat(text, " " WORD_NO_MASQUERADE, sizeof(text));
+		else if (exposed[i].origin != CTL_ORIGIN_OPERATOR)
+			strlcat(text, " " WORD_FROM_IPAM, sizeof(text));
+		strlcat(text, "\n", sizeof(text));
+	}
+	return state_replace(state, STATE_EXPOSED, text, strlen(text));
+}
+
+static const char *
+state_rotation_file(bool hardened)
+{
+	return hardened ? STATE_ROTATION_HARDENED : STATE_ROTATION;
+}
+
+static bool
+rotation_id_parse(const char *hex, uint8_t id[SESSION_ROTATION_LEN])
+{
+	return sodium_hex2bin(id, SESSION_ROTATION_LEN, hex, strlen(hex), NULL,
+		   NULL, NULL) == 0;
+}
+
+/*
+ * The file has one line: all fields of struct rotation_saved in their
+ * order, the ids in hexadecimal.
+ */
+void
+state_load_rotation(
+    const struct state *state, bool hardened, struct rotation_saved *record)
+{
+	FILE *file = state_fopen(state, state_rotation_file(hardened));
+	char id[2 * SESSION_ROTATION_LEN + 1];
+	char finished[2 * SESSION_ROTATION_LEN + 1];
+	unsigned long long generation, last;
+	unsigned finishing;
+
+	memset(record, 0, sizeof(*record));
+	if (file == NULL)
+		return;
+	if (fscanf(file, "%32[0-9a-f] %llu %32[0-9a-f] %llu %u", id,
+		&generation, finished, &last, &finishing) == 5 &&
+	    rotation_id_parse(id, record->id) &&
+	    rotation_id_parse(finished, record->finished)) {
+		record->generation = generation;
+		record->finished_generation = last;
+		record->finishing = finishing != 0;
+	} else
+		memset(record, 0, sizeof(*record));
+	fclose(file);
+}
+
+int
+state_save_rotation(const struct state *state, bool hardened,
+    const struct rotation_saved *record)
+{
+	char id[2 * SESSION_ROTATION_LEN + 1];
+	char finished[2 * SESSION_ROTATION_LEN + 1], text[160];
+
+	sodium_bin2hex(id, sizeof(id), record->id, sizeof(record->id));
+	sodium_bin2hex(finished, sizeof(finished), record->finished,
+	    sizeof(record->finished));
+	snprintf(text, sizeof(text), "%s %llu %s %llu %d\n", id,
+	    (unsigned long long)record->generation, finished,
+	    (unsigned long long)record->finished_generation, record->finishing);
+	return state_replace(
+	    state, state_rotation_file(hardened), text, strlen(text));
+}
+
+size_t
+state_load_members(const struct state *state, struct state_member *members)
+{
+	FILE *file = state_fopen(state, STATE_MEMBERS);
+	char name[PEERNAME_STRLEN];
+	long long last_peer_time;
+	size_t n = 0;
+
+	if (file == NULL)
+		return 0;
+	while (n < ROTATION_PEERS_MAX &&
+	    fscanf(file, "%17s %lld", name, &last_peer_time) == 2)
+		if (peername_parse(name, &members[n].name))
+			members[n++].last_peer_time = (time_t)last_peer_time;
+	fclose(file);
+	return n;
+}
+
+int
+state_save_members(
+    const struct state *state, const struct state_member *members, size_t n)
+{
+	char text[ROTATION_PEERS_MAX * MEMBER_LINE_MAX], name[PEERNAME_STRLEN];
+	size_t len = 0;
+
+	for (size_t i = 0; i < n; i++)
+		len += (size_t)snprintf(text + len, sizeof(text) - len,
+		    "%s %lld\n", peername_format(members[i].name, name),
+		    (long long)members[i].last_peer_time);
+	return state_replace(state, STATE_MEMBERS, text, len);
+}
+
+void
+state_load_list_uid(const struct state *state, char *uid, size_t size)
+{
+	FILE *file = state_fopen(state, STATE_LIST);
+
+	uid[0] = '\0';
+	if (file == NULL)
+		return;
+	if (fgets(uid, (int)size, file) == NULL)
+		uid[0] = '\0';
+	uid[strcspn(uid, "\n")] = '\0';
+	fclose(file);
+}
+
+int
+state_save_list_uid(const struct state *state, const char *uid)
+{
+	char text[CTL_TEXT_MAX];
+
+	snprintf(text, sizeof(text), "%s\n", uid);
+	return state_replace(state, STATE_LIST, text, strlen(text));
+}

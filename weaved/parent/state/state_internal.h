@@ -1,0 +1,51 @@
+/* What state.c and state_formats.c share: the files, and access to them. */
+#ifndef PARENT_STATE_STATE_INTERNAL_H
+#define PARENT_STATE_STATE_INTERNAL_H
+
+#include "weaved/parent/state/state.h"
+
+#define STATE_NAME "name"
+#define STATE_MACHINE "machine"
+#define STATE_LIST "kubernetes-list"
+#define STATE_TARGETS "targets"
+#define STATE_NEIGHBOURS "neighbours"
+#define STATE_EXPOSED "exposed"
+#define STATE_LOCK "lock"
+#define STATE_ROTATION "rotation"
+#define STATE_ROTATION_HARDENED "rotation-hardened"
+#define STATE_MEMBERS "members"
+#define STATE_IPAM "ipam"
+#define STATE_IPAM_DAMAGED "ipam.damaged"
+#define STATE_HAD_PEERS "had-peers"
+#define STATE_NAMES "dns-names"
+#define STATE_FLOWS "flows"
+#define STATE_RANGES "ranges"
+#define STATE_ADDRBOOK "address-book"
+#define STATE_RESTORED "restored"
+#define STATE_SECRET "secret"
+#define STATE_HOST_KEY "host-key"
+#define STATE_HOSTS "hosts"
+#define STATE_EVICTIONS "evictions"
+#define STATE_ORIGINAL "original" /* directory; see state_quarantine() */
+
+struct state {
+	int dir; /* descriptor of the directory, or -1 after state_erase() */
+	int lock; /* lock file, which stays locked while the process lives */
+	struct writer *writer; /* NULL until state_start() */
+};
+
+/* Replaces the file atomically. Returns 0, or -1 with errno. */
+int state_replace(
+    const struct state *state, const char *name, const void *data, size_t len);
+/* Opens the file for reading. Returns NULL if that fails. */
+FILE *state_fopen(const struct state *state, const char *name);
+/*
+ * Returns the file's contents, which the caller frees. Returns NULL with errno
+ * if the file cannot be read, or has more than "max" bytes.
+ */
+uint8_t *state_read_whole(
+    const struct state *state, const char *name, size_t max, size_t *len);
+/* Returns true if the file exists. */
+bool state_has(const struct state *state, const char *name);
+
+#endif
