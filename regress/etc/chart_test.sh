@@ -271,13 +271,15 @@ hand_over_sets_update_strategy_body() {
 	says '{"maxSurge":1,"maxUnavailable":0} 0' "$update"
 	mv out.json first.json
 	render --set maxUnavailable=100%
-	says '{"maxUnavailable":"100%"} 0' "$update"
+	# Without the 0, a server-side apply would keep another manager's maxSurge.
+	says '{"maxSurge":0,"maxUnavailable":"100%"} 0' "$update"
 	says "$(jq -c .DaemonSet.spec.template first.json)" .DaemonSet.spec.template
-	for option in --set=handOver=false --kube-version=1.21.0; do
-		render $option
-		says '{"maxUnavailable":1} 1' "$update"
-		says null 'variable("WEAVED_HANDOVER")'
-	done
+	render --set=handOver=false
+	says '{"maxSurge":0,"maxUnavailable":1} 1' "$update"
+	says null 'variable("WEAVED_HANDOVER")'
+	render --kube-version=1.21.0
+	says '{"maxUnavailable":1} 1' "$update"
+	says null 'variable("WEAVED_HANDOVER")'
 }
 
 snooping_follows_the_cluster_body() {
@@ -355,9 +357,13 @@ new_release_gets_pod_to_node_body() {
 	says encryption-scope=pod-to-node "$scope"
 	render --is-upgrade --set settings.encryption-scope=node-to-node
 	says encryption-scope=node-to-node "$scope"
-	for values in encryption=false settings.encryption=none encryptionScope=; do
+	render --is-upgrade --set encryptionScope=
+	says '' "$scope"
+	# The option overrides a scope that WEAVED_DEFAULTS has from before.
+	for values in encryption=false settings.encryption=none; do
 		render --is-upgrade --set $values
-		says '' "$scope"
+		says encryption-scope=pod-to-pod "$scope"
+		says null 'variable("WEAVED_DEFAULTS")'
 	done
 }
 

@@ -72,6 +72,11 @@
 - -o
 - "multicast-snooping=yes"
 {{- end }}
+{{- /* Without encryption, the daemon would refuse a scope that is left in WEAVED_DEFAULTS. */}}
+{{- if and (eq (get $settings "encryption" | toString) "none") (not (hasKey $settings "encryption-scope")) }}
+- -o
+- "encryption-scope=pod-to-pod"
+{{- end }}
 {{- end }}
 
 {{/*
@@ -85,7 +90,8 @@ that it does not have itself. An option of the command overrides the variable.
 {{- $key := splitList "=" . | first }}
 {{- $given := or (has (print "settings." $key) $.Values.given)
   (and (eq $key "encryption-scope") (has "encryptionScope" $.Values.given)) }}
-{{- if and (has $key (list "encryption-scope" "multicast-snooping" "policy-dns")) (not $given) }}
+{{- if and (has $key (list "encryption-scope" "multicast-snooping" "policy-dns")) (not $given)
+  (ne . "encryption-scope=pod-to-pod") }}
 {{- $chosen = append $chosen (print "-o " .) }}
 {{- end }}
 {{- end }}

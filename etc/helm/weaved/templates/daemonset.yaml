@@ -7,8 +7,8 @@
 {{- /* "helm upgrade --reuse-values" from 0.3.0 lacks the default. maxSurge needs 1.22. */}}
 {{- /* Helm cannot remove the probe and the port that "kubectl apply" has made. */}}
 {{- $httpProbe := (include "weaved.cluster" . | fromJson).httpProbe }}
-{{- $handOver := and (ne (toString .Values.handOver) "false") (not $httpProbe)
-  (semverCompare ">=1.22.0-0" .Capabilities.KubeVersion.Version) }}
+{{- $canSurge := semverCompare ">=1.22.0-0" .Capabilities.KubeVersion.Version }}
+{{- $handOver := and (ne (toString .Values.handOver) "false") (not $httpProbe) $canSurge }}
 {{- if hasKey (.Values.podLabels | default dict) "name" }}
 {{- fail "podLabels cannot have the label name, by which the DaemonSet selects its pods" }}
 {{- end }}
@@ -66,6 +66,9 @@ spec:
       maxSurge: {{ $most }}
       maxUnavailable: 0
       {{- else }}
+      {{- if $canSurge }}
+      maxSurge: 0
+      {{- end }}
       maxUnavailable: {{ $most }}
       {{- end }}
     {{- end }}
