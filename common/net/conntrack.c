@@ -30,11 +30,15 @@ enum direction {
 struct search {
 	const struct ipnet *addresses;
 	size_t n;
-	bool unfiltered; /* a dump had an entry of another address */
+	/*
+	 * A dump had an entry of another address. The kernel has then ignored
+	 * the filter, and that dump has covered all addresses.
+	 */
+	bool saw_other_address;
 };
 
 static struct {
-	bool kept; /* conntrack_open() was called */
+	bool open; /* conntrack_open() was called, and not undone */
 	struct netlink *lister;
 	struct netlink *deleter; /* needed because "lister" is in a dump */
 } sockets;
@@ -42,13 +46,13 @@ static struct {
 static bool is_from(const struct search *, const struct nlattr *);
 static void delete_if_matching(struct nlmsghdr *, void *);
 static void parse_count(struct nlmsghdr *, void *);
-static bool flush_source(const struct ipnet *, enum direction);
-static bool flush(const struct search *);
+static bool delete_source_by_filter(const struct ipnet *, enum direction);
+static bool delete_by_filter(const struct search *);
 static void delete_by_dump(struct search *);
 static struct nl_msg *filtered_request(
     int, int, const struct ipnet *, enum direction);
 static void delete_in_family(struct search *, uint8_t);
-static void delete_by_source(
+static void delete_source_by_dump(
     struct search *, const struct ipnet *, enum direction);
 
 /* Returns true if one of the addresses is the source in this tuple. */
@@ -85,7 +89,7 @@ delete_if_matching(struct nlmsghdr *hdr, void *arg)
 
 	if (!is_from(search, nlmsg_find_attr(hdr, head, CTA_TUPLE_ORIG)) &&
 	    !is_from(search, nlmsg_find_attr(hdr, head, CTA_TUPLE_REPLY))) {
-		search->unfiltered = true;
+		search->saw_other_address = true;
 		return;
 	}
 	/* The dumped attributes identify the entry, so send them back. */
@@ -148,10 +152,10 @@ delete_in_family(struct search *search, uint8_t family)
  * skipped.
  */
 static void
-delete_by_source(
+delete_source_by_dump(
     struct search *search, const struct ipnet *source, enum direction direction)
 {
-	if (search->unfiltered)
+	if (search->saw_other_address)
 		return;
 	netlink_query(sockets.lister,
 	    filtered_request(IPCTNL_MSG_CT_GET, NLM_F_DUMP, source, direction),
@@ -159,7 +163,7 @@ delete_by_source(
 }
 
 static bool
-flush_source(const struct ipnet *address, enum direction direction)
+delete_source_by_filter(const struct ipnet *address, enum direction direction)
 {
 	struct nl_msg *msg =
 	    filtered_request(IPCTNL_MSG_CT_DELETE, 0, address, direction);
@@ -173,14 +177,14 @@ flush_source(const struct ipnet *address, enum direction direction)
  * before Linux 6.12, which refuses the incomplete tuple.
  */
 static bool
-flush(const struct search *search)
+delete_by_filter(const struct search *search)
 {
 	for (size_t i = 0; i < search->n; i++) {
 		const struct ipnet *address = &search->addresses[i];
 
 		if (address->family != AF_INET ||
-		    !flush_source(address, ORIGINAL) ||
-		    !flush_source(address, REPLY))
+		    !delete_source_by_filter(address, ORIGINAL) ||
+		    !delete_source_by_filter(address, REPLY))
 			return false;
 	}
 	return true;
@@ -209,8 +213,8 @@ delete_by_dump(struct search *search)
 			ipv6 = true;
 			continue;
 		}
-		delete_by_source(search, address, ORIGINAL);
-		delete_by_source(search, address, REPLY);
+		delete_source_by_dump(search, address, ORIGINAL);
+		delete_source_by_dump(search, address, REPLY);
 	}
 	if (ipv6)
 		delete_in_family(search, AF_INET6);
@@ -219,7 +223,7 @@ delete_by_dump(struct search *search)
 void
 conntrack_open(void)
 {
-	sockets.kept = true;
+	sockets.open = true;
 	sockets.lister = netlink_open_protocol(-1, NETLINK_NETFILTER);
 	sockets.deleter = netlink_open_protocol(-1, NETLINK_NETFILTER);
 }
@@ -233,18 +237,18 @@ void
 conntrack_forget(const struct ipnet *addresses, size_t n)
 {
 	struct search search = {addresses, n};
-	const bool kept = sockets.kept;
+	const bool was_open = sockets.open;
 
 	if (n == 0)
 		return;
-	if (!kept)
+	if (!was_open)
 		conntrack_open();
 	if (sockets.lister != NULL && sockets.deleter != NULL &&
-	    !flush(&search))
+	    !delete_by_filter(&search))
 		delete_by_dump(&search);
-	if (!kept) {
+	if (!was_open) {
 		netlink_close(sockets.lister);
 		netlink_close(sockets.deleter);
-		sockets.kept = false;
+		sockets.open = false;
 	}
 }

@@ -1,4 +1,18 @@
-/* Netlink sockets, their requests and answers. */
+/*
+ * Netlink sockets, their requests and answers.
+ *
+ * netlink_query() sends one request, and lets libnl call the handle_*()
+ * functions until the answer is complete. They pass each message to the
+ * caller's "parse", and record the result in struct netlink.
+ *
+ * A dump is a query that is repeated if the entries changed meanwhile.
+ * netlink_dump() buffers the messages, so that "parse" sees only the last
+ * attempt. With netlink_dump_unbuffered(), it sees all attempts.
+ *
+ * The functions that build a message return no errors. They accept NULL, and
+ * mark a message that lacks a part as NETLINK_INCOMPLETE. netlink_query() fails
+ * with ENOMEM for both.
+ */
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -29,6 +43,7 @@
 struct netlink {
 	struct nl_sock *sock;
 	struct nl_cb *cb;
+	/* netlink_query() sets the fields below anew for each request. */
 	bool answered; /* the answer to the current request is complete */
 	int error; /* errno from that answer, or 0 */
 	uint32_t seq; /* sequence number of the current request */
@@ -41,11 +56,11 @@ struct netlink {
 struct dump_buffer {
 	uint8_t *bytes; /* netlink messages, one after the other */
 	size_t len, capacity;
-	bool full;
+	bool full; /* a message did not fit, so the dump fails */
 };
 
 static int connect_in(struct netlink *, int, int);
-static int check_sender(struct nl_msg *, void *);
+static int check_sender_and_seq(struct nl_msg *, void *);
 static int handle_interrupted(struct nl_msg *, void *);
 static int handle_valid(struct nl_msg *, void *);
 static int handle_done(struct nl_msg *, void *);
@@ -163,8 +178,8 @@ netlink_open_protocol(int ns, int protocol)
 	 */
 	setsockopt(nl_socket_get_fd(netlink->sock), SOL_NETLINK,
 	    NETLINK_CAP_ACK, &on, sizeof(on));
-	nl_cb_set(
-	    netlink->cb, NL_CB_SEQ_CHECK, NL_CB_CUSTOM, check_sender, netlink);
+	nl_cb_set(netlink->cb, NL_CB_SEQ_CHECK, NL_CB_CUSTOM,
+	    check_sender_and_seq, netlink);
 	nl_cb_set(netlink->cb, NL_CB_DUMP_INTR, NL_CB_CUSTOM,
 	    handle_interrupted, netlink);
 	nl_cb_set(
@@ -193,7 +208,7 @@ netlink_close(struct netlink *netlink)
  * can send messages to the socket, too.
  */
 static int
-check_sender(struct nl_msg *msg, void *arg)
+check_sender_and_seq(struct nl_msg *msg, void *arg)
 {
 	const struct netlink *netlink = arg;
 	const struct sockaddr_nl *from = nlmsg_get_src(msg);
@@ -223,8 +238,8 @@ handle_valid(struct nl_msg *msg, void *arg)
 }
 
 /*
- * Handles NLMSG_DONE, the end of a dump. If the dump failed, this message has a
- * negative errno.
+ * Handles an acknowledgement, or NLMSG_DONE, the end of a dump. If the dump
+ * failed, NLMSG_DONE has a negative errno.
  */
 static int
 handle_done(struct nl_msg *msg, void *arg)

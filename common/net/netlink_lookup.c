@@ -14,8 +14,9 @@ struct stable {
 	void *arg;
 };
 
+/* Fills in the struct netlink_route. Of several next hops, takes the first. */
 static void
-parse_found(struct nlmsghdr *hdr, void *arg)
+parse_route(struct nlmsghdr *hdr, void *arg)
 {
 	const struct rtmsg *head = nlmsg_data(hdr);
 	struct netlink_route *route = arg;
@@ -48,7 +49,7 @@ netlink_lookup(
 
 	memset(route, 0, sizeof(*route));
 	netlink_put(msg, RTA_DST, to.bytes + sizeof(to.bytes) - len, len);
-	return netlink_query(netlink, msg, parse_found, route);
+	return netlink_query(netlink, msg, parse_route, route);
 }
 
 /* IFA_F_SECONDARY is also the flag of temporary IPv6 addresses. */

@@ -13,25 +13,30 @@ struct list {
 	void *arg;
 };
 
+static uint8_t scope_of(const struct netlink_route *);
 static void parse_route(struct nlmsghdr *, void *);
+
+static uint8_t
+scope_of(const struct netlink_route *route)
+{
+	if (route->scope != -1)
+		return (uint8_t)route->scope;
+	return route->gw.family != 0 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK;
+}
 
 int
 netlink_add_route(struct netlink *netlink, const struct netlink_route *route)
 {
+	const bool append = route->append && route->dst.family == AF_INET;
 	uint32_t table = route->table == 0 ? RT_TABLE_MAIN : route->table;
 	const struct rtmsg head = {.rtm_family = route->dst.family,
 	    .rtm_dst_len = route->dst.len,
 	    .rtm_table = (uint8_t)(table < 256 ? table : RT_TABLE_UNSPEC),
 	    .rtm_protocol = RTPROT_BOOT,
-	    .rtm_scope = (uint8_t)(route->scope != -1 ? route->scope
-		    : route->gw.family != 0           ? RT_SCOPE_UNIVERSE
-						      : RT_SCOPE_LINK),
+	    .rtm_scope = scope_of(route),
 	    .rtm_type = RTN_UNICAST};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_NEWROUTE,
-	    NLM_F_CREATE |
-		(route->append && route->dst.family == AF_INET ? NLM_F_APPEND
-							       : NLM_F_EXCL),
-	    head);
+	    NLM_F_CREATE | (append ? NLM_F_APPEND : NLM_F_EXCL), head);
 	struct nlattr *metrics;
 
 	if (route->dst.len != 0)

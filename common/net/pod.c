@@ -6,6 +6,15 @@
  * attach() first removes old ports of the same id. make_port() then creates the
  * pair, and labels and guards the port before it sets the port up. Last,
  * configure_inside() gives the pod its addresses and routes.
+ *
+ * A port belongs to an id in one of three ways; find_ports() knows them all:
+ *
+ *   attached     its name follows from the id, and its alias has the id
+ *   half made    it has that name, but no alias yet
+ *   adopted      Weave Net named it, and pod_adopt() has set its alias
+ *
+ * Each change of a pod's addresses or MAC address is written to the port label
+ * (write_label()), and then passed to the guard (ask_guard()).
  */
 #include <sys/ioctl.h>
 #include <sys/stat.h>

@@ -23,13 +23,13 @@ struct addresses {
 	size_t n;
 };
 
-static bool is_printable(const char *);
-static bool is_ours(const struct netlink_link *);
+static bool is_printable_word(const char *);
+static bool has_our_alias(const struct netlink_link *);
 static void keep_port(void *, const struct netlink_link *);
 static void keep_address(void *, const struct ipnet *);
 
 static bool
-is_printable(const char *text)
+is_printable_word(const char *text)
 {
 	while (*text > ' ' && *text <= '~')
 		text++;
@@ -37,7 +37,7 @@ is_printable(const char *text)
 }
 
 static bool
-is_ours(const struct netlink_link *port)
+has_our_alias(const struct netlink_link *port)
 {
 	return strncmp(port->alias, POD_ALIAS_PREFIX,
 		   sizeof(POD_ALIAS_PREFIX) - 1) == 0;
@@ -47,7 +47,7 @@ bool
 pod_is_port(const struct netlink_link *link)
 {
 	return strcmp(link->kind, "veth") == 0 &&
-	    (is_ours(link) ||
+	    (has_our_alias(link) ||
 		strncmp(link->name, DOCKER_PORT_PREFIX,
 		    sizeof(DOCKER_PORT_PREFIX) - 1) == 0 ||
 		strncmp(link->name, POD_PORT_PREFIX,
@@ -59,7 +59,7 @@ pod_port_id(const struct netlink_link *port, char id[CTL_IP_ID_MAX])
 {
 	const char *alias = port->alias + sizeof(POD_ALIAS_PREFIX) - 1;
 
-	if (is_ours(port) && *alias != '\0')
+	if (has_our_alias(port) && *alias != '\0')
 		strlcpy(id, alias, CTL_IP_ID_MAX);
 	else
 		snprintf(id, CTL_IP_ID_MAX, CTL_PORT_ID "%s", port->name);
@@ -67,10 +67,14 @@ pod_port_id(const struct netlink_link *port, char id[CTL_IP_ID_MAX])
 	 * Clients cannot search for an id with unprintable characters, so use
 	 * the number of the port's interface instead.
 	 */
-	if (!is_printable(id))
+	if (!is_printable_word(id))
 		snprintf(id, CTL_IP_ID_MAX, "weave:port-%d", port->index);
 }
 
+/*
+ * Collects the ports that pod_attach() has made and, if a bridge is given, its
+ * other veths that lead into another namespace.
+ */
 static void
 keep_port(void *arg, const struct netlink_link *link)
 {
@@ -81,7 +85,7 @@ keep_port(void *arg, const struct netlink_link *link)
 
 	if (strcmp(link->kind, "veth") != 0)
 		return;
-	if (!is_ours(link) && !(on_bridge && leads_to_namespace))
+	if (!has_our_alias(link) && !(on_bridge && leads_to_namespace))
 		return;
 	if ((kept = ARRAY_APPEND(ports->links, ports->n, SIZE_MAX)) == NULL)
 		ports->no_memory = true;

@@ -1,4 +1,13 @@
-/* Route lookups by RTM_GETROUTE, like "ip route get"; see route_lookup.h. */
+/*
+ * Route lookups by RTM_GETROUTE, like "ip route get"; see route_lookup.h.
+ *
+ * look_up() asks the kernel for one packet's route. If the packet would be
+ * dropped, name_dropping() searches all routes and rules for the culprit.
+ *
+ * route_find_diversion() first collects the "parts" of a subnet, which are the
+ * narrower prefixes that some route or rule names. It then looks up an address
+ * of each part, and of the whole subnet.
+ */
 #include "common/net/route_lookup.h"
 
 #include <sys/socket.h>
@@ -18,6 +27,7 @@ struct entry {
 	uint32_t table, priority, index;
 };
 
+/* The search for the route or rule that drops a packet. */
 struct search {
 	struct ipaddr from, to;
 	struct entry best;
@@ -178,6 +188,10 @@ route_lookup_marked(struct netlink *netlink, struct ipaddr from,
 	return look_up(netlink, from, to, 0, mark, text);
 }
 
+/*
+ * Adds the destination of a route or rule to the parts, if it is inside the
+ * subnet and leads neither to this host nor over the expected link.
+ */
 static void
 collect_part(struct nlmsghdr *hdr, void *arg)
 {
@@ -202,9 +216,10 @@ last_address(struct ipnet net)
 }
 
 /*
- * A route may be in a table that no rule selects, so only a lookup shows
- * whether it counts. If the part's first address is this host's own, its last
- * one is tried.
+ * Returns true if packets to the part are dropped, or leave by another link
+ * than "index". Only a lookup shows that, because a route may be in a table
+ * that no rule selects. If the part's first address is this host's own, tries
+ * its last one.
  */
 static bool
 is_diverted(struct netlink *netlink, const struct ipnet *part, int index,

@@ -42,7 +42,7 @@ static const struct xfrm_lifetime_cfg unlimited = {
     .hard_packet_limit = XFRM_INF,
 };
 
-static int ask(struct nl_msg *);
+static int request_and_wipe(struct nl_msg *);
 static uint32_t reqid_of(const struct xfrm_peer *);
 static void set_ends(
     const struct xfrm_peer *, xfrm_address_t *, xfrm_address_t *);
@@ -100,7 +100,7 @@ xfrm_watch(void)
  * that.
  */
 bool
-xfrm_flushed(int fd)
+xfrm_read_flush(int fd)
 {
 	struct {
 		struct nlmsghdr hdr;
@@ -120,7 +120,7 @@ xfrm_flushed(int fd)
 
 /* Sends msg, which may be NULL, and waits for the answer. Then wipes msg. */
 static int
-ask(struct nl_msg *msg)
+request_and_wipe(struct nl_msg *msg)
 {
 	int result = -1;
 
@@ -191,7 +191,7 @@ install_policy(struct xfrm_userpolicy_info *policy, struct xfrm_user_tmpl *esp)
 	msg = netlink_message(XFRM_MSG_UPDPOLICY, 0, policy, sizeof(*policy));
 	if (esp != NULL)
 		netlink_put(msg, XFRMA_TMPL, esp, sizeof(*esp));
-	return ask(msg);
+	return request_and_wipe(msg);
 }
 
 static int
@@ -200,7 +200,8 @@ remove_policy(const struct xfrm_selector *packets, uint8_t direction)
 	const struct xfrm_userpolicy_id id = {
 	    .sel = *packets, .dir = direction};
 
-	return ask(netlink_message(XFRM_MSG_DELPOLICY, 0, &id, sizeof(id)));
+	return request_and_wipe(
+	    netlink_message(XFRM_MSG_DELPOLICY, 0, &id, sizeof(id)));
 }
 
 /* Blocks all VXLAN packets for which no policy of a peer exists. */
@@ -246,7 +247,7 @@ install_key(const struct xfrm_sa *sa)
 	netlink_put(msg, XFRMA_REPLAY_ESN_VAL, &replay, sizeof(replay));
 	netlink_put(msg, XFRMA_ALG_AEAD, &aead, sizeof(aead));
 	explicit_bzero(&aead, sizeof(aead));
-	return ask(msg);
+	return request_and_wipe(msg);
 }
 
 int
@@ -285,7 +286,8 @@ xfrm_delete(const struct xfrm_peer *peer, uint32_t spi)
 	xfrm_address_t from;
 
 	set_ends(peer, &from, &id.daddr);
-	return ask(netlink_message(XFRM_MSG_DELSA, 0, &id, sizeof(id)));
+	return request_and_wipe(
+	    netlink_message(XFRM_MSG_DELSA, 0, &id, sizeof(id)));
 }
 
 int
@@ -385,7 +387,8 @@ remove_if_ours(struct nlmsghdr *hdr)
 		    .family = sa.family,
 		    .proto = IPPROTO_ESP};
 
-		ask(netlink_message(XFRM_MSG_DELSA, 0, &id, sizeof(id)));
+		request_and_wipe(
+		    netlink_message(XFRM_MSG_DELSA, 0, &id, sizeof(id)));
 	}
 }
 

@@ -64,7 +64,7 @@ int xfrm_watch(void);
  * all IPsec policies from the kernel, as other IPsec daemons do when they
  * start.
  */
-bool xfrm_flushed(int fd);
+bool xfrm_read_flush(int fd);
 /*
  * Returns true if this kernel supports ESP with the cipher that xfrm_add()
  * uses. Otherwise returns false with the reason in "why".
@@ -72,11 +72,13 @@ bool xfrm_flushed(int fd);
 bool xfrm_test(struct reason *why);
 
 /*
- * Installs a key. Packets that the peer sends may use any installed key of the
- * connection, while packets that we send always use the key installed last.
- * Fails with EEXIST if the SPI is in use.
+ * Installs a key, and the policy that lets packets with ESP pass. Packets that
+ * the peer sends may use any installed key of the connection, while packets
+ * that we send always use the key installed last. Fails with EEXIST if the SPI
+ * is in use.
  */
 int xfrm_add(const struct xfrm_sa *sa);
+/* Removes only the key. The policy stays until xfrm_block(). */
 int xfrm_delete(const struct xfrm_peer *peer, uint32_t spi);
 /* Lets the packets of this peer and direction pass without encryption. */
 int xfrm_allow_clear(const struct xfrm_peer *peer);

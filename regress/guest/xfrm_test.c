@@ -190,7 +190,7 @@ TEST(only_own_stale_policies_are_removed)
 }
 
 /*
- * If another program removes all IPsec policies, xfrm_flushed() reports that
+ * If another program removes all IPsec policies, xfrm_read_flush() reports that
  * once, and xfrm_start() blocks unencrypted packets again.
  */
 TEST(policy_flush_is_reported_and_repaired)
@@ -206,10 +206,10 @@ TEST(policy_flush_is_reported_and_repaired)
 	net_run(ns,
 	    "ip xfrm policy add src 192.0.2.1 dst 192.0.2.2 dir out && "
 	    "ip xfrm policy delete src 192.0.2.1 dst 192.0.2.2 dir out");
-	ATF_CHECK(!xfrm_flushed(fd));
+	ATF_CHECK(!xfrm_read_flush(fd));
 	net_run(ns, "ip xfrm policy flush");
-	ATF_CHECK(xfrm_flushed(fd));
-	ATF_CHECK(!xfrm_flushed(fd));
+	ATF_CHECK(xfrm_read_flush(fd));
+	ATF_CHECK(!xfrm_read_flush(fd));
 	ATF_CHECK(passes(&link, 0));
 	ATF_REQUIRE_EQ(0, xfrm_start(PORT));
 	ATF_CHECK(is_refused(&link, 0));
