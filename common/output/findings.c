@@ -33,7 +33,8 @@ struct list {
 	/* connection being checked, or NULL */
 	const struct ctl_connection *row;
 	size_t warnings; /* warnings passed to take() */
-	bool relayed; /* that connection's failure is only a note */
+	/* set by check_unestablished() for one call of add_finding() */
+	bool demote_to_note;
 };
 
 struct summary {
@@ -58,7 +59,7 @@ static bool has_reconnected(
     const struct report *, const struct ctl_connection *);
 static bool is_deleted_node(
     const struct report *, const struct ctl_connection *);
-static bool check_departed(struct list *);
+static bool note_if_departed(struct list *);
 static void check_owners(struct list *);
 static void check_unestablished(struct list *);
 static void check_connection(struct list *);
@@ -102,8 +103,9 @@ add_finding(struct list *list, enum cause number, const char *fmt, ...)
 	va_end(ap);
 	reason_join(&reason, "\n", text);
 	strsep(&advice, "\n");
-	emit_finding(list, number, !cause_is_note(number) && !list->relayed,
-	    text, advice == NULL ? "" : advice);
+	emit_finding(list, number,
+	    !cause_is_note(number) && !list->demote_to_note, text,
+	    advice == NULL ? "" : advice);
 }
 
 /*
@@ -218,7 +220,7 @@ has_reconnected(const struct report *report, const struct ctl_connection *row)
 
 	/* Make the prefix "ADDRESS:", which matches any port. */
 	if (endpoint_parse(row->address, &at)) {
-		at.port = 1;
+		at.port = 1; /* one digit, which "len" leaves out */
 		len = strlen(endpoint_format(at, prefix)) - 1;
 	}
 	REPORT_FOREACH(other, report, CTL_CONNECTION) {
@@ -308,7 +310,7 @@ findings_removal_advice(const struct report *report,
  * matched by address.
  */
 static bool
-check_departed(struct list *list)
+note_if_departed(struct list *list)
 {
 	const struct ctl_connection *row = list->row;
 	enum cause cause = report_cause(list->report, row);
@@ -386,7 +388,7 @@ check_unestablished(struct list *list)
 	if (!row->has_peer) {
 		if (is_harmless_or_obsolete(report, row))
 			return;
-		if (check_departed(list))
+		if (note_if_departed(list))
 			return;
 		if (is_unneeded(
 			row, cause, relayed && findings_path_idle(path)))
@@ -396,12 +398,12 @@ check_unestablished(struct list *list)
 		return;
 	if (findings_advice(report, cause, advice)[0] == '\0')
 		strlcpy(advice, "run weavectl doctor", sizeof(advice));
-	list->relayed = relayed;
+	list->demote_to_note = relayed;
 	add_finding(list, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
 	    text_state(row->state), text_age(row->age, age),
 	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, clean),
 	    advice);
-	list->relayed = false;
+	list->demote_to_note = false;
 }
 
 unsigned

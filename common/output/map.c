@@ -1,7 +1,19 @@
 /*
- * Builds the map of the mesh (map.h). The connections go into an adjacency
- * matrix of bits. A breadth-first search over it finds the relay for each
- * "gap", which is a pair of hosts without a direct connection.
+ * Builds the map of the mesh (map.h). A "gap" is a pair of hosts without a
+ * direct connection. map_new() takes these steps:
+ *
+ *   add_hosts()       the hosts of the topology, sorted by peer ID
+ *   add_ipam_peers()  behind them, the hosts that only IPAM still knows
+ *   add_labels()      a label for each host, and the order for display
+ *   matrix_fill()     the connections, as an adjacency matrix of bits
+ *   find_paths()      how this host reaches each other one
+ *   add_gaps()        the gaps, each with its relay
+ *   add_figures()     connections, RTTs and used addresses
+ *
+ * Hosts are referred to by their index in map->hosts. find_relays(), a
+ * breadth-first search over the matrix, serves find_paths() and add_gaps();
+ * their argument "relays" is only room for its result. The steps that return
+ * bool return false if memory is short or the mesh is too large.
  */
 #include <sys/param.h>
 
@@ -334,6 +346,11 @@ find_relays(const struct matrix *matrix, uint32_t from, uint32_t *relays)
 		relays[i] = MAP_NOBODY;
 	relays[from] = queue[0] = from;
 	set_bit(seen, from);
+	/*
+	 * Each round expands the hosts at one distance, queue[next] up to
+	 * queue[level_end]. "level" collects the hosts one hop further, and
+	 * "left" counts the hosts that have not been seen.
+	 */
 	while (next < end && left > 0) {
 		size_t level_end = end;
 
@@ -446,6 +463,7 @@ add_figures(struct map *map, const struct report *report)
 			host->rtt_stats = rtt_stats;
 			host->rtt = rtt_stats->rtt;
 		}
+	/* With host-ranges, only this host's own count is known. */
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		if ((host = find_any(map, entry->peer)) != NULL &&
 		    entry->free <= entry->size &&

@@ -6,7 +6,7 @@
 
 static const struct {
 	const char *word;
-	const char *via; /* followed by the relay, if there is one */
+	const char *phrase; /* followed by the relay, if there is one */
 } kinds[CTL_PATH_KINDS] = {
     [CTL_PATH_NONE] = {"none", "no path"},
     [CTL_PATH_DIRECT] = {"direct", "direct"},
@@ -66,7 +66,7 @@ output_path_summary(const struct ctl_path *path, char buf[OUTPUT_PATH_MAX])
 {
 	char via[TEXT_PEER_MAX];
 
-	strlcpy(buf, kinds[known_kind(path->kind)].via, OUTPUT_PATH_MAX);
+	strlcpy(buf, kinds[known_kind(path->kind)].phrase, OUTPUT_PATH_MAX);
 	if (path->kind == CTL_PATH_SEALED || path->kind == CTL_PATH_READABLE)
 		strlcat(buf,
 		    text_peer_short(path->via, path->via_nickname, via),

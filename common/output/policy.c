@@ -1,8 +1,19 @@
 /*
  * Prints the answers of "weavectl policy status", "explain", "denied" and
- * "names", as text and as JSON. Extra rows refer to one end of a connection by
- * its "position": twice the connection's index, plus 1 for the server.
- * "explain" has only one connection, so its field "ingress" is the position.
+ * "names", as text and as JSON.
+ *
+ * "explain" has a CTL_END_VERDICT for each end of one connection, and "denied"
+ * has a CTL_DENIAL for each connection. Further rows add details about one end:
+ *
+ *   CTL_POLICY_ADDRESS  its IPv6 address
+ *   CTL_SELECTING       a NetworkPolicy that isolates it
+ *   CTL_DECIDER         a matching rule of a cluster policy
+ *   CTL_DOMAIN_RULE     a rule with domainNames
+ *   CTL_POLICY_NOTE     a sentence, a DNS name or an isolating policy
+ *
+ * These rows name the end by its "position": 0 and 1 are client and server of
+ * the first connection, 2 and 3 those of the second, and so on. In "explain",
+ * the field "ingress" (0 or 1) is therefore the position.
  */
 #include <netinet/in.h>
 
@@ -16,7 +27,7 @@
 #define NO_ADDRESS "0.0.0.0"
 #define ENDS 2 /* positions for each connection: the client, then the server */
 
-static bool allowed(const struct report *);
+static bool is_allowed(const struct report *);
 static const char *address_of(
     const struct report *, uint32_t, uint32_t, char[IPADDR_STRLEN]);
 static void describe_end(
@@ -37,7 +48,7 @@ static json_t *json_isolating(const struct report *, uint32_t);
 static json_t *json_names(const char *);
 static json_t *json_clean(const char *);
 static const char *protocol_name(uint8_t);
-static const char *refused_by(const struct ctl_denial *);
+static const char *refusing_side_text(const struct ctl_denial *);
 static json_t *json_verdict(
     const struct report *, const struct ctl_end_verdict *);
 static void print_verdict(
@@ -224,7 +235,7 @@ is_refusal(uint32_t verdict)
 
 /* Returns true if neither end refuses the connection. */
 static bool
-allowed(const struct report *report)
+is_allowed(const struct report *report)
 {
 	const struct ctl_end_verdict *row;
 
@@ -431,7 +442,7 @@ output_verdicts_text(const struct report *report, FILE *out)
 	const struct ctl_decider *decider;
 	const struct ctl_end_verdict *row;
 
-	fprintf(out, "%s\n", allowed(report) ? "allowed" : "refused");
+	fprintf(out, "%s\n", is_allowed(report) ? "allowed" : "refused");
 	REPORT_FOREACH(row, report, CTL_END_VERDICT) {
 		print_verdict(report, row, out);
 		REPORT_FOREACH(decider, report, CTL_DECIDER)
@@ -448,7 +459,7 @@ output_verdicts_text(const struct report *report, FILE *out)
 		print_notes(report, row->ingress, CTL_NOTE_DNS, "", out);
 		/* The client is a pod (NAMESPACE/NAME) without an address. */
 		if (!row->ingress && row->addr == 0 &&
-		    strchr(row->object, '/') != NULL && !allowed(report))
+		    strchr(row->object, '/') != NULL && !is_allowed(report))
 			fputs(
 			    "    no selector admits the pod until the kubelet reports "
 			    "its address, which is after its postStart hooks\n",
@@ -524,7 +535,7 @@ json_verdict(const struct report *report, const struct ctl_end_verdict *verdict)
 json_t *
 output_verdicts_json(const struct report *report)
 {
-	json_t *root = json_pack("{s:b}", "Allowed", allowed(report));
+	json_t *root = json_pack("{s:b}", "Allowed", is_allowed(report));
 	const struct ctl_end_verdict *row;
 
 	REPORT_FOREACH(row, report, CTL_END_VERDICT)
@@ -553,7 +564,7 @@ protocol_name(uint8_t protocol)
  * changed before weaved evaluated it, so perhaps neither side refuses it.
  */
 static const char *
-refused_by(const struct ctl_denial *row)
+refusing_side_text(const struct ctl_denial *row)
 {
 	const bool egress = (row->refused_by & CTL_REFUSED_BY_EGRESS) != 0;
 	const bool ingress = (row->refused_by & CTL_REFUSED_BY_INGRESS) != 0;
@@ -588,7 +599,7 @@ output_denials_text(const struct report *report, FILE *out)
 		    protocol_name(row->protocol),
 		    (unsigned long long)row->packets,
 		    row->packets == 1 ? "" : "s", text_age(row->ago, age),
-		    refused_by(row));
+		    refusing_side_text(row));
 		REPORT_FOREACH(decider, report, CTL_DECIDER)
 			if ((decider->position == at_client ||
 				decider->position == at_server) &&

@@ -1,5 +1,13 @@
 /*
  * Stores the daemon's answer as one array for each type of row; see report.h.
+ *
+ * Warnings and connections get their cause in two steps, because an old daemon
+ * sends only sentences. When the row arrives, the cause is guessed from its
+ * sentence. A current daemon then sends a CTL_CAUSE row, which replaces the
+ * guess. A guessed warning has 0 in its field "of".
+ *
+ * Two more arrays run parallel to rows: "causes" to the CTL_CONNECTION rows,
+ * and "first_connections" to the CTL_PEER rows.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -7,8 +15,8 @@
 #include "common/array.h"
 #include "common/output/report.h"
 
-static bool rows_add(struct rows *, const void *, size_t);
-static const char *add_warning(struct report *, const char *);
+static bool rows_append(struct rows *, const void *, size_t);
+static const char *add_guessed_warning(struct report *, const char *);
 static bool is_fault(const struct ctl_cause *);
 static const char *add_cause(struct report *, const struct ctl_cause *);
 static void sort_connections(struct report *);
@@ -24,8 +32,9 @@ static const char *set_warning_cause(struct rows *, const struct ctl_cause *);
 static const char *set_connection_cause(
     struct report *, const struct ctl_cause *);
 
+/* Returns false if there is no memory. */
 static bool
-rows_add(struct rows *rows, const void *row, size_t len)
+rows_append(struct rows *rows, const void *row, size_t len)
 {
 	void *added = array_append(&rows->data, &rows->count, len, SIZE_MAX);
 
@@ -36,11 +45,11 @@ rows_add(struct rows *rows, const void *row, size_t len)
 	return true;
 }
 
-/* Returns NULL, or the error message. */
+/* Like rows_append(), but returns NULL or the error message. */
 static const char *
 add_row(struct rows *rows, const void *row, size_t len)
 {
-	return rows_add(rows, row, len) ? NULL : "no memory";
+	return rows_append(rows, row, len) ? NULL : "no memory";
 }
 
 /*
@@ -48,7 +57,7 @@ add_row(struct rows *rows, const void *row, size_t len)
  * not send the number of the cause.
  */
 static const char *
-add_warning(struct report *report, const char *text)
+add_guessed_warning(struct report *report, const char *text)
 {
 	struct ctl_cause warning = {.cause = cause_from_v1_text(text)};
 
@@ -99,7 +108,7 @@ report_has_note(const struct report *report, enum cause cause)
 	return false;
 }
 
-/* Adds a warning, in place of the last one if add_warning() has guessed it. */
+/* Adds a warning, in place of the last one if its cause was only guessed. */
 static const char *
 set_warning_cause(struct rows *warnings, const struct ctl_cause *cause)
 {
@@ -165,10 +174,10 @@ report_add(void *arg, uint32_t type, const void *row, size_t len)
 	if (type == CTL_STATUS) {
 		memcpy(&report->status, row, len);
 		report->has_status = true;
-		return add_warning(report, report->status.warning);
+		return add_guessed_warning(report, report->status.warning);
 	}
 	if (type == CTL_WARNING)
-		return add_warning(report, row);
+		return add_guessed_warning(report, row);
 	if (type == CTL_CAUSE)
 		return add_cause(report, row);
 	/*
@@ -179,13 +188,13 @@ report_add(void *arg, uint32_t type, const void *row, size_t len)
 		uint32_t number = cause_from_v1_text(
 		    (const char *)row + offsetof(struct ctl_connection, cause));
 
-		if (!rows_add(&report->causes, &number, sizeof(number)))
+		if (!rows_append(&report->causes, &number, sizeof(number)))
 			return "no memory";
 	}
-	if (type == CTL_PEER_CONNECTION && report->first.count == 0)
+	if (type == CTL_PEER_CONNECTION && report->first_connections.count == 0)
 		return "weaved sent a malformed answer";
 	if (type == CTL_PEER &&
-	    !rows_add(&report->first, &connections->count,
+	    !rows_append(&report->first_connections, &connections->count,
 		sizeof(connections->count)))
 		return "no memory";
 	return add_row(&report->rows[type], row, len);
@@ -213,9 +222,10 @@ const struct ctl_peer_connection *
 report_peer_connections(const struct report *report, size_t peer, size_t *count)
 {
 	const struct rows *rows = &report->rows[CTL_PEER_CONNECTION];
-	const size_t *first = report->first.data;
-	size_t end =
-	    peer + 1 < report->first.count ? first[peer + 1] : rows->count;
+	const size_t *first = report->first_connections.data;
+	size_t end = peer + 1 < report->first_connections.count
+	    ? first[peer + 1]
+	    : rows->count;
 
 	*count = end - first[peer];
 	if (*count == 0)
@@ -356,7 +366,7 @@ report_free(struct report *report)
 {
 	for (size_t i = 0; i < REPORT_TYPES; i++)
 		free(report->rows[i].data);
-	free(report->first.data);
+	free(report->first_connections.data);
 	free(report->causes.data);
 	memset(report, 0, sizeof(*report));
 }

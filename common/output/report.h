@@ -39,7 +39,7 @@ struct report {
 	 * For each CTL_PEER, the index (size_t) of its first
 	 * CTL_PEER_CONNECTION.
 	 */
-	struct rows first;
+	struct rows first_connections;
 	struct rows causes; /* cause (uint32_t) of each CTL_CONNECTION */
 	/* bit i: the process of the i-th CTL_PROCESS is silent or dying */
 	uint32_t failing;

@@ -3,6 +3,7 @@
 
 #include "common/output/scope.h"
 
+static const char *families_text(const struct ctl_scope *);
 static const struct ctl_scope *find_row(const struct report *);
 
 /* Without a password, no scope is encrypted. */
@@ -10,6 +11,14 @@ static const struct ctl_scope *
 find_row(const struct report *report)
 {
 	return report->status.encryption ? report->rows[CTL_SCOPE].data : NULL;
+}
+
+static const char *
+families_text(const struct ctl_scope *row)
+{
+	if (!row->ipv6)
+		return "IPv4";
+	return row->ipv4 ? "IPv4 and IPv6" : "IPv6";
 }
 
 void
@@ -26,10 +35,7 @@ output_scope_line(const struct report *report, int width, FILE *out)
 		    out, "; %s is not in force", ctl_scope_name(row->setting));
 	else if (row->in_force != SCOPE_POD_TO_POD)
 		fprintf(out, ", with %u of %u other nodes, by %s", row->covered,
-		    row->nodes,
-		    !row->ipv6      ? "IPv4"
-			: row->ipv4 ? "IPv4 and IPv6"
-				    : "IPv6");
+		    row->nodes, families_text(row));
 	fputc('\n', out);
 }
 

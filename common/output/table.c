@@ -8,9 +8,19 @@
 #include "common/output/table.h"
 
 #define COLUMNS_MAX 10
-#define COLUMN_MAX 48 /* a longer cell does not widen its column */
+#define CELL_WIDTH_MAX 48 /* a longer cell does not widen its column */
+#define COLUMN_GAP 2 /* spaces between columns */
 
-static void measure_or_print(struct table *, int[COLUMNS_MAX], FILE *);
+/* A position in the table's text. */
+struct cursor {
+	int column;
+	int width; /* visible characters of the cell so far */
+	bool in_escape; /* inside a colour's sequence, from ESC to "m" */
+};
+
+static void advance(struct cursor *, char);
+static void measure_columns(const struct table *, int[COLUMNS_MAX]);
+static void print_aligned(const struct table *, const int[COLUMNS_MAX]);
 
 void
 table_paint(enum table_colour colour, const char *text, FILE *out)
@@ -40,32 +50,49 @@ table_begin(struct table *table, const char *heading, FILE *out)
 	return out;
 }
 
-/*
- * Prints the table, or only measures its columns if "out" is NULL. Escape
- * sequences for colours have no width.
- */
+/* Moves the cursor past a character. Escape sequences have no width. */
 static void
-measure_or_print(struct table *table, int widths[COLUMNS_MAX], FILE *out)
+advance(struct cursor *at, char c)
 {
-	int column = 0, width = 0;
-	bool in_escape = false;
+	if (c == '\033')
+		at->in_escape = true;
+	else if (!at->in_escape)
+		at->width++;
+	else if (c == 'm')
+		at->in_escape = false;
+	if (c == '\t' || c == '\n') {
+		at->column =
+		    c == '\n' ? 0 : MIN(at->column + 1, COLUMNS_MAX - 1);
+		at->width = 0;
+	}
+}
+
+static void
+measure_columns(const struct table *table, int widths[COLUMNS_MAX])
+{
+	struct cursor at = {0};
 
 	for (const char *c = table->text; *c != '\0'; c++) {
-		if (*c == '\t' && out == NULL && width <= COLUMN_MAX)
-			widths[column] = MAX(widths[column], width);
-		if (*c == '\t' && out != NULL)
-			fprintf(
-			    out, "%*s", MAX(widths[column] - width, 0) + 2, "");
-		else if (out != NULL)
-			fputc(*c, out);
-		in_escape |= *c == '\033';
-		width += !in_escape;
-		in_escape &= *c != 'm';
-		if (*c == '\t' || *c == '\n') {
-			column =
-			    *c == '\n' ? 0 : MIN(column + 1, COLUMNS_MAX - 1);
-			width = 0;
-		}
+		if (*c == '\t' && at.width <= CELL_WIDTH_MAX)
+			widths[at.column] = MAX(widths[at.column], at.width);
+		advance(&at, *c);
+	}
+}
+
+/* Prints the text, with spaces up to the next column in place of each tab. */
+static void
+print_aligned(const struct table *table, const int widths[COLUMNS_MAX])
+{
+	struct cursor at = {0};
+
+	for (const char *c = table->text; *c != '\0'; c++) {
+		if (*c == '\t')
+			fprintf(table->out, "%*s",
+			    MAX(widths[at.column] - at.width, 0) + COLUMN_GAP,
+			    "");
+		else
+			fputc(*c, table->out);
+		advance(&at, *c);
 	}
 }
 
@@ -77,8 +104,8 @@ table_end(struct table *table)
 	if (table->cells == NULL)
 		return;
 	if (fclose(table->cells) == 0) {
-		measure_or_print(table, widths, NULL);
-		measure_or_print(table, widths, table->out);
+		measure_columns(table, widths);
+		print_aligned(table, widths);
 	}
 	free(table->text);
 }
