@@ -1,4 +1,8 @@
-/* Gets, checks and releases the addresses of an attachment; see addresses.h. */
+/*
+ * Gets, checks and releases the addresses of an attachment; see addresses.h.
+ * The CNI commands have two modes. If conf.ipam_type names another IPAM plugin,
+ * they are delegated to that plugin. Otherwise they ask weaved's IPAM.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,7 +35,7 @@ static int delegated_add(
     struct call *, struct result *, json_t **, struct cni_error *);
 static int delegate(struct call *, enum cni_command, struct cni_error *);
 static void match_owned(void *, const struct ctl_address *);
-static void collect(void *, const struct ctl_address *);
+static void collect_garbage(void *, const struct ctl_address *);
 static bool has_address(const struct result *, const struct ipnet *);
 static int parse_delegated(struct result *, json_t *, struct cni_error *);
 
@@ -351,7 +355,7 @@ addresses_must_keep(const struct call *call, const char *id)
 }
 
 static void
-collect(void *arg, const struct ctl_address *row)
+collect_garbage(void *arg, const struct ctl_address *row)
 {
 	struct garbage *garbage = arg;
 	struct ctl_address *copy;
@@ -377,7 +381,7 @@ addresses_gc(struct call *call, struct cni_error *error)
 		return -1;
 	if (!call->status.has_ipam)
 		return 0;
-	if (ctlip_list(call->daemon, collect, &garbage, why) == -1)
+	if (ctlip_list(call->daemon, collect_garbage, &garbage, why) == -1)
 		result = cni_fail(error, CNI_AGAIN, NULL, "%s", why);
 	else if (garbage.no_memory)
 		result = cni_fail(error, CNI_IO, NULL, "no memory");

@@ -61,7 +61,7 @@ static int choose_gateway(
     const struct call *, struct result *, struct cni_error *);
 static const struct ipnet *gateway_of(
     const struct result *, const struct netlink_route *);
-static int complete_routes(
+static int complete_routing(
     const struct call *, struct result *, struct cni_error *);
 static void add_interfaces(
     const struct call *, struct result *, const struct pod_links *);
@@ -317,11 +317,11 @@ add_default_route(
 }
 
 /*
- * Adds a default route if the result has no routes. Otherwise fills in the
- * gateway of each route that names none.
+ * Chooses a gateway if necessary. Then adds a default route if the result has
+ * no routes, or else fills in the gateway of each route that names none.
  */
 static int
-complete_routes(
+complete_routing(
     const struct call *call, struct result *result, struct cni_error *error)
 {
 	if (choose_gateway(call, result, error) == -1)
@@ -401,16 +401,17 @@ static int
 configure_pod(const struct call *call, struct pod *pod, struct pod_links *links,
     struct result *result, struct cni_error *error)
 {
+	const bool has_interface = links->inside.index != 0;
 	char why[POD_ERROR_MAX];
 
-	if (complete_routes(call, result, error) == -1 ||
-	    ip6map_add(call, result, error) == -1)
+	if (complete_routing(call, result, error) == -1 ||
+	    ip6map_apply(call, result, error) == -1)
 		return -1;
 	for (size_t i = 0; i < result->nips; i++)
 		pod->addresses[pod->naddresses++] = result->ips[i].address;
 	memcpy(pod->routes, result->routes, sizeof(pod->routes));
 	pod->nroutes = result->nroutes;
-	if (links->inside.index == 0) {
+	if (!has_interface) {
 		if (attach(pod, links, error) == -1)
 			return -1;
 	} else if (pod_configure(pod, links, why) == -1)
@@ -668,7 +669,7 @@ ipam_add(struct call *call, json_t **output, struct cni_error *error)
 	int status = addresses_add(call, &result, &held, error);
 
 	if (status == 0)
-		status = ip6map_add(call, &result, error);
+		status = ip6map_apply(call, &result, error);
 	if (status == 0)
 		*output = result_build(&result, call->conf.version);
 	json_decref(held);

@@ -1,4 +1,9 @@
-/* Runs another IPAM plugin as a child process; see delegate.h. */
+/*
+ * Runs another IPAM plugin as a child process; see delegate.h. delegate_run()
+ * finds the plugin in CNI_PATH, and start() spawns it with two pipes.
+ * exchange_io() writes its input and reads its output until the plugin closes
+ * that pipe. finish() then waits for the process, or kills it after a failure.
+ */
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -19,13 +24,13 @@
 /* A running plugin. */
 struct child {
 	pid_t pid;
-	uint64_t end; /* when the time limit ends, ms */
+	uint64_t deadline; /* when the time limit ends, ms */
 	int in, out; /* our ends of the plugin's pipes, or -1 if closed */
 	/* rest of the plugin's input, which still has to be written */
 	const char *text;
 	size_t left;
-	char *output;
-	size_t len;
+	char *output; /* what the plugin has printed so far */
+	size_t len; /* length of "output" */
 };
 
 extern char **environ;
@@ -41,6 +46,7 @@ static int finish(struct child *, int);
 static int set_plugin_error(
     const struct netconf *, json_t *, int, struct cni_error *);
 
+/* Finds an executable in a list like PATH. Skips relative directories. */
 static int
 find(const char *directories, const char *name, char path[PATH_MAX])
 {
@@ -118,6 +124,7 @@ write_stdin(struct child *child)
 		close_end(&child->in);
 }
 
+/* Reads more output. Returns -1 if the plugin has printed too much. */
 static int
 read_stdout(struct child *child)
 {
@@ -139,11 +146,11 @@ exchange_io(struct child *child)
 	uint64_t now;
 
 	while (child->out != -1) {
-		if ((now = clock_ms(CLOCK_MONOTONIC)) >= child->end)
+		if ((now = clock_ms(CLOCK_MONOTONIC)) >= child->deadline)
 			return -1;
 		fds[0] = (struct pollfd){.fd = child->out, .events = POLLIN};
 		fds[1] = (struct pollfd){.fd = child->in, .events = POLLOUT};
-		if (poll(fds, 2, (int)(child->end - now)) == -1)
+		if (poll(fds, 2, (int)(child->deadline - now)) == -1)
 			continue;
 		if (fds[1].fd != -1 && fds[1].revents != 0)
 			write_stdin(child);
@@ -169,13 +176,16 @@ wait_until_ended(const struct child *child)
 
 	if (plugin.fd == -1)
 		return true;
-	ended =
-	    poll(&plugin, 1, now < child->end ? (int)(child->end - now) : 0);
+	ended = poll(&plugin, 1,
+	    now < child->deadline ? (int)(child->deadline - now) : 0);
 	close(plugin.fd);
 	return ended != 0;
 }
 
-/* Returns the plugin's wait(2) status, or -1 if it had to be killed. */
+/*
+ * Returns the plugin's wait(2) status, or -1 if it had to be killed. "result"
+ * is that of exchange_io(); -1 kills the plugin at once.
+ */
 static int
 finish(struct child *child, int result)
 {
@@ -237,7 +247,7 @@ delegate_run(const struct cni_env *env, const struct netconf *conf,
 	}
 	child.text = input;
 	child.left = strlen(input);
-	child.end = clock_ms(CLOCK_MONOTONIC) + DELEGATE_SECONDS * 1000;
+	child.deadline = clock_ms(CLOCK_MONOTONIC) + DELEGATE_SECONDS * 1000;
 	if (start(&child, path, error) == -1) {
 		free(input);
 		free(child.output);

@@ -13,7 +13,7 @@
  * Adds the IPv6 mappings of the result's addresses, gateways and routes, unless
  * another IPAM plugin made the result.
  */
-int ip6map_add(
+int ip6map_apply(
     const struct call *call, struct result *result, struct cni_error *error);
 
 #endif

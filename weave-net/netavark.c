@@ -1,3 +1,13 @@
+/*
+ * Serves podman's netavark, whose commands have JSON as input and output:
+ *
+ *   create    checks the options of a new network, and returns them adjusted
+ *   setup     runs the CNI command ADD, and registers the container's DNS names
+ *   teardown  runs the CNI command DEL
+ *
+ * translate() makes the CNI call from netavark's input, and describe() makes
+ * netavark's output from the result of ADD.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -166,6 +176,9 @@ describe(const struct call *call, json_t *input, json_t *result)
 	json_t *dns = json_object_get(
 	    json_object_get(json_object_get(input, "network"), "options"),
 	    "dns");
+	/* The result of ADD lists the pod's own interface last. */
+	json_t *inside =
+	    json_array_get(interfaces, json_array_size(interfaces) - 1);
 	json_t *subnets = json_array(), *ip;
 	size_t i;
 
@@ -178,10 +191,7 @@ describe(const struct call *call, json_t *input, json_t *result)
 	return json_pack("{s[O*]s[s*]s{s{sOso}}}", "dns_server_ips", dns,
 	    "dns_search_domains", dns == NULL ? NULL : "weave.local",
 	    "interfaces", call->env.ifname, "mac_address",
-	    json_object_get(
-		json_array_get(interfaces, json_array_size(interfaces) - 1),
-		"mac"),
-	    "subnets", subnets);
+	    json_object_get(inside, "mac"), "subnets", subnets);
 }
 
 int
