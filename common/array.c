@@ -25,6 +25,10 @@ array_reserve(void *items, size_t *size, size_t want, size_t elem, size_t max)
 	return true;
 }
 
+/*
+ * The capacity is not stored. Only this function grows the array, by doubling,
+ * so the same doubling gives a capacity that the array has at least.
+ */
 void *
 array_append(void *items, size_t *n, size_t elem, size_t max)
 {

@@ -93,6 +93,10 @@ reason_set_detail(struct reason *reason, enum cause cause, const char *fmt, ...)
 	va_end(ap);
 }
 
+/*
+ * Each %s takes the text of "detail" up to the next tab. The last %s takes all
+ * the rest.
+ */
 const char *
 cause_format(const char *sentence, const char *detail, char buf[CAUSE_TEXT_MAX])
 {

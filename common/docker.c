@@ -23,10 +23,13 @@ docker_is_owner(const char *id)
 bool
 docker_endpoint_ok(const struct ctl_endpoint *endpoint)
 {
-	return ctl_valid(CTL_ENDPOINT, endpoint, sizeof(*endpoint)) &&
-	    (docker_is_id(endpoint->tag, DOCKER_TAG_DIGITS)
-		    ? endpoint->addr == 0 || docker_is_owner(endpoint->owner)
-		    : endpoint->tag[0] == '\0' &&
-			(endpoint->owner[0] == '\0' ||
-			    docker_is_owner(endpoint->owner)));
+	if (!ctl_valid(CTL_ENDPOINT, endpoint, sizeof(*endpoint)))
+		return false;
+	/* With a tag: remove that pair (addr is 0), or make it for an owner. */
+	if (docker_is_id(endpoint->tag, DOCKER_TAG_DIGITS))
+		return endpoint->addr == 0 || docker_is_owner(endpoint->owner);
+	if (endpoint->tag[0] != '\0')
+		return false;
+	/* Without a tag: list pairs (no owner), or remove the owner's pair. */
+	return endpoint->owner[0] == '\0' || docker_is_owner(endpoint->owner);
 }

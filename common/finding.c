@@ -1,6 +1,14 @@
 /*
- * The list of findings (finding.h), kept by mark and sweep: finding_add() marks
- * an entry as NEW or AGAIN, and finding_commit() removes the unmarked ones.
+ * The list of findings (finding.h). A check runs as mark and sweep:
+ * finding_add() marks each finding that the check has found, and
+ * finding_commit() then handles all entries of the check's slot by their state:
+ *
+ *   NEW        found for the first time       log it; becomes COMMITTED
+ *   AGAIN      found in this run, too         becomes COMMITTED
+ *   COMMITTED  not found in this run          log "resolved"; remove it
+ *
+ * The rate limit can suppress a finding's line; each later commit then tries
+ * again. "resolved" is logged only for a finding whose beginning was logged.
  */
 #include <sys/queue.h>
 
@@ -24,13 +32,18 @@ struct entry {
 		NEW,
 		AGAIN
 	} state;
-	bool logged; /* logged with these details */
-	bool begun; /* logged with these or earlier details */
+	bool logged; /* log_beginning() has logged exactly these details */
+	/*
+	 * The log shows this finding as current, so its end must be logged. Set
+	 * with "logged", or inherited from an entry with earlier details.
+	 */
+	bool needs_end;
 };
 
 static TAILQ_HEAD(, entry) entries = TAILQ_HEAD_INITIALIZER(entries);
 static size_t count;
-static bool changed, muted;
+static bool changed; /* an entry came or went since finding_clear_changed() */
+static bool muted; /* finding_mute() was called */
 
 static void log_beginning(struct entry *);
 static void log_end(const struct entry *);
@@ -75,22 +88,25 @@ log_beginning(struct entry *entry)
 		? LOGLEVEL_INFO
 		: LOGLEVEL_WARNING,
 	    false, "%s", reason_text(&entry->why, text));
-	entry->logged = entry->begun = true;
+	entry->logged = entry->needs_end = true;
 }
 
-/* Logs that a finding is resolved, unless only its details have changed. */
+/*
+ * Logs that a finding is resolved. If only its details have changed, logs
+ * nothing, and leaves that duty to the NEW entry that replaces it.
+ */
 static void
 log_end(const struct entry *old)
 {
 	char text[CAUSE_TEXT_MAX];
 	struct entry *entry;
 
-	if (!old->begun)
+	if (!old->needs_end)
 		return;
 	TAILQ_FOREACH(entry, &entries, link)
 		if (entry->slot == old->slot && entry->state == NEW &&
-		    entry->why.cause == old->why.cause && !entry->begun) {
-			entry->begun = true;
+		    entry->why.cause == old->why.cause && !entry->needs_end) {
+			entry->needs_end = true;
 			return;
 		}
 	log_info("resolved: %s", reason_text(&old->why, text));

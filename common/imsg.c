@@ -1,4 +1,13 @@
-/* Message framing and descriptor passing over a stream socket; see imsg.h. */
+/*
+ * Message framing and descriptor passing over a stream socket; see imsg.h.
+ *
+ * Receiving: imsgbuf_read() appends bytes to the buffer "in", and descriptors
+ * to the queue "fds". imsg_get() takes one message from the bytes and, if its
+ * header has IMSG_HASFD, the oldest descriptor.
+ *
+ * Sending: imsg_compose() appends a message to the queue "out". imsgbuf_write()
+ * sends from its head, and dequeues what the socket has accepted.
+ */
 #include <sys/queue.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -22,7 +31,7 @@ struct imsg_out {
 	TAILQ_ENTRY(imsg_out) entry;
 	int fd;
 	size_t len; /* length of the message, including its header */
-	size_t sent;
+	size_t sent; /* bytes that the socket has accepted */
 	uint8_t bytes[];
 };
 
@@ -30,18 +39,18 @@ struct imsgbuf {
 	int fd;
 	_Alignas(max_align_t) uint8_t in[IMSG_MAX * 4];
 	size_t start; /* index of the first unread byte */
-	size_t end;
+	size_t end; /* index after the last unread byte */
 	int fds[FDS_MAX]; /* received descriptors, in order of arrival */
 	size_t nfds;
 	TAILQ_HEAD(, imsg_out) out;
-	size_t pending;
+	size_t pending; /* number of messages in "out" */
 };
 
 static void imsgbuf_compact(struct imsgbuf *);
 static int imsgbuf_take_fds(struct imsgbuf *, struct msghdr *);
 static void imsg_out_free(struct imsg_out *);
 static ssize_t imsgbuf_send(struct imsgbuf *);
-static void imsgbuf_sent(struct imsgbuf *, size_t);
+static void imsgbuf_dequeue(struct imsgbuf *, size_t);
 
 struct imsgbuf *
 imsgbuf_new(int fd)
@@ -102,6 +111,7 @@ imsgbuf_compact(struct imsgbuf *buf)
 	buf->end = unread;
 }
 
+/* Queues the received descriptors. Returns -1 with EPROTO if one was lost. */
 static int
 imsgbuf_take_fds(struct imsgbuf *buf, struct msghdr *msg)
 {
@@ -208,7 +218,7 @@ imsg_get(struct imsgbuf *buf, struct imsg *imsg)
 }
 
 void
-imsg_free(struct imsg *imsg)
+imsg_clear(struct imsg *imsg)
 {
 	explicit_bzero(imsg->data, imsg->len);
 	imsg->data = NULL;
@@ -304,8 +314,12 @@ imsgbuf_send(struct imsgbuf *buf)
 	return sendmsg(buf->fd, &msg, MSG_NOSIGNAL);
 }
 
+/*
+ * Removes n sent bytes from the queue, and closes the descriptor that went with
+ * them.
+ */
 static void
-imsgbuf_sent(struct imsgbuf *buf, size_t n)
+imsgbuf_dequeue(struct imsgbuf *buf, size_t n)
 {
 	struct imsg_out *out;
 
@@ -336,7 +350,7 @@ imsgbuf_write(struct imsgbuf *buf)
 				continue;
 			return errno == EAGAIN || errno == ENOBUFS ? 0 : -1;
 		}
-		imsgbuf_sent(buf, (size_t)n);
+		imsgbuf_dequeue(buf, (size_t)n);
 	}
 	return 0;
 }

@@ -26,7 +26,7 @@ _Static_assert(sizeof(struct imsg_hdr) == 16, "imsg_hdr has no padding");
 
 struct imsg {
 	struct imsg_hdr hdr;
-	void *data; /* aligned for any structure, valid until imsg_free() */
+	void *data; /* aligned for any structure, valid until imsg_clear() */
 	size_t len; /* length of the data, bytes */
 	int fd; /* descriptor for imsg_take_fd(), or -1 if there is none */
 };
@@ -56,7 +56,7 @@ int imsgbuf_read(struct imsgbuf *buf);
  */
 int imsg_get(struct imsgbuf *buf, struct imsg *imsg);
 /* Wipes the data. Closes the descriptor, unless imsg_take_fd() took it. */
-void imsg_free(struct imsg *imsg);
+void imsg_clear(struct imsg *imsg);
 int imsg_take_fd(struct imsg *imsg);
 
 /*

@@ -1,4 +1,9 @@
-/* Maps pods' IPv4 addresses to IPv6 and back; see ip6map.h. */
+/*
+ * Maps pods' IPv4 addresses to IPv6 and back; see ip6map.h. The IPv4 address
+ * goes into the low 32 bits. A prefix longer than 96 bits reaches into these
+ * bits, and replaces the leading bits of the IPv4 address. Those are the same
+ * in the whole range, so the mapping can be reversed.
+ */
 #include <sys/socket.h>
 
 #include <endian.h>
@@ -28,9 +33,14 @@ ip6map_valid(const struct ip6map *ip6map)
 
 	if (prefix->family == 0)
 		return ip6map->only == 0;
-	return prefix->family == AF_INET6 && ip6map->only <= 1 &&
-	    ip6map->range_len > 0 && ip6map->range_len < 32 &&
-	    ip6map->range_addr << ip6map->range_len == 0 && prefix->len > 0 &&
+	if (prefix->family != AF_INET6 || ip6map->only > 1)
+		return false;
+	/* The IPv4 range must be a subnet, without host bits. */
+	if (ip6map->range_len == 0 || ip6map->range_len >= 32 ||
+	    ip6map->range_addr << ip6map->range_len != 0)
+		return false;
+	/* The prefix must leave room for all host bits of the range. */
+	return prefix->len > 0 &&
 	    prefix->len <= IP6MAP_PREFIX_BITS + ip6map->range_len &&
 	    !ipnet_has_host_bits(prefix);
 }

@@ -1,6 +1,16 @@
 /*
  * The client side of the control protocol (ctl.h), for weavectl and the CNI
  * plugin. All calls block until the answer is complete or the time is up.
+ *
+ * ctlclient_open() connects and greets the daemon. If the daemon refuses the
+ * protocol version, it connects again with the next lower one.
+ *
+ * ctlclient_query() sends a request and reads rows up to CTL_END. If a starting
+ * or busy daemon refuses the request before any row, it sends the request
+ * again.
+ *
+ * The static functions that take "error" fill it in and return -1 or NULL on
+ * failure.
  */
 #include <sys/param.h>
 #include <sys/socket.h>
@@ -31,9 +41,10 @@ struct ctlclient {
 	int timeout; /* ms */
 	uint32_t version; /* version of the control protocol */
 	uint32_t id; /* id of the current request */
+	/* ctlclient_send() resets these two for each request. */
 	enum cause refusal; /* why the daemon refused the request */
 	bool has_rows; /* the caller has received part of the answer */
-	uint64_t repeat_until; /* end of START_MS */
+	uint64_t repeat_until; /* no request is repeated after this time, ms */
 };
 
 static int ctlclient_connect(const char *, int, char *);
@@ -187,7 +198,7 @@ is_well_formed(const struct imsg *imsg)
 	    ctl_valid(imsg->hdr.type, imsg->data, imsg->len);
 }
 
-/* Receives the next message, which the caller frees. */
+/* Receives the next message, which the caller must imsg_clear(). */
 static int
 ctlclient_next(
     struct ctlclient *client, uint64_t deadline, struct imsg *imsg, char *error)
@@ -207,7 +218,7 @@ ctlclient_next(
 	if (got == 1) {
 		if (is_well_formed(imsg))
 			return 0;
-		imsg_free(imsg);
+		imsg_clear(imsg);
 	}
 	return ctlclient_fail(error,
 	    "weaved sent a malformed answer; if it was upgraded, restart it");
@@ -293,7 +304,7 @@ ctlclient_hello(struct ctlclient *client, uint32_t version,
 		return -1;
 	result = ctlclient_take_hello(client, &imsg, version, error);
 	*version_refused = imsg.hdr.type == CTL_END;
-	imsg_free(&imsg);
+	imsg_clear(&imsg);
 	return result;
 }
 
@@ -401,7 +412,7 @@ ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
 		else
 			result =
 			    ctlclient_take_row(client, &imsg, row, arg, error);
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 	return result;
 }

@@ -6,8 +6,9 @@
 #include "common/client/ctlip.h"
 #include "common/ctl_policy.h"
 
+/* The single row of an answer. */
 struct answer {
-	bool has;
+	bool received;
 	struct ctl_ip_answer row;
 };
 
@@ -86,7 +87,7 @@ take_answer(void *arg, uint32_t type, const void *row, size_t len)
 	if (type != CTL_IP_ANSWER)
 		return "weaved sent an unexpected answer; if it was upgraded, "
 		       "restart it";
-	answer->has = true;
+	answer->received = true;
 	memcpy(&answer->row, row, len);
 	return NULL;
 }
@@ -106,7 +107,7 @@ ctlip_query(struct ctlclient *client, uint32_t type, struct ctl_ip ip,
 	if (ctlclient_query(client, type, &ip, sizeof(ip), take_answer, &answer,
 		error) == -1)
 		return -1;
-	if (!answer.has)
+	if (!answer.received)
 		return ctlclient_fail(error, "weaved gave no answer");
 	*row = answer.row;
 	return 0;
@@ -190,7 +191,10 @@ find_address(void *arg, const struct ctl_address *row)
 		search->found = true;
 }
 
-/* Also succeeds if "id" did not own the address. */
+/*
+ * If the release fails, lists the addresses. The failure counts only if "id"
+ * still owns the address.
+ */
 int
 ctlip_release(struct ctlclient *client, const char *id, uint32_t addr,
     char error[CTLCLIENT_ERROR_MAX])

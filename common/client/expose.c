@@ -3,6 +3,7 @@
 
 #include "common/client/expose.h"
 
+/* What IPAM knows about an address; query_ipam() fills it in. */
 struct known {
 	bool ipam; /* IPAM is on */
 	uint32_t addr; /* address to look for, or 0 for any */
@@ -54,28 +55,36 @@ is_surely_unexposed(const struct ctlclient *client)
 }
 
 /*
- * Claims the address a second time after the host has got it, because
- * expose_hide() may have released it in another program meanwhile.
+ * Takes three steps, of which a host without IPAM needs only the second:
+ *
+ *   1. get the address from IPAM
+ *   2. have the daemon put it on the bridge
+ *   3. claim it again, because expose_hide() may have released it in another
+ *      program meanwhile; if that fails, undo step 2
  */
 int
 expose_host(struct ctlclient *client, const struct ctl_expose *wanted,
     uint32_t wait, struct ctl_expose *got, char error[CTLCLIENT_ERROR_MAX])
 {
+	const bool any_address = wanted->addr == 0;
 	struct ctl_ip ip = {
 	    .addr = wanted->addr, .len = wanted->len, .wait = wait};
 	char ignored[CTLCLIENT_ERROR_MAX];
 	struct ctl_ip_answer answer = {
 	    .addr = wanted->addr, .len = wanted->len};
-	struct known known;
+	struct known known = {0};
+	bool uses_ipam, newly_claimed;
 
-	if (wanted->addr != 0 &&
+	if (!any_address &&
 	    query_ipam(client, wanted->addr, &known, error) == -1)
 		return -1;
-	if ((wanted->addr == 0 || known.ipam) &&
-	    ctlip_query(client,
-		wanted->addr == 0 ? CTL_IP_ALLOCATE : CTL_IP_CLAIM, ip,
-		CTL_EXPOSE_ID, &answer, error) == -1)
+	uses_ipam = any_address || known.ipam;
+	newly_claimed = !any_address && known.ipam && !known.ours;
+	if (uses_ipam &&
+	    ctlip_query(client, any_address ? CTL_IP_ALLOCATE : CTL_IP_CLAIM,
+		ip, CTL_EXPOSE_ID, &answer, error) == -1)
 		return -1;
+
 	*got = *wanted;
 	got->addr = answer.addr;
 	got->len = answer.len;
@@ -84,13 +93,13 @@ expose_host(struct ctlclient *client, const struct ctl_expose *wanted,
 	if (ctlclient_query(client, CTL_EXPOSE, got, sizeof(*got), NULL, NULL,
 		error) == -1) {
 		/* An allocated address is kept: the next call gets it again. */
-		if (wanted->addr != 0 && known.ipam && !known.ours &&
-		    is_surely_unexposed(client))
+		if (newly_claimed && is_surely_unexposed(client))
 			ctlip_query(client, CTL_IP_RELEASE, ip, CTL_EXPOSE_ID,
 			    &answer, ignored);
 		return -1;
 	}
-	if (wanted->addr != 0 && !known.ipam)
+
+	if (!uses_ipam)
 		return 0;
 	if (ctlip_query(
 		client, CTL_IP_CLAIM, ip, CTL_EXPOSE_ID, &answer, error) == 0)
@@ -121,9 +130,8 @@ expose_hide(
 		return 0;
 	if (ctlip_release(client, CTL_EXPOSE_ID, addr, error) == -1)
 		return -1;
-	return ctlclient_query(client, CTL_HIDE, &hide, sizeof(hide), NULL,
-		   NULL, error) == 0 ||
-		ctlclient_refusal(client) == CAUSE_NOT_EXPOSED
-	    ? 0
-	    : -1;
+	if (ctlclient_query(
+		client, CTL_HIDE, &hide, sizeof(hide), NULL, NULL, error) == 0)
+		return 0;
+	return ctlclient_refusal(client) == CAUSE_NOT_EXPOSED ? 0 : -1;
 }

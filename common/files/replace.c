@@ -9,14 +9,14 @@
 
 #define TEMPORARY ".new"
 
-static int write_all(int, const char *, size_t);
+static int write_and_sync(int, const char *, size_t);
 
 /*
  * Writes all bytes to disk. If only a part of them fits, write(2) succeeds for
  * that part, and reports the error when it is called for the remainder.
  */
 static int
-write_all(int fd, const char *bytes, size_t len)
+write_and_sync(int fd, const char *bytes, size_t len)
 {
 	ssize_t n;
 
@@ -43,7 +43,7 @@ replace_file(int directory, const char *name, const void *bytes, size_t len)
 	    O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd == -1)
 		return -1;
-	result = write_all(fd, bytes, len);
+	result = write_and_sync(fd, bytes, len);
 	error = errno;
 	close(fd);
 	if (result == 0) {

@@ -90,7 +90,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			    table, sizeof(table) / sizeof(table[0]), &imsg);
 			if (entry != NULL)
 				entry->handler(&sum, &imsg);
-			imsg_free(&imsg);
+			imsg_clear(&imsg);
 		}
 		if (got == -1)
 			break;

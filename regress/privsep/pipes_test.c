@@ -348,7 +348,7 @@ child_begin(struct imsgbuf *pipe)
 	do {
 		ATF_REQUIRE(takeover_get(pipe, &imsg));
 		type = imsg.hdr.type;
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	} while (type != IMSG_READY);
 }
 
@@ -412,7 +412,7 @@ child_accuses(struct imsgbuf *parent, enum proc_id proc)
 	while (message.proc == PROC_MAX && takeover_get(parent, &imsg)) {
 		if (imsg.hdr.type == IMSG_PROTOCOL_ERROR)
 			memcpy(&message, imsg.data, sizeof(message));
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 	return message.proc == proc;
 }
@@ -470,7 +470,7 @@ drained(struct imsgbuf *pipe)
 	if (imsgbuf_read(pipe) != 1)
 		return false;
 	while (imsg_get(pipe, &imsg) == 1)
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	return true;
 }
 
@@ -530,7 +530,7 @@ flood_answers(struct takeover *engine, struct flood *flood)
 			    !sodium_is_zero((const uint8_t *)&finished.keys,
 				sizeof(finished.keys));
 		}
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 }
 
@@ -623,7 +623,7 @@ flood_answers_old(struct takeover *engine, struct flood *flood)
 			flood->keys += finished.refusal == CAUSE_NONE ||
 			    !sodium_is_zero(finished.key, sizeof(finished.key));
 		}
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 }
 
@@ -695,7 +695,7 @@ gets_old_key(struct takeover *engine)
 			got = finished.refusal == CAUSE_NONE ||
 			    !sodium_is_zero(finished.key, sizeof(finished.key));
 		}
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 	return got;
 }

@@ -120,11 +120,11 @@ pipe_dispatch(struct pipe *pipe)
 			    "another process of weaved sent an unexpected "
 			    "message (type %u, %zu bytes)",
 			    imsg.hdr.type, imsg.len);
-			imsg_free(&imsg);
+			imsg_clear(&imsg);
 			return false;
 		}
 		entry->handler(pipe->arg, &imsg);
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 		if (pipe->dead)
 			return true;
 	}

@@ -106,7 +106,7 @@ play_control(int fd, const struct report *report)
 			else
 				answer(buf, report, imsg.hdr.id);
 			flush(buf);
-			imsg_free(&imsg);
+			imsg_clear(&imsg);
 		}
 	}
 	_exit(0);

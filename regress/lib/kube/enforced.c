@@ -358,7 +358,7 @@ node_commit(struct node *node)
 		node_handle(node, &imsg);
 		if (imsg.hdr.type == POLICY_RESULT)
 			memcpy(&result, imsg.data, sizeof(result));
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 	return result.error;
 }
@@ -371,7 +371,7 @@ node_read(struct node *node)
 	ATF_REQUIRE(imsgbuf_read(node->pipe) == 1);
 	while (imsg_get(node->pipe, &imsg) == 1) {
 		node_handle(node, &imsg);
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 }
 
@@ -387,7 +387,7 @@ node_request_denied(struct node *node)
 		ATF_REQUIRE(takeover_get(node->pipe, &imsg));
 		type = imsg.hdr.type;
 		node_handle(node, &imsg);
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 }
 

@@ -437,7 +437,7 @@ TEST(request_is_repeated_while_engine_is_away)
 				sizeof(busy)) == 0);
 		answered = net_now();
 		ATF_REQUIRE(imsgbuf_write(pipe) != -1);
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 	takeover_end(&control);
 }
@@ -469,7 +469,7 @@ TEST(refused_target_is_sent_again)
 		ATF_REQUIRE(imsg_compose(pipe, CTL_END, imsg.hdr.id, -1, answer,
 				sizeof(*answer)) == 0);
 		ATF_REQUIRE(imsgbuf_write(pipe) != -1);
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 	ATF_CHECK(host_log_has(host, "10.77.0.80: it is full"));
 	takeover_end(&control);

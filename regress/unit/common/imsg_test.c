@@ -63,7 +63,7 @@ TEST(messages_arrive_whole_and_in_order)
 		ATF_REQUIRE_EQ(imsg.len, sizeof(i));
 		ATF_CHECK(memcmp(imsg.data, &i, sizeof(i)) == 0);
 		ATF_CHECK_EQ((uintptr_t)imsg.data % _Alignof(max_align_t), 0);
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 	ends_free(&ends);
 }
@@ -95,7 +95,7 @@ TEST(descriptor_stays_with_its_message)
 			ATF_CHECK(read(imsg.fd, &byte, 1) == 1);
 			ATF_CHECK_EQ(byte, (char)i);
 		}
-		imsg_free(&imsg);
+		imsg_clear(&imsg);
 	}
 	ends_free(&ends);
 }
@@ -113,7 +113,7 @@ TEST(consumed_bytes_are_wiped)
 	ATF_REQUIRE(next(ends.b, &imsg) == 1);
 	where = imsg.data;
 	ATF_CHECK(memcmp(where, secret, sizeof(secret)) == 0);
-	imsg_free(&imsg);
+	imsg_clear(&imsg);
 	for (size_t i = 0; i < sizeof(secret); i++)
 		ATF_CHECK_EQ(where[i], '\0');
 	ends_free(&ends);
@@ -139,13 +139,13 @@ TEST(moved_bytes_are_wiped)
 	ATF_REQUIRE(next(ends.b, &imsg) == 1);
 	where = (const char *)imsg.data + imsg.len + sizeof(imsg.hdr);
 	ATF_REQUIRE(memcmp(where, secret, sizeof(secret)) == 0);
-	imsg_free(&imsg);
+	imsg_clear(&imsg);
 	ATF_REQUIRE(imsgbuf_read(ends.b) == 1);
 	ATF_REQUIRE(imsg_get(ends.b, &imsg) == 1);
 	ATF_CHECK(memcmp(imsg.data, secret, sizeof(secret)) == 0);
 	for (size_t i = 0; i < sizeof(secret); i++)
 		ATF_CHECK_EQ(where[i], '\0');
-	imsg_free(&imsg);
+	imsg_clear(&imsg);
 	ends_free(&ends);
 }
 
@@ -183,7 +183,7 @@ TEST(only_too_large_message_is_refused)
 	ATF_REQUIRE(imsgbuf_write(ends.a) == 0);
 	ATF_REQUIRE(next(ends.b, &imsg) == 1);
 	ATF_CHECK_EQ(imsg.len, IMSG_DATA_MAX);
-	imsg_free(&imsg);
+	imsg_clear(&imsg);
 	ends_free(&ends);
 }
 
@@ -243,7 +243,7 @@ TEST(more_than_buffers_hold_arrives_intact)
 				    ((const uint8_t *)imsg.data)[imsg.len - 1],
 				    (uint8_t)got);
 			got++;
-			imsg_free(&imsg);
+			imsg_clear(&imsg);
 		}
 	}
 	ends_free(&ends);

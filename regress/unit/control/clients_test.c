@@ -350,7 +350,7 @@ TEST(large_report_reaches_reading_client)
 		world_run(&world);
 		ATF_REQUIRE(!peer_closed(&peers[0]));
 		while (peer_get(&peers[0])) {
-			imsg_free(&peers[0].imsg);
+			imsg_clear(&peers[0].imsg);
 			got++;
 		}
 	}
@@ -397,7 +397,7 @@ TEST(client_that_never_reads_is_dropped)
 		world_run(&world);
 		ATF_REQUIRE_EQ(1, world_watched(&world));
 		while (peer_get(&peer)) {
-			imsg_free(&peer.imsg);
+			imsg_clear(&peer.imsg);
 			got++;
 		}
 	}

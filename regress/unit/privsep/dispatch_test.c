@@ -176,7 +176,7 @@ TEST(row_is_sent_with_its_type)
 	ATF_CHECK(imsg.hdr.type == IMSG_ROW && imsg.hdr.id == 5);
 	ATF_CHECK(imsg.len == sizeof(want) &&
 	    memcmp(imsg.data, want, sizeof(want)) == 0);
-	imsg_free(&imsg);
+	imsg_clear(&imsg);
 	imsgbuf_free(reader);
 	pipe_free(pipe);
 	event_base_free(base);
