@@ -40,9 +40,9 @@ static const char *error_text(int);
 static examine examine_peer, examine_connection, examine_address, examine_tcp,
     examine_udp, examine_versions, examine_password, examine_mtu, examine_path,
     examine_clock, examine_keys;
-static void examine_offered(
+static void compare_offered_versions(
     const struct doctor *, const char *, struct doctor_check *);
-static bool is_cut_off(const struct doctor *);
+static bool may_be_cut_off(const struct doctor *);
 static bool relays_suffice(const struct doctor *);
 static bool family_is_missing(const struct doctor *);
 static unsigned needed_path_mtu(const struct doctor *);
@@ -174,7 +174,7 @@ error_text(int error)
  * addresses.
  */
 static bool
-is_cut_off(const struct doctor *doctor)
+may_be_cut_off(const struct doctor *doctor)
 {
 	const struct report *report = doctor->report;
 	const struct ctl_ipam_peer *row;
@@ -196,7 +196,7 @@ examine_absent_owner(
 {
 	const char *state =
 	    findings_departure_reason(doctor->report, doctor->gone->peer);
-	const bool cut_off = state == NULL && is_cut_off(doctor);
+	const bool cut_off = state == NULL && may_be_cut_off(doctor);
 	char peer[TEXT_PEER_MAX], advice[TEXT_CLEAN_MAX];
 
 	if (state == NULL)
@@ -538,7 +538,7 @@ examine_versions(const struct doctor *doctor, const struct ctl_connection *row,
 		    "handshake used version 2");
 		findings_advice(doctor->report, CAUSE_DOWNGRADE, check->advice);
 	} else if (doctor->probe.has_header)
-		examine_offered(doctor, ours, check);
+		compare_offered_versions(doctor, ours, check);
 	else if (cause_topic(cause_of(doctor)) == TOPIC_VERSIONS)
 		doctor_set_result(
 		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
@@ -551,7 +551,7 @@ examine_versions(const struct doctor *doctor, const struct ctl_connection *row,
 
 /* Compares our protocol versions with those that the peer sent to the probe. */
 static void
-examine_offered(
+compare_offered_versions(
     const struct doctor *doctor, const char *ours, struct doctor_check *check)
 {
 	const struct ctl_status *status = &doctor->report->status;

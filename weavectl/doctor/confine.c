@@ -1,3 +1,12 @@
+/*
+ * The sandbox of a witness; see confine.h. confine_enter() wipes the
+ * environment, drops root, and limits files (Landlock) and system calls
+ * (seccomp).
+ *
+ * Inside it, one program runs at a time. confine_run() starts the program and
+ * returns a stream whose reads fail after CONFINE_PROGRAM_S. confine_end()
+ * closes that stream.
+ */
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -97,7 +106,7 @@ drop_root(uint32_t caps)
 	return true;
 }
 
-/* The operator's PATH may have them in any directory. */
+/* Allows running "programs" from each directory of the operator's PATH. */
 static void
 allow_programs(int rules)
 {
@@ -138,7 +147,10 @@ limit_files(void)
 	return landlock_enforce(rules) == 0;
 }
 
-/* Landlock does not cover connections to the host's UNIX sockets. */
+/*
+ * Refuses the "forbidden" calls. Also refuses UNIX sockets, because Landlock
+ * does not cover connections to those of the host.
+ */
 static bool
 limit_calls(void)
 {

@@ -101,7 +101,8 @@ link_name(const struct place *place, int index)
 
 /* Returns a socket from our address and this port to the target, or -1. */
 static int
-dial(const struct diagnosis *diag, int type, int protocol, uint16_t port)
+open_probe_socket(
+    const struct diagnosis *diag, int type, int protocol, uint16_t port)
 {
 	int fd = doctor_socket((struct ipaddr){0}, diag->to, type, protocol);
 	union sockaddr_ip from, to;
@@ -143,11 +144,11 @@ send_probes(struct diagnosis *diag, uint16_t port)
 	bool dropped = false;
 
 	if (kinds & DOCTOR_TCP)
-		fds[TCP] = dial(diag, SOCK_STREAM, 0, port);
+		fds[TCP] = open_probe_socket(diag, SOCK_STREAM, 0, port);
 	if (kinds & DOCTOR_UDP)
-		fds[UDP] = dial(diag, SOCK_DGRAM, 0, port);
+		fds[UDP] = open_probe_socket(diag, SOCK_DGRAM, 0, port);
 	if (kinds & DOCTOR_PING)
-		fds[PING] = dial(diag, SOCK_RAW, icmp, 0);
+		fds[PING] = open_probe_socket(diag, SOCK_RAW, icmp, 0);
 	doctor_put_icmp(data, ipv4 ? ICMP_ECHO : ICMP6_ECHO_REQUEST, port, 0);
 	for (int i = 0; i < REPEATS && !dropped; i++) {
 		if (i == 0 || (kinds & DOCTOR_FULL))
@@ -157,7 +158,7 @@ send_probes(struct diagnosis *diag, uint16_t port)
 		usleep(PAUSE_US);
 		for (struct place *place = diag->places;
 		    place < diag->places + diag->n; place++)
-			dropped |= witness_is_done(&place->witness);
+			dropped |= witness_has_ended(&place->witness);
 	}
 	for (size_t i = 0; i < SOCKETS; i++)
 		if (fds[i] != -1)
@@ -382,7 +383,7 @@ explain(struct diagnosis *diag, const char *prior_advice)
 static void
 find_source(struct diagnosis *diag)
 {
-	int fd = dial(diag, SOCK_DGRAM, 0, 0);
+	int fd = open_probe_socket(diag, SOCK_DGRAM, 0, 0);
 	union sockaddr_ip own = {0};
 
 	if (getsockname(fd, &own.sa, &(socklen_t){sizeof(own)}) == 0)

@@ -1,3 +1,17 @@
+/*
+ * The entry of "weavectl doctor TARGET", and the search for a peer.
+ *
+ * doctor_run() traces the path to a pod or an outside address (trace.c), and
+ * examines any other target as a peer (checks.c).
+ *
+ * doctor_find() fills in a struct doctor from the report. Each of its helpers
+ * sets one field, from the argument and from the fields that are known so far:
+ *
+ *   peer         find_peer() by ID or nickname, find_peer_at() by address
+ *   gone         find_address_owner(), if no peer of the mesh matches
+ *   connection   find_connection()
+ *   at           take_advertised_address(), find_address()
+ */
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
@@ -13,14 +27,14 @@
 #include "common/output/text.h"
 
 static enum cause find_peer(struct doctor *);
-static void find_gone(struct doctor *);
+static void find_address_owner(struct doctor *);
 static void find_address(struct doctor *);
 static bool resolve_target(const char *, struct endpoint *);
 static bool is_target(const struct doctor *);
 static bool row_is_about_peer(
     const struct doctor *, const struct ctl_connection *);
 static int row_rank(const struct ctl_connection *);
-static bool row_better(
+static bool row_is_better(
     const struct ctl_connection *, const struct ctl_connection *);
 static void find_connection(struct doctor *);
 static bool take_advertised_address(struct doctor *);
@@ -73,7 +87,7 @@ find_peer(struct doctor *doctor)
  * Finds the peer among the owners of addresses, which include departed peers.
  */
 static void
-find_gone(struct doctor *doctor)
+find_address_owner(struct doctor *doctor)
 {
 	const struct ctl_ipam_peer *row;
 	uint64_t name = PEERNAME_UNKNOWN;
@@ -249,7 +263,8 @@ row_rank(const struct ctl_connection *row)
  * one may give a reason that no longer applies.
  */
 static bool
-row_better(const struct ctl_connection *row, const struct ctl_connection *best)
+row_is_better(
+    const struct ctl_connection *row, const struct ctl_connection *best)
 {
 	if (best == NULL)
 		return true;
@@ -265,7 +280,7 @@ find_connection(struct doctor *doctor)
 	const struct ctl_connection *row, *best = NULL;
 
 	REPORT_FOREACH(row, doctor->report, CTL_CONNECTION)
-		if (row_is_about_peer(doctor, row) && row_better(row, best))
+		if (row_is_about_peer(doctor, row) && row_is_better(row, best))
 			best = row;
 	doctor->connection = best;
 }
@@ -290,7 +305,7 @@ doctor_find(
 	if (doctor->peer != NULL)
 		take_advertised_address(doctor);
 	else if (!endpoint_parse(text, &doctor->at))
-		find_gone(doctor);
+		find_address_owner(doctor);
 	find_connection(doctor);
 	find_address(doctor);
 	/* Search again, because a host name may have become an address. */
@@ -374,7 +389,7 @@ doctor_run(struct call *call, struct report *report)
 		if (why.cause != CAUSE_NONE) {
 			fprintf(
 			    stderr, "weavectl: %s\n", reason_text(&why, error));
-			return 2;
+			return EXIT_USAGE;
 		}
 		doctor_try(&doctor);
 		doctor_examine(&doctor, &checks);

@@ -249,7 +249,7 @@ void doctor_advise(struct doctor_check *check, const char *fmt, ...)
 void doctor_set_finding(
     struct doctor_check *check, const struct finding *finding);
 /*
- * Like doctor_set_finding(), for the finding with this number, if there is one.
+ * Like doctor_set_finding(), for the warning with this number, if there is one.
  */
 void doctor_apply_warning(
     const struct report *report, enum cause number, struct doctor_check *check);

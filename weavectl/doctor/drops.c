@@ -1,3 +1,9 @@
+/*
+ * Reads the drop counters of a network namespace twice, before and after the
+ * probes; see drops.h. Each take_*() function reads one source, and passes its
+ * values to add_sample(). The first pass subtracts each value from the
+ * counter's "rise" and the second pass adds it, which leaves the difference.
+ */
 #include <inttypes.h>
 #include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
@@ -13,7 +19,7 @@
 #define PROC_NET "/proc/thread-self/net/"
 
 static struct drop_counter *
-find(const struct drops *drops, int index, const char *name)
+find_counter(const struct drops *drops, int index, const char *name)
 {
 	for (size_t i = 0; i < drops->n; i++)
 		if (drops->list[i].index == index &&
@@ -28,9 +34,9 @@ find(const struct drops *drops, int index, const char *name)
  * is unsigned, because a pod can set its rules' counters to any value.
  */
 static void
-take_counter(struct drops *drops, int index, const char *name, uint64_t value)
+add_sample(struct drops *drops, int index, const char *name, uint64_t value)
 {
-	struct drop_counter *counter = find(drops, index, name);
+	struct drop_counter *counter = find_counter(drops, index, name);
 
 	if (counter == NULL) {
 		if (drops->has_baseline ||
@@ -52,8 +58,8 @@ take_link(struct nlmsghdr *hdr, void *drops)
 
 	nla_memcpy(&stats, nlmsg_find_attr(hdr, sizeof(*head), IFLA_STATS64),
 	    sizeof(stats));
-	take_counter(drops, head->ifi_index, "rx_dropped", stats.rx_dropped);
-	take_counter(drops, head->ifi_index, "tx_dropped", stats.tx_dropped);
+	add_sample(drops, head->ifi_index, "rx_dropped", stats.rx_dropped);
+	add_sample(drops, head->ifi_index, "tx_dropped", stats.tx_dropped);
 }
 
 /* What a tc filter drops counts for its qdisc. */
@@ -69,7 +75,7 @@ take_qdisc(struct nlmsghdr *hdr, void *drops)
 	nla_memcpy(&stats, nlmsg_find_attr(hdr, sizeof(*head), TCA_STATS),
 	    sizeof(stats));
 	snprintf(name, sizeof(name), "qdisc %s dropped", kind);
-	take_counter(drops, head->tcm_ifindex, name, stats.drops);
+	add_sample(drops, head->tcm_ifindex, name, stats.drops);
 }
 
 /* Takes a line such as "Udp: InErrors NoPorts", and that of its values. */
@@ -89,7 +95,7 @@ take_snmp_line(struct drops *drops, char *names, char *values)
 		if (strstr(wanted, text) == NULL)
 			continue;
 		snprintf(text, sizeof(text), "%s %s", protocol, name);
-		take_counter(drops, 0, text, strtoull(value, NULL, 10));
+		add_sample(drops, 0, text, strtoull(value, NULL, 10));
 	}
 }
 
@@ -113,12 +119,15 @@ take_ipsec(struct drops *drops)
 	uint64_t value;
 
 	while (file != NULL && fscanf(file, "%63s %" SCNu64, name, &value) == 2)
-		take_counter(drops, 0, name, value);
+		add_sample(drops, 0, name, value);
 	if (file != NULL)
 		rewind(file);
 }
 
-/* Returns false if the program hangs. */
+/*
+ * Reads the counters of DROP and REJECT rules, and of DROP policies, in one
+ * table of iptables-legacy. Returns false if the program hangs.
+ */
 static bool
 take_table(struct drops *drops, const char *program, const char *table)
 {
@@ -139,12 +148,16 @@ take_table(struct drops *drops, const char *program, const char *table)
 			    strchr(line, ' '));
 		else
 			continue;
-		take_counter(drops, 0, rule, value);
+		add_sample(drops, 0, rule, value);
 	}
 	return confine_end(list);
 }
 
-/* The trace does not see iptables-legacy, but its rules count their packets. */
+/*
+ * The trace does not see iptables-legacy, but its rules count their packets.
+ * "family" is 0 for IPv4 and 1 for IPv6. If the program hangs, forgets all
+ * tables, so that it is not run again.
+ */
 static void
 take_legacy(struct drops *drops, size_t family, const char *program)
 {

@@ -13,7 +13,7 @@ struct drops {
 		int index; /* of the link, or 0 */
 		int64_t rise;
 		char name[DROPS_NAME_MAX];
-	} *list, most;
+	} *list, most; /* "most" is a copy of the one with the largest rise */
 	size_t n;
 	bool has_baseline; /* the first values have been read */
 

@@ -34,15 +34,15 @@ struct membership {
 
 struct stream {
 	struct call *call;
-	struct trace from;
-	struct endpoint to;
-	struct doctor_check *check;
+	struct trace from; /* the sender */
+	struct endpoint to; /* the group; its port may be 0 */
+	struct doctor_check *check; /* the one line of output */
 };
 
 static void find_group(struct nlmsghdr *, void *);
 static struct ipaddr address_for(const struct stream *, struct ipnet);
-static void ask(const struct stream *, struct ipaddr, enum role);
-static void ask_listener(void *, const struct pod_row *);
+static void check_policy(const struct stream *, struct ipaddr, enum role);
+static void check_listener(void *, const struct pod_row *);
 static void advise_listener_host(const struct stream *, const struct report *);
 static enum join_state query_join_state(
     const struct stream *, const struct netlink_link *);
@@ -92,9 +92,14 @@ address_for(const struct stream *stream, struct ipnet net)
 	return ipnet_address(&net);
 }
 
-/* Asks for the verdict of one end, and makes the line show a refusal. */
+/*
+ * Asks the daemon whether policies let the sender reach "server". For the
+ * SENDER, "server" is the group and the egress verdict counts. For a listener,
+ * it is that pod's address and the ingress verdict counts. A refusal replaces
+ * the text of stream->check.
+ */
 static void
-ask(const struct stream *stream, struct ipaddr server, enum role role)
+check_policy(const struct stream *stream, struct ipaddr server, enum role role)
 {
 	static const char *const claims[] = {[SENDER] = "is the sender",
 	    [LISTENER] = "has joined the group",
@@ -140,8 +145,9 @@ ask(const struct stream *stream, struct ipaddr server, enum role role)
 	report_free(&answer);
 }
 
+/* Checks a pod of this host that may listen, unless a refusal is known. */
 static void
-ask_listener(void *arg, const struct pod_row *pod)
+check_listener(void *arg, const struct pod_row *pod)
 {
 	const struct stream *stream = arg;
 	enum join_state state;
@@ -150,7 +156,7 @@ ask_listener(void *arg, const struct pod_row *pod)
 		return;
 	state = query_join_state(stream, &pod->port);
 	if (state != NOT_JOINED)
-		ask(stream, address_for(stream, pod->addresses[0]),
+		check_policy(stream, address_for(stream, pod->addresses[0]),
 		    state == JOINED ? LISTENER : PERHAPS_LISTENER);
 }
 
@@ -191,8 +197,9 @@ doctor_group_policies(struct call *call, const struct report *report,
 		stream.check = doctor_add(checks, "policy");
 		doctor_set_result(stream.check, DOCTOR_OK,
 		    "no policy refuses the sender, or a listener on this host");
-		ask(&stream, to.addr, SENDER);
-		pod_list(report->status.bridge, ask_listener, &stream, ignored);
+		check_policy(&stream, to.addr, SENDER);
+		pod_list(
+		    report->status.bridge, check_listener, &stream, ignored);
 		if (stream.check->verdict == DOCTOR_OK)
 			advise_listener_host(&stream, report);
 	}

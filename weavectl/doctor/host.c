@@ -1,7 +1,11 @@
 /*
- * "weavectl doctor" without a target: reports the findings, with the results of
- * additional probes. For a peer that is not connected, omits the checks that
- * fail only for that reason.
+ * Reports the problems of this host: the daemon's findings, and bad routes.
+ * There are two callers:
+ *
+ *   doctor_host()           "doctor" without a target. Prints all lines, and
+ *                           examines each peer that a finding is about
+ *   doctor_examine_host()   "doctor PEER". Collects in host->checks only the
+ *                           warnings that are not about peers
  */
 #include <jansson.h>
 #include <string.h>
@@ -21,7 +25,7 @@ struct host {
 	/* if not NULL, collects the lines instead of printing them */
 	struct doctor_checks *checks;
 	size_t problems;
-	size_t probes;
+	size_t probes; /* peers probed so far, up to PROBES_MAX */
 };
 
 static void add_line(struct host *, const char *, const struct doctor_check *);
@@ -95,7 +99,11 @@ helps_to_connect(const struct doctor_check *check)
 }
 
 /*
- * Reports a finding about a connection, with the results of examining the peer.
+ * Reports "found", a finding about the connection "row". If the peer has
+ * departed or has a better row, prints only the finding. Otherwise examines the
+ * peer, and prints the check that has the finding's name. For an unconnected
+ * peer, probes it first if that is useful, and also prints the checks that help
+ * to connect. All lines get the finding's verdict.
  */
 static void
 report_connection(struct host *host, const struct ctl_connection *row,
@@ -103,7 +111,7 @@ report_connection(struct host *host, const struct ctl_connection *row,
 {
 	char name[PEERNAME_STRLEN], peer[TEXT_PEER_MAX + TEXT_CLEAN_MAX + 4];
 	char address[TEXT_CLEAN_MAX], known[TEXT_PEER_MAX];
-	bool missing = found->number == CAUSE_NOT_ESTABLISHED;
+	bool unconnected = found->number == CAUSE_NOT_ESTABLISHED;
 	struct doctor_checks checks;
 	struct doctor doctor;
 
@@ -120,7 +128,8 @@ report_connection(struct host *host, const struct ctl_connection *row,
 		    text_peer(doctor.peer->name, doctor.peer->nickname, known),
 		    address);
 	doctor.probe.path_mtu = doctor_path_mtu(doctor.at);
-	if (missing && is_worth_probing(&doctor) && host->probes < PROBES_MAX) {
+	if (unconnected && is_worth_probing(&doctor) &&
+	    host->probes < PROBES_MAX) {
 		host->probes++;
 		doctor_probe(
 		    doctor.at, !doctor_pending(&doctor), &doctor.probe);
@@ -132,10 +141,10 @@ report_connection(struct host *host, const struct ctl_connection *row,
 
 		if (strcmp(check->name, found->name) == 0) {
 			check->number = found->number;
-			if (missing)
+			if (unconnected)
 				doctor_set_result(
 				    check, found->verdict, "%s", found->text);
-		} else if (!missing || !helps_to_connect(check))
+		} else if (!unconnected || !helps_to_connect(check))
 			continue;
 		check->verdict = found->verdict;
 		add_line(host, peer, check);

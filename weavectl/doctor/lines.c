@@ -10,7 +10,7 @@
 
 #define VERDICT_WIDTH 8 /* columns */
 
-static findings_take adopt_wanted;
+static findings_take take_numbered_finding;
 static void cut_detail(char *, const char *);
 
 static const char *const verdicts[] = {
@@ -61,8 +61,9 @@ doctor_set_finding(struct doctor_check *check, const struct finding *finding)
 	check->number = finding->number;
 }
 
+/* Makes the check show the finding, if that has the check's number. */
 static void
-adopt_wanted(void *arg, const struct finding *finding)
+take_numbered_finding(void *arg, const struct finding *finding)
 {
 	struct doctor_check *check = arg;
 
@@ -76,7 +77,7 @@ doctor_apply_warning(
 {
 	struct doctor_check found = {check->name, .number = number};
 
-	findings_list(report, adopt_wanted, &found);
+	findings_list(report, take_numbered_finding, &found);
 	if (found.verdict == DOCTOR_PROBLEM)
 		*check = found;
 }

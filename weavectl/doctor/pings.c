@@ -1,4 +1,9 @@
-/* Measures loss on a path with a series of pings, half of them full-size. */
+/*
+ * Measures loss on a path. doctor_ping() first sends small pings until one is
+ * answered. It then runs a round of pings, half of them full-size, and a second
+ * round if the first one loses too many. doctor_evaluate_pings() turns the last
+ * round into a line of output.
+ */
 #include <sys/param.h>
 
 #include <errno.h>
@@ -35,9 +40,9 @@
 struct series {
 	int fd;
 	bool ipv6;
-	uint16_t id;
-	bool answered[ROUND_PINGS];
-	unsigned answers;
+	uint16_t id; /* new in each round, so that late answers do not count */
+	bool answered[ROUND_PINGS]; /* by sequence number, in this round */
+	unsigned answers; /* how many of those are true */
 	struct doctor_pings *result;
 };
 
@@ -46,7 +51,7 @@ struct neighbour {
 	bool resolved;
 };
 
-static void find_resolved(struct nlmsghdr *, void *);
+static void match_resolved_neighbour(struct nlmsghdr *, void *);
 static void begin_round(struct series *);
 static void send_echo(struct series *, unsigned, bool);
 static void take_reply(struct series *);
@@ -185,7 +190,7 @@ doctor_ping(struct doctor_pings *result)
 }
 
 static void
-find_resolved(struct nlmsghdr *hdr, void *arg)
+match_resolved_neighbour(struct nlmsghdr *hdr, void *arg)
 {
 	const struct ndmsg *head = nlmsg_data(hdr);
 	const struct nlattr *dst = nlmsg_find_attr(hdr, sizeof(*head), NDA_DST);
@@ -204,7 +209,7 @@ doctor_is_resolved(struct netlink *netlink, struct ipaddr addr)
 	struct neighbour wanted = {addr};
 
 	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETNEIGH, NLM_F_DUMP, all),
-	    find_resolved, &wanted);
+	    match_resolved_neighbour, &wanted);
 	return wanted.resolved;
 }
 

@@ -1,4 +1,15 @@
-/* Tests whether TCP, UDP and ICMP reach a peer, for "weavectl doctor". */
+/*
+ * Tests whether TCP, UDP and ICMP reach an address, for "weavectl doctor".
+ * doctor_probe() runs the three tests at once, each with a socket in
+ * attempt->waits. begin_*() sends, on_*() handles a ready socket, and
+ * end_test() closes it:
+ *
+ *   ICMP   sends a ping and a timestamp request; ends with their replies
+ *   TCP    connects; then reads weaved's header, unless "any_service" is set
+ *   UDP    sends an empty datagram; ends with an ICMP error
+ *
+ * The file also has doctor's helpers for sockets and for this host's routes.
+ */
 #include <sys/param.h>
 #include <sys/socket.h>
 
@@ -61,7 +72,7 @@ static void end_test(struct attempt *, int);
 static int open_socket(const struct attempt *, int, int);
 static void begin_tcp(struct attempt *);
 static void begin_udp(struct attempt *);
-static void find_default(void *, const struct netlink_route *);
+static void note_default_route(void *, const struct netlink_route *);
 static void begin_icmp(struct attempt *);
 static void send_icmp(int, uint8_t, size_t);
 static void on_tcp(struct attempt *);
@@ -224,7 +235,7 @@ doctor_find_route(struct doctor *doctor)
 }
 
 static void
-find_default(void *found, const struct netlink_route *route)
+note_default_route(void *found, const struct netlink_route *route)
 {
 	*(bool *)found |= route->dst.len == 0;
 }
@@ -236,7 +247,7 @@ doctor_no_default_route(const struct report *report)
 	struct netlink_link link;
 	bool found = false;
 	bool known = doctor_find_bridge(netlink, &report->status, &link) &&
-	    netlink_list_routes(netlink, find_default, &found) == 0;
+	    netlink_list_routes(netlink, note_default_route, &found) == 0;
 
 	netlink_close(netlink);
 	return known && !found;

@@ -51,7 +51,7 @@ static int run_full_test(struct call *, struct selftest *);
 static int run_for_doctor(struct call *, struct selftest *);
 static int supervise(struct call *, struct selftest *);
 static bool is_about_lost_packets(uint32_t);
-static findings_take find_obstacle;
+static findings_take note_obstacle;
 static bool choose_addresses(struct selftest *, const struct ctl_ipam *);
 static const char *why_address_is_fixed(const struct report *, const json_t *);
 static uint32_t random_test_subnet(uint32_t);
@@ -425,7 +425,7 @@ is_about_lost_packets(uint32_t cause)
  * that is not just about lost packets may mean that attaching fails or waits.
  */
 static void
-find_obstacle(void *arg, const struct finding *finding)
+note_obstacle(void *arg, const struct finding *finding)
 {
 	bool *found = arg;
 
@@ -480,7 +480,7 @@ selftest_for_doctor(struct call *call, const struct report *report,
 	int result;
 
 	netlink_close(netlink);
-	findings_list(report, find_obstacle, &obstacle);
+	findings_list(report, note_obstacle, &obstacle);
 	if (obstacle || ipam == NULL || !choose_addresses(&test, ipam) ||
 	    ipam->state != CTL_IPAM_READY ||
 	    report->rows[CTL_NETPOL].count > 0 ||

@@ -21,7 +21,13 @@ is_exempt(const struct ctl_scope *scope, uint16_t port)
 	return false;
 }
 
-/* "needed" is the lowest enum encryption_scope that covers these senders. */
+/*
+ * Writes the line "encryption" for the packets of pods or of this node, as
+ * "whose" says. "needed" is the lowest enum encryption_scope that covers them.
+ * The line starts as "not encrypted"; the first branches add why, and the last
+ * two replace it. There is no line for an address of this host, or if the
+ * daemon reports no scope.
+ */
 static void
 examine(struct trace *trace, uint32_t needed, const char *whose,
     struct doctor_check *check)

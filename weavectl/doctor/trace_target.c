@@ -32,7 +32,7 @@ static bool probe_for_peer(struct trace *);
 static void cut_protocol(struct trace *);
 static void cut_port(struct trace *);
 static bool has_other_port(const struct trace *, const struct doctor *);
-static bool names_peer(struct trace *, const struct doctor *);
+static bool detect_peer(struct trace *, const struct doctor *);
 static bool is_placeholder(const char *);
 
 static void
@@ -216,12 +216,13 @@ has_other_port(const struct trace *trace, const struct doctor *host)
 }
 
 /*
- * A host that weaved was told to dial, or that has departed, is a peer, unless
- * the user means another service there. Any other address can be a peer only
- * outside the pods' network. May probe the address.
+ * Returns true if the argument is to be examined as a peer; may probe the
+ * address to find out. A host that weaved was told to dial, or that has
+ * departed, is a peer, unless the user means another service there. Any other
+ * address can be a peer only outside the pods' network.
  */
 static bool
-names_peer(struct trace *trace, const struct doctor *host)
+detect_peer(struct trace *trace, const struct doctor *host)
 {
 	if (!trace->inside && has_other_port(trace, host))
 		return probe_for_peer(trace);
@@ -273,7 +274,7 @@ locate(struct trace *trace, const char *text, bool refuse_peers)
 	if (ipaddr_is_group(trace->at.addr))
 		return true;
 	find_owner(trace);
-	return !refuse_peers || !names_peer(trace, &host);
+	return !refuse_peers || !detect_peer(trace, &host);
 }
 
 /* Returns true if a port label's name is empty, a pid or a path ("_run_x"). */

@@ -1,3 +1,14 @@
+/*
+ * Runs a witness as a child process; see witness.h. The two talk over a socket
+ * pair:
+ *
+ *   1. The witness confines itself, starts the trace, and reads the counters.
+ *   2. It sends one byte, "ready", and witness_start() returns.
+ *   3. Doctor sends the probes, and then shuts its side of the socket down.
+ *   4. On that EOF, or earlier if a rule has dropped a probe, the witness reads
+ *      the counters again, and sends a struct witness_result.
+ *   5. witness_finish() takes the result, and kills the witness.
+ */
 #include <sys/socket.h>
 #include <sys/wait.h>
 
@@ -15,13 +26,17 @@
 /* for each of the two messages: enough for two programs that hang */
 #define DEADLINE_S (3 * CONFINE_PROGRAM_S)
 
-static bool enter(int, int);
+static bool isolate_child(int, int);
 static void watch(struct nftrace *);
 static void witness_main(struct nftrace);
 
-/* Leaves the process no descriptor of doctor, such as a socket of the host. */
+/*
+ * Gives the child its own process group, enters "ns", and moves "fd" to
+ * DOCTOR_FD. Closes all other descriptors of doctor, such as sockets of the
+ * host.
+ */
 static bool
-enter(int ns, int fd)
+isolate_child(int ns, int fd)
 {
 	const int null = open("/dev/null", O_RDWR);
 
@@ -43,7 +58,6 @@ watch(struct nftrace *trace)
 {
 	struct pollfd wait[] = {{DOCTOR_FD, POLLIN}, {trace->fd, POLLIN}};
 
-	send(DOCTOR_FD, "", 1, MSG_NOSIGNAL);
 	while (wait[0].revents == 0 && trace->dropped.family == 0 &&
 	    poll(wait, 2, -1) != -1)
 		nftrace_read(trace);
@@ -62,12 +76,17 @@ witness_main(struct nftrace trace)
 		return;
 	nftrace_begin(&trace, netlink);
 	drops_sample(&drops, netlink);
+	send(DOCTOR_FD, "", 1, MSG_NOSIGNAL); /* ready */
 	watch(&trace);
 	drops_sample(&drops, netlink);
 	close(trace.fd);
-	result = (struct witness_result){trace.fd != -1, trace.seen,
-	    trace.answered, trace.dropped_answer, trace.out, trace.source,
-	    {trace.destination, trace.destination_port},
+	result = (struct witness_result){.traced = trace.fd != -1,
+	    .seen = trace.seen,
+	    .answered = trace.answered,
+	    .dropped_answer = trace.dropped_answer,
+	    .out = trace.out,
+	    .source = trace.source,
+	    .destination = {trace.destination, trace.destination_port},
 	    .counter_link = drops.most.index};
 	strlcpy(result.counter, drops.most.name, sizeof(result.counter));
 	if (trace.dropped.family != 0)
@@ -87,7 +106,7 @@ witness_start(struct witness *witness, int ns, const struct nftrace *probe)
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == -1)
 		return;
 	if ((witness->pid = fork()) == 0) {
-		if (enter(ns, pair[1]))
+		if (isolate_child(ns, pair[1]))
 			witness_main(*probe);
 		_exit(0);
 	}
@@ -101,7 +120,7 @@ witness_start(struct witness *witness, int ns, const struct nftrace *probe)
 }
 
 bool
-witness_is_done(const struct witness *witness)
+witness_has_ended(const struct witness *witness)
 {
 	return poll(&(struct pollfd){witness->fd, POLLIN}, 1, 0) == 1;
 }

@@ -34,8 +34,11 @@ struct witness {
  */
 void witness_start(
     struct witness *witness, int ns, const struct nftrace *probe);
-/* Returns true if the witness has seen a rule drop the probe. */
-bool witness_is_done(const struct witness *witness);
+/*
+ * Returns true if the witness has sent its result or has died. It sends the
+ * result early if a rule has dropped the probe.
+ */
+bool witness_has_ended(const struct witness *witness);
 /* Ends the witness. If it has failed or takes too long, *result is all zero. */
 void witness_finish(struct witness *witness, struct witness_result *result);
 
