@@ -100,8 +100,8 @@ static int parse_wanted(
 static void collect_assigned(void *, const struct ctl_address *);
 static void collect_namespace(void *, const struct ctl_address *);
 static void strike_attached(void *, const struct pod_row *);
-static void avoid_mac(void *, const struct pod_row *);
-static void release_gone(struct request *);
+static void check_derived_mac(void *, const struct pod_row *);
+static void release_gone_namespaces(struct request *);
 static int lock_namespace(int, int, int, char *);
 static int begin_attachment(struct request *);
 static int release_inherited(struct request *, char *);
@@ -314,7 +314,7 @@ strike_attached(void *arg, const struct pod_row *row)
  * again.
  */
 static void
-release_gone(struct request *request)
+release_gone_namespaces(struct request *request)
 {
 	char ignored[CTLCLIENT_ERROR_MAX];
 	struct gone gone = {0};
@@ -364,7 +364,7 @@ begin_attachment(struct request *request)
 	if (host_lock == -1)
 		return -1;
 	if (flock(host_lock, LOCK_EX | LOCK_NB) == 0)
-		release_gone(request);
+		release_gone_namespaces(request);
 	lock_namespace(host_lock, LOCK_SH, LOCK_TRIES_OPTIONAL, ignored);
 	return host_lock;
 }
@@ -562,7 +562,7 @@ change_address(struct request *request, const struct ipnet *address, bool adds,
  * MAC address after it releases the IPv4 address from which that was derived.
  */
 static void
-avoid_mac(void *arg, const struct pod_row *row)
+check_derived_mac(void *arg, const struct pod_row *row)
 {
 	struct pod *pod = arg;
 
@@ -617,7 +617,7 @@ create_interface(struct request *request, char *error)
 	pod->nroutes = request->status.ip6map.only ? 0 : 1;
 	pod->derive_mac = request->status.ranges;
 	if (pod->derive_mac)
-		pod_list(NULL, avoid_mac, pod, error);
+		pod_list(NULL, check_derived_mac, pod, error);
 	result = pod_attach(pod, &links, error);
 	/*
 	 * Report the outcome, unless the name was taken or the guard refused.

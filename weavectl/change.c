@@ -12,13 +12,17 @@
 #define DIAL_POLL_US 200000
 
 static bool change_target(struct call *, const char *);
-static bool find_peer(
+static bool query_peer(
     struct call *, const char *, struct report *, struct doctor *);
 static void await_dial(struct call *, const char *);
 static const char *find_target(
     const struct report *, const char *, struct endpoint);
 static int change_settings(struct call *, const void *, size_t);
 
+/*
+ * Makes weaved add or forget the target, whichever the command is for. On
+ * failure, prints an error and returns false.
+ */
 static bool
 change_target(struct call *call, const char *text)
 {
@@ -30,8 +34,12 @@ change_target(struct call *call, const char *text)
 		call, call->command->request, &target, sizeof(target), NULL);
 }
 
+/*
+ * Replaces *report with a new one, and looks up "text" in it with
+ * doctor_find(). *found then points into the report. Returns false on failure.
+ */
 static bool
-find_peer(struct call *call, const char *text, struct report *report,
+query_peer(struct call *call, const char *text, struct report *report,
     struct doctor *found)
 {
 	const struct ctl_show show = {DOCTOR_PARTS};
@@ -42,6 +50,7 @@ find_peer(struct call *call, const char *text, struct report *report,
 	    doctor_find(report, text, found) == CAUSE_NONE;
 }
 
+/* Waits a few seconds for a connection to the target, and prints the result. */
 static void
 await_dial(struct call *call, const char *text)
 {
@@ -50,7 +59,7 @@ await_dial(struct call *call, const char *text)
 
 	for (int i = 0; i < DIAL_POLLS && !doctor_established(&found); i++) {
 		usleep(DIAL_POLL_US);
-		if (!find_peer(call, text, &report, &found))
+		if (!query_peer(call, text, &report, &found))
 			break;
 	}
 	if (doctor_established(&found))
@@ -115,12 +124,15 @@ change_forget(struct call *call)
 	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
 		struct doctor found = {0};
 		struct endpoint at = {0};
-		const bool address = endpoint_parse(*peer, &at);
+		const bool is_address = endpoint_parse(*peer, &at);
 
-		if (strlen(*peer) < CTL_TEXT_MAX && (!address || at.port != 0))
-			find_peer(call, *peer, &report, &found);
+		/* An address without a port needs no lookup. */
+		if (strlen(*peer) < CTL_TEXT_MAX &&
+		    (!is_address || at.port != 0))
+			query_peer(call, *peer, &report, &found);
 		if (change_target(call,
-			find_target(&report, *peer, address ? at : found.at)))
+			find_target(
+			    &report, *peer, is_address ? at : found.at)))
 			continue;
 		if (found.peer != NULL)
 			print_error(

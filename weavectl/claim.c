@@ -20,10 +20,11 @@ struct claim {
 	const struct ip6map *ip6map;
 	FILE *out;
 	json_t *list; /* array for JSON output, or NULL for text output */
-	bool any, failed;
+	bool any; /* a pod has an address in "range" */
+	bool failed; /* IPAM has refused a claim; "error" says why */
 	char *error;
 	struct netlink *netlink;
-	struct pod_row *pods;
+	struct pod_row *pods; /* the bridge's ports, for name_pod() */
 	size_t npods;
 };
 
@@ -71,6 +72,10 @@ name_pod(const struct claim *claim, const struct cni_cache_address *row,
 	}
 }
 
+/*
+ * Handles one address from the cache: labels its pod's port and, if the address
+ * is in IPAM's range, claims and prints it.
+ */
 static void
 claim_address(void *arg, const struct cni_cache_address *row)
 {
@@ -112,7 +117,7 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 	struct claim claim = {.link = link, .out = out, .error = error};
 	struct ctlip_status status;
 	struct ipnet net;
-	int result;
+	int ndirectories;
 
 	if (arguments[0] != NULL &&
 	    (ipnet_parse(arguments[0], &net) ||
@@ -130,14 +135,15 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 	claim.list = json ? json_array() : NULL;
 	if ((claim.netlink = netlink_open(-1)) != NULL)
 		pod_list(status.status.bridge, keep_pod, &claim, error);
-	result = cni_cache_read(arguments[0], claim_address, &claim, error);
+	ndirectories =
+	    cni_cache_read(arguments[0], claim_address, &claim, error);
 	netlink_close(claim.netlink);
 	free(claim.pods);
 	if (json)
 		output_json_print(claim.list, out);
-	if (result == -1 || claim.failed)
+	if (ndirectories == -1 || claim.failed)
 		return -1;
-	if (result == 0 && arguments[0] != NULL) {
+	if (ndirectories == 0 && arguments[0] != NULL) {
 		ctlclient_fail(
 		    error, "there is no directory %.256s", arguments[0]);
 		return 1;

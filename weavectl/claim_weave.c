@@ -47,7 +47,7 @@ struct claim {
 
 static void add_pod(void *, const struct cni_cache_address *);
 static const char *find_owner(const struct claim *, const struct ipnet *);
-static const char *find_pod(const struct claim *, const char *);
+static const char *find_pod_name(const struct claim *, const char *);
 static bool release_stale(
     struct claim *, const struct pod_address *, const char *);
 static bool claim_one(struct claim *, const struct pod_address *);
@@ -116,7 +116,7 @@ find_owner(const struct claim *claim, const struct ipnet *address)
  * yet. In that case, returns the id.
  */
 static const char *
-find_pod(const struct claim *claim, const char *container)
+find_pod_name(const struct claim *claim, const char *container)
 {
 	struct netlink_link link;
 	char port[IF_NAMESIZE];
@@ -142,7 +142,7 @@ release_stale(
 {
 	char error[CTLCLIENT_ERROR_MAX], address[IPNET_STRLEN];
 	char first[TEXT_CLEAN_MAX], second[TEXT_CLEAN_MAX];
-	const char *other = find_pod(claim, owner);
+	const char *other = find_pod_name(claim, owner);
 
 	ipnet_format_address(&pod->address, address);
 	if (strcmp(owner, CTL_EXPOSE_ID) == 0) {
@@ -165,6 +165,10 @@ release_stale(
 	return false;
 }
 
+/*
+ * Returns true if Weave Net has now assigned the address to the pod. Otherwise
+ * prints an error.
+ */
 static bool
 claim_one(struct claim *claim, const struct pod_address *pod)
 {

@@ -23,7 +23,7 @@
 #define ALNUM "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 static json_t *ask_docker(const char *);
-static bool uses_our_driver(const json_t *);
+static bool names_our_driver(const json_t *);
 static bool is_plain_word(const char *);
 static const char *shell_safe_name(const json_t *);
 static void add_container_names(
@@ -57,7 +57,7 @@ ask_docker(const char *path)
 
 /* Returns true if this network, or its "IPAM" member, names our driver. */
 static bool
-uses_our_driver(const json_t *object)
+names_our_driver(const json_t *object)
 {
 	const char *driver =
 	    json_string_value(json_object_get(object, "Driver"));
@@ -100,8 +100,8 @@ docker_networks_warn(void)
 		    "if Docker has networks of the driver weave, " DELAY_WARNING
 		    "; find them with: docker network ls -f driver=weave -f driver=weavemesh");
 	json_array_foreach(networks, i, network) {
-		if ((!uses_our_driver(network) &&
-			!uses_our_driver(json_object_get(network, "IPAM"))) ||
+		if ((!names_our_driver(network) &&
+			!names_our_driver(json_object_get(network, "IPAM"))) ||
 		    shell_safe_name(network) == NULL)
 			continue;
 		if (n++ == 0)
@@ -172,6 +172,7 @@ docker_add_pod_names(struct ctlclient *link, struct report *report)
 		&own, ignored) == 0)
 		docker_add_names(&own);
 	REPORT_FOREACH(name, &own, CTL_NAME) {
+		/* Strip the domain, and the dot before it. */
 		snprintf(row.name, sizeof(row.name), "%.*s",
 		    (int)(strlen(name->name) - sizeof(NAMES_DOMAIN)),
 		    name->name);

@@ -29,7 +29,7 @@ static const char *const state_names[CTL_HOST_STATES] = {
     [CTL_HOST_NONE] = "no key",
 };
 
-static int compare_names(const void *, const void *);
+static int compare_peer_ids(const void *, const void *);
 static struct ctl_host *find_row(struct report *, uint64_t);
 static bool is_at(const struct report *, uint64_t, const char *);
 static bool host_matches(
@@ -40,14 +40,14 @@ static const char *state_name(const struct ctl_host *);
 static void print_table(const struct report *);
 static json_t *host_json(const struct report *, const struct ctl_host *);
 static bool add_keyless_peers(struct report *);
-static void print_new_nickname(
+static void print_changed_nickname(
     const struct report *, const struct ctl_host *, FILE *);
 static void print_json(const struct report *);
 static void print_lines(const struct report *);
 static bool forget_key(struct call *, const struct report *, const char *);
 
 static int
-compare_names(const void *a, const void *b)
+compare_peer_ids(const void *a, const void *b)
 {
 	const struct ctl_host *x = a, *y = b;
 
@@ -97,7 +97,7 @@ hosts_query(struct call *call, struct report *report)
 		return false;
 	/* The first row is this host, and stays first. */
 	qsort((struct ctl_host *)rows->data + 1, rows->count - 1, rows->size,
-	    compare_names);
+	    compare_peer_ids);
 	return true;
 }
 
@@ -169,6 +169,13 @@ find_row(struct report *report, uint64_t name)
 	return NULL;
 }
 
+/*
+ * What is added depends on whether a host in the report matches "text" already:
+ *
+ *   has_match   each gone host that matches, so that hosts_find() sees all
+ *   otherwise   "latest": the last gone host that matches or, with "any_id",
+ *               a keyless row for the peer ID in "text"
+ */
 bool
 hosts_add_gone(
     struct call *call, struct report *report, const char *text, bool any_id)
@@ -284,7 +291,7 @@ state_name(const struct ctl_host *host)
 
 /* Prints the host's current nickname, if that is not its first one. */
 static void
-print_new_nickname(
+print_changed_nickname(
     const struct report *report, const struct ctl_host *host, FILE *out)
 {
 	const char *current = report_nickname(report, host->name);
@@ -307,7 +314,7 @@ hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
 	if (hosts_has_pinned_key(host))
 		fprintf(
 		    out, " known for %s", text_age(hosts_key_age(host), age));
-	print_new_nickname(report, host, out);
+	print_changed_nickname(report, host, out);
 }
 
 /* Shows the ID, too, because peers choose their nicknames. */
@@ -329,7 +336,7 @@ print_table(const struct report *report)
 			? text_age(hosts_key_age(host), age)
 			: "-",
 		    key_text(host, key) != NULL ? key : "-");
-		print_new_nickname(report, host, out);
+		print_changed_nickname(report, host, out);
 		fputc('\n', out);
 	}
 	table_end(&table);

@@ -13,7 +13,7 @@
 
 static const char *socket_path(const char *);
 static bool parse_seconds(const char *, int *);
-static void take_options(char **, struct call *);
+static void take_output_options(char **, struct call *);
 static bool takes_name(const struct command *);
 static int run(char **, struct call *);
 static int finish(int);
@@ -53,7 +53,7 @@ parse_seconds(const char *text, int *seconds)
 
 /* Removes -j and -v from the words of the command. */
 static void
-take_options(char **args, struct call *call)
+take_output_options(char **args, struct call *call)
 {
 	char **kept = args;
 
@@ -76,6 +76,10 @@ takes_name(const struct command *command)
 	    (command->run == names_change || command->run == ip_expose);
 }
 
+/*
+ * Finds the command in "args" and runs it. Returns the exit status. After -h or
+ * --help, shows the help instead, even if the arguments are wrong.
+ */
 static int
 run(char **args, struct call *call)
 {
@@ -84,7 +88,7 @@ run(char **args, struct call *call)
 	bool parsed;
 	int result;
 
-	take_options(args, call);
+	take_output_options(args, call);
 	if (args[0] == NULL)
 		return help_show(args);
 	parsed = parse_command(args, call, error);
@@ -110,6 +114,7 @@ run(char **args, struct call *call)
 	return result;
 }
 
+/* Flushes the output. Returns "result", or EXIT_FAILED if that fails. */
 static int
 finish(int result)
 {

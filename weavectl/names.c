@@ -25,12 +25,12 @@ struct change {
 static bool looks_like_address(const char *);
 static bool can_be_name(const char *);
 static bool can_be_pod(const char *);
-static const char *sort_arguments(const struct call *, struct change *);
+static const char *classify_arguments(const struct call *, struct change *);
 static bool parse_change(const struct call *, struct change *);
 static void match_id(struct change *, const char *);
-static void match_owner(void *, const struct ctl_address *);
+static void match_address_owner(void *, const struct ctl_address *);
 static void collect_address(void *, const struct ctl_address *);
-static int find_container(struct ctlclient *, struct change *, char *);
+static int resolve_pod_id(struct ctlclient *, struct change *, char *);
 static int apply_change(struct call *, struct change *, char *);
 static size_t count_names(struct call *);
 static int query_rows(struct call *, const struct ctl_name *, struct report *);
@@ -85,7 +85,7 @@ can_be_pod(const char *word)
  * of 0.5.0, that first word is the pod. Returns NULL, or what is wrong.
  */
 static const char *
-sort_arguments(const struct call *call, struct change *change)
+classify_arguments(const struct call *call, struct change *change)
 {
 	bool name_needs_option = call->legacy_syntax;
 	char *const *word;
@@ -116,7 +116,7 @@ static bool
 parse_change(const struct call *call, struct change *change)
 {
 	bool adds = call->command->request == CTL_NAME_ADD;
-	const char *problem = sort_arguments(call, change);
+	const char *problem = classify_arguments(call, change);
 
 	change->addrs_given = change->naddrs > 0;
 	if (problem == NULL && adds && change->name == NULL)
@@ -147,7 +147,7 @@ match_id(struct change *change, const char *id)
 }
 
 static void
-match_owner(void *change, const struct ctl_address *row)
+match_address_owner(void *change, const struct ctl_address *row)
 {
 	match_id(change, row->id);
 }
@@ -173,7 +173,7 @@ collect_address(void *arg, const struct ctl_address *row)
  * Returns -1 if a query fails or several containers match.
  */
 static int
-find_container(struct ctlclient *client, struct change *change, char *error)
+resolve_pod_id(struct ctlclient *client, struct change *change, char *error)
 {
 	struct report report = {0};
 	int result = names_query(client, CTL_NAME_LIST,
@@ -184,7 +184,7 @@ find_container(struct ctlclient *client, struct change *change, char *error)
 		match_id(change, rows[i].id);
 	report_free(&report);
 	if (result == -1 ||
-	    ctlip_list(client, match_owner, change, error) == -1)
+	    ctlip_list(client, match_address_owner, change, error) == -1)
 		return -1;
 	if (change->ambiguous)
 		return ctlclient_fail(error,
@@ -212,7 +212,7 @@ apply_change(struct call *call, struct change *change, char *error)
 	    names_prepare(call->link, change->name, &request, error) == -1)
 		return -1;
 	if (change->prefix != NULL &&
-	    find_container(call->link, change, error) == -1)
+	    resolve_pod_id(call->link, change, error) == -1)
 		return -1;
 	strlcpy(request.id, change->id, sizeof(request.id));
 	if (type == CTL_NAME_REMOVE && !change->addrs_given)

@@ -11,6 +11,7 @@
 #include "weavectl/parse.h"
 
 #define CHOICES_MAX 256 /* size of the text that lists possible words, bytes */
+#define ANY_ROW 0 /* for find_best_row(): no flag is required */
 #define TYPOS_MAX 2 /* largest edit distance of a suggested command */
 
 /* A row of either table, and how well it fits the command line. */
@@ -27,12 +28,12 @@ static bool is_synonym(const char *, const char *, size_t);
 static bool is_noun(const char *);
 static bool match_row(struct match *, char *const *);
 static void add_choice(char[CHOICES_MAX], const char *);
-static bool find(char *const *, unsigned, struct match *, char *);
+static bool find_best_row(char *const *, unsigned, struct match *, char *);
 static size_t distance_to_row(const char *, const char *, const char *);
 static const char *find_nearest(const char *, const char *);
 static void suggest(char *const *, char *);
 static const char *count_arguments(const char *, size_t, size_t *, size_t *);
-static bool check(const struct match *, char *const *, char *);
+static bool check_usage(const struct match *, char *const *, char *);
 
 /* Returns the i-th word and its length, or NULL if there are fewer words. */
 static const char *
@@ -87,6 +88,7 @@ row_at(size_t i, struct match *row)
 	return true;
 }
 
+/* Returns true if "typed" may stand for the first "len" bytes of "verb". */
 static bool
 is_synonym(const char *typed, const char *verb, size_t len)
 {
@@ -162,7 +164,8 @@ add_choice(char list[CHOICES_MAX], const char *choice)
  * if no row or several commands match.
  */
 static bool
-find(char *const *args, unsigned flags, struct match *best, char *error)
+find_best_row(
+    char *const *args, unsigned flags, struct match *best, char *error)
 {
 	char choices[CHOICES_MAX] = "";
 	bool ambiguous = false;
@@ -301,7 +304,7 @@ count_arguments(
 
 /* Returns false, with the reason in error, if the row cannot run with args. */
 static bool
-check(const struct match *row, char *const *args, char *error)
+check_usage(const struct match *row, char *const *args, char *error)
 {
 	const struct command *command = row->command;
 	const char *missing;
@@ -346,9 +349,9 @@ parse_command(char *const *args, struct call *call, char error[PARSE_ERROR_MAX])
 	bool is_released;
 
 	call->command = NULL;
-	is_released =
-	    find(args, RELEASED, &row, error) && check(&row, args, error);
-	if (!is_released && !find(args, 0, &row, error)) {
+	is_released = find_best_row(args, RELEASED, &row, error) &&
+	    check_usage(&row, args, error);
+	if (!is_released && !find_best_row(args, ANY_ROW, &row, error)) {
 		if (row.words == 0)
 			suggest(args, error);
 		return false;
@@ -357,5 +360,5 @@ parse_command(char *const *args, struct call *call, char error[PARSE_ERROR_MAX])
 	call->arguments = args + row.words;
 	call->legacy_syntax = row.name.flags & RELEASED;
 	call->hint = row.name.hint;
-	return check(&row, args, error);
+	return check_usage(&row, args, error);
 }

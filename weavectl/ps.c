@@ -24,13 +24,13 @@ struct listing {
 	struct pods_row *list;
 	size_t n;
 	bool no_memory;
-	char *const *ids;
+	char *const *ids; /* the arguments POD; if empty, all pods are listed */
 	const struct ip6map *ip6map;
 };
 
 static bool is_asked(char *const *, const char *, const char *);
 static struct pods_row *new_row(struct listing *, const char *, const char *);
-static void read_netns(const struct pod_row *, char[PORT_NAME_MAX]);
+static void read_netns_name(const struct pod_row *, char[PORT_NAME_MAX]);
 static void resolve_pod(void *, const struct pod_row *);
 static void keep_pod(void *, const struct pod_row *);
 static void keep_allocated(void *, const struct ctl_address *);
@@ -97,7 +97,7 @@ new_row(struct listing *rows, const char *id, const char *netns)
  * path. It counts as a name only if ip(8) knows the pod's namespace by it.
  */
 static void
-read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
+read_netns_name(const struct pod_row *pod, char name[PORT_NAME_MAX])
 {
 	char path[sizeof(PODS_NETNS_DIR) + PORT_NAME_MAX];
 	struct port_label label;
@@ -124,7 +124,7 @@ resolve_pod(void *id, const struct pod_row *pod)
 {
 	char netns[PORT_NAME_MAX];
 
-	read_netns(pod, netns);
+	read_netns_name(pod, netns);
 	if (netns[0] != '\0' && strcmp(netns, id) == 0)
 		strlcpy(id, pod->id, CTL_IP_ID_MAX);
 }
@@ -137,13 +137,17 @@ pods_resolve(char id[CTL_IP_ID_MAX])
 	pod_list(NULL, resolve_pod, id, ignored);
 }
 
+/*
+ * Adds a row for a port of the bridge. "has_mac" shows that the interface
+ * inside the pod was found.
+ */
 static void
 keep_pod(void *arg, const struct pod_row *from)
 {
 	char netns[PORT_NAME_MAX];
 	struct pods_row *row;
 
-	read_netns(from, netns);
+	read_netns_name(from, netns);
 	if ((row = new_row(arg, from->id, netns)) == NULL)
 		return;
 	strlcpy(row->port, from->port.name, sizeof(row->port));

@@ -35,6 +35,9 @@ static const struct {
 };
 
 static void print_tasks(const struct report *, const struct report *, FILE *);
+static void set_peer_address(struct ctl_removal *, const struct report *);
+static bool poll_hosts(
+    struct call *, const struct ctl_removal *, struct report *);
 
 static void
 print_tasks(
@@ -58,55 +61,81 @@ print_tasks(
 	}
 }
 
-bool
-remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
+/*
+ * Adds the peer's address to the request, because another host may have it as a
+ * target without knowing which peer is there. The best source is an outbound
+ * connection, then the address book, then an inbound connection.
+ */
+static void
+set_peer_address(struct ctl_removal *request, const struct report *report)
 {
-	struct ctl_removal request = {peer, arc4random() | 1};
-	FILE *out = call->json ? stderr : stdout;
 	const struct ctl_connection *connection;
 	const struct ctl_remembered *remembered;
-	const struct ctl_removal_host *row;
-	struct report answers = {0};
-	char name[PEERNAME_STRLEN];
-	bool done = true, waiting = true;
 	struct endpoint at;
-	size_t n = 0;
 
-	/*
-	 * Send the peer's address too, because another host may have it as a
-	 * target without knowing which peer is there.
-	 */
 	REPORT_FOREACH(remembered, report, CTL_REMEMBERED)
-		if (remembered->peer == peer) {
-			memcpy(request.addr, remembered->addr,
-			    sizeof(request.addr));
-			request.port = report->status.port;
+		if (remembered->peer == request->peer) {
+			memcpy(request->addr, remembered->addr,
+			    sizeof(request->addr));
+			request->port = report->status.port;
 		}
 	REPORT_FOREACH(connection, report, CTL_CONNECTION)
-		if (connection->peer == peer &&
-		    (connection->outbound || request.port == 0) &&
+		if (connection->peer == request->peer &&
+		    (connection->outbound || request->port == 0) &&
 		    endpoint_parse(connection->address, &at)) {
-			memcpy(
-			    request.addr, at.addr.bytes, sizeof(request.addr));
-			request.port = connection->outbound
+			memcpy(request->addr, at.addr.bytes,
+			    sizeof(request->addr));
+			request->port = connection->outbound
 			    ? at.port
 			    : report->status.port;
 		}
+}
+
+/*
+ * Repeats the request until no host is silent, at most ROUNDS times. *answers
+ * gets the last answer, which has a row for each host. On failure, prints an
+ * error and returns false.
+ */
+static bool
+poll_hosts(struct call *call, const struct ctl_removal *request,
+    struct report *answers)
+{
+	const struct ctl_removal_host *row;
+	bool done = true, waiting = true;
+
 	for (int i = 0; done && waiting && i < ROUNDS; i++) {
 		usleep(i == 0 ? 0 : ROUND_US);
-		report_free(&answers);
-		answers = (struct report){0};
+		report_free(answers);
+		*answers = (struct report){0};
 		done = call_query(
-		    call, CTL_REMOVAL, &request, sizeof(request), &answers);
+		    call, CTL_REMOVAL, request, sizeof(*request), answers);
 		waiting = false;
-		REPORT_FOREACH(row, &answers, CTL_REMOVAL_HOST)
+		REPORT_FOREACH(row, answers, CTL_REMOVAL_HOST)
 			waiting |= row->left == CTL_REMOVAL_SILENT;
 	}
+	return done;
+}
+
+bool
+remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
+{
+	/* The second field identifies this removal, and is never 0. */
+	struct ctl_removal request = {peer, arc4random() | 1};
+	FILE *out = call->json ? stderr : stdout;
+	const struct ctl_removal_host *row;
+	struct report answers = {0};
+	char name[PEERNAME_STRLEN];
+	size_t nfinished = 0;
+	bool done;
+
+	set_peer_address(&request, report);
+	done = poll_hosts(call, &request, &answers);
 	REPORT_FOREACH(row, &answers, CTL_REMOVAL_HOST)
-		n += row->left == 0;
+		if (row->left == 0)
+			nfinished++;
 	if (done) {
 		fprintf(out, "%s is forgotten on %zu of %zu reachable hosts\n",
-		    peername_format(peer, name), n,
+		    peername_format(peer, name), nfinished,
 		    answers.rows[CTL_REMOVAL_HOST].count);
 		print_tasks(report, &answers, out);
 	} else

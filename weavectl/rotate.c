@@ -13,11 +13,11 @@
 #include "weavectl/command.h"
 #include "weavectl/rotate.h"
 
-static const char *rotate_row(void *, uint32_t, const void *, size_t);
+static const char *take_rotation_row(void *, uint32_t, const void *, size_t);
 static bool read_all(int, uint8_t *, size_t, size_t *);
-static bool take_password(
+static bool read_password(
     const char *, struct ctl_rotate *, char[ROTATE_ERROR_MAX]);
-static bool check_password(
+static bool accept_password(
     const char *, struct ctl_rotate *, size_t, char[ROTATE_ERROR_MAX]);
 static bool takes_password(const struct command *);
 static bool parse_options(const struct command *, char *const *,
@@ -25,6 +25,7 @@ static bool parse_options(const struct command *, char *const *,
 static bool send_step(
     struct call *, const struct ctl_rotate *, struct report *);
 
+/* Reads until EOF or until "size" bytes have come. Returns false on error. */
 static bool
 read_all(int fd, uint8_t *bytes, size_t size, size_t *len)
 {
@@ -45,7 +46,7 @@ read_all(int fd, uint8_t *bytes, size_t size, size_t *len)
  * standard input.
  */
 static bool
-take_password(
+read_password(
     const char *path, struct ctl_rotate *message, char error[ROTATE_ERROR_MAX])
 {
 	bool input = strcmp(path, "-") == 0;
@@ -66,11 +67,15 @@ take_password(
 	if (done && len <= CTL_PASSWORD_MAX)
 		memcpy(message->password, bytes, len);
 	explicit_bzero(bytes, sizeof(bytes));
-	return done && check_password(name, message, len, error);
+	return done && accept_password(name, message, len, error);
 }
 
+/*
+ * Sets message->length to "len" if the password is valid. Otherwise returns
+ * false, with the reason in "error". "name" says where the password came from.
+ */
 static bool
-check_password(const char *name, struct ctl_rotate *message, size_t len,
+accept_password(const char *name, struct ctl_rotate *message, size_t len,
     char error[ROTATE_ERROR_MAX])
 {
 	const char *why = NULL;
@@ -89,7 +94,7 @@ check_password(const char *name, struct ctl_rotate *message, size_t len,
 
 /* Prints rows that report progress immediately, and collects the others. */
 static const char *
-rotate_row(void *report, uint32_t type, const void *data, size_t len)
+take_rotation_row(void *report, uint32_t type, const void *data, size_t len)
 {
 	const struct ctl_rotation_node *row = data;
 	char peer[TEXT_PEER_MAX];
@@ -102,6 +107,7 @@ rotate_row(void *report, uint32_t type, const void *data, size_t len)
 	return NULL;
 }
 
+/* In these commands, "parts" holds an enum ctl_rotate_action. */
 static bool
 takes_password(const struct command *command)
 {
@@ -178,7 +184,7 @@ rotate_parse(const struct command *command, char *const *arguments,
 		    error, ROTATE_ERROR_MAX, "%s: %s", command->words, why);
 		return EXIT_USAGE;
 	}
-	if (file == NULL || take_password(file, message, error))
+	if (file == NULL || read_password(file, message, error))
 		return EXIT_DONE;
 	return EXIT_FAILED;
 }
@@ -204,7 +210,7 @@ send_step(
 	    !call_query(call, CTL_SHOW, &nicknames, sizeof(nicknames), report))
 		return false;
 	if (ctlclient_query(call->link, CTL_ROTATE, request, sizeof(*request),
-		rotate_row, report, error) == -1) {
+		take_rotation_row, report, error) == -1) {
 		print_error("%s", error);
 		return false;
 	}

@@ -19,7 +19,7 @@ take_text(void *out, uint32_t type, const void *row, size_t len)
 
 /* Returns the daemon's settings as YAML, which the caller frees, or NULL. */
 static char *
-ask(struct call *call, char error[CTLCLIENT_ERROR_MAX])
+query_yaml(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 {
 	char *text = NULL;
 	size_t len;
@@ -41,6 +41,14 @@ ask(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 	return NULL;
 }
 
+/*
+ * The YAML is one flat mapping, so scalars and lists alternate with their keys.
+ * Two variables say where the next scalar or list belongs:
+ *
+ *   "list" is set   it is an element of that list, until the list ends
+ *   "key" is set    it is the value of that key
+ *   neither         it is the next key
+ */
 json_t *
 settings_parse(const char *text)
 {
@@ -83,7 +91,7 @@ settings_parse(const char *text)
 json_t *
 settings_json(struct call *call)
 {
-	char ignored[CTLCLIENT_ERROR_MAX], *text = ask(call, ignored);
+	char ignored[CTLCLIENT_ERROR_MAX], *text = query_yaml(call, ignored);
 	json_t *root = text == NULL ? NULL : settings_parse(text);
 
 	free(text);
@@ -97,7 +105,7 @@ settings_show(struct call *call)
 
 	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
-	if ((text = ask(call, error)) == NULL) {
+	if ((text = query_yaml(call, error)) == NULL) {
 		print_error("%s", error);
 		return EXIT_FAILED;
 	}

@@ -27,9 +27,9 @@
 static uint32_t extra_doctor_parts(const struct call *);
 static bool fetch_report(struct call *, struct report *);
 static bool require_support(struct call *);
-static void explain_absence(void);
+static void check_configuration(void);
 static bool parse_bench(char *const *, struct ctl_bench *);
-static bool find_peer(struct call *, struct ctl_bench *);
+static bool resolve_bench_peer(struct call *, struct ctl_bench *);
 static bool is_useful_without_engine(const struct command *);
 
 /* "doctor" also needs the test's rows and, for a multicast target, groups. */
@@ -152,7 +152,7 @@ show_run(struct call *call)
  * configuration and says what keeps the daemon from starting.
  */
 static void
-explain_absence(void)
+check_configuration(void)
 {
 	char name[] = "weaved", check[] = "-n",
 	     *arguments[] = {name, check, NULL};
@@ -196,7 +196,7 @@ show_doctor(struct call *call)
 	} else if (report_fault(&report) != NULL)
 		doctor_host(&report, NULL, call->json);
 	else if (call->link == NULL && call->arguments[0] == NULL)
-		explain_absence();
+		check_configuration();
 	report_free(&report);
 	return result;
 }
@@ -234,7 +234,7 @@ parse_bench(char *const *arguments, struct ctl_bench *bench)
  * later. If weaved does not send its status, prints an error and returns false.
  */
 static bool
-find_peer(struct call *call, struct ctl_bench *bench)
+resolve_bench_peer(struct call *call, struct ctl_bench *bench)
 {
 	struct report report = {.now = time(NULL)};
 	struct doctor doctor;
@@ -258,7 +258,7 @@ show_bench(struct call *call)
 
 	if (!parse_bench(call->arguments, &bench))
 		return EXIT_USAGE;
-	if (!find_peer(call, &bench) ||
+	if (!resolve_bench_peer(call, &bench) ||
 	    call_connect(
 		call, CTLCLIENT_TIMEOUT_MS + (int)bench.seconds * 1000) == NULL)
 		return EXIT_FAILED;

@@ -101,14 +101,15 @@ show(const struct call *call, const char *text)
 }
 
 /*
- * Prints the command's output again whenever it has changed. If weaved stops,
- * says so, and continues when weaved is back.
+ * Prints the command's output again whenever it differs from "last", the output
+ * printed before. If the first poll fails, the command fails. If weaved stops
+ * later, says so once, and prints again when weaved is back.
  */
 int
 watch_run(struct call *call)
 {
 	char error[CTLCLIENT_ERROR_MAX], *last = NULL, *text;
-	bool failed = false;
+	bool failed = false; /* the last poll failed, and that was reported */
 
 	for (;; poll(NULL, 0, WATCH_MS)) {
 		if ((text = poll_view(call, error)) == NULL) {

@@ -10,6 +10,7 @@
 #include "weavectl/http.h"
 #include "weavectl/weave_api.h"
 
+#define HEADER_END "\r\n\r\n"
 #define DEFAULT_ADDRESS "127.0.0.1:6784"
 /* asks for {{.IPAM.Range}}, encoded for a URL */
 #define RANGE_QUERY "/report?format=%7B%7B.IPAM.Range%7D%7D"
@@ -38,17 +39,18 @@ ask(const struct weave_api *api, const char *method, const char *path,
 	if (answer == NULL)
 		ctlclient_fail(error, "no answer from Weave Net at %s: %s", at,
 		    errno == EAGAIN ? "it took too long" : strerror(errno));
-	else if ((text = strstr(answer, "\r\n\r\n")) == NULL ||
+	else if ((text = strstr(answer, HEADER_END)) == NULL ||
 	    sscanf(answer, "HTTP/1.%*1u %d ", &status) != 1)
 		ctlclient_fail(error, "%s does not speak HTTP", at);
 	else if (status != 200 && status != 204) {
-		text[4 + strcspn(text + 4, "\r\n")] = '\0';
+		text += strlen(HEADER_END);
+		text[strcspn(text, "\r\n")] = '\0';
 		ctlclient_fail(error, "Weave Net at %s refuses: %d %.300s", at,
-		    status, text_clean(text + 4, clean));
+		    status, text_clean(text, clean));
 	} else {
 		result = 0;
 		if (body != NULL)
-			*body = strdup(text + 4);
+			*body = strdup(text + strlen(HEADER_END));
 	}
 	free(answer);
 	return result;

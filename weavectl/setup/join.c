@@ -8,6 +8,13 @@
  * It stages the token's password beside its own, and drops its own only after a
  * host that it knows has authenticated with the new one. So the token of
  * another mesh does it no harm.
+ *
+ * join_mesh() chooses by enum relation:
+ *
+ *   PASSWORD_OTHER   may_catch_up(), catch_up(): stage, await_mesh(), commit
+ *                    and finish
+ *   all others       nothing if the host is connected; otherwise configure(),
+ *                    await_mesh() and persist_membership()
  */
 #include <signal.h>
 #include <sodium.h>
@@ -58,13 +65,14 @@ static uint64_t now_ms(void);
 static bool compare_password(struct join *);
 static bool refresh_report(struct join *);
 static bool is_at(const struct ctl_connection *, struct endpoint);
-static const struct ctl_connection *find_connection(const struct join *);
+static const struct ctl_connection *find_proving_connection(
+    const struct join *);
 static bool connects_to_token(
     const struct join *, const struct ctl_connection *);
-static bool reaches_issuer(const struct join *);
+static bool issuer_accepts_own_password(const struct join *);
 static bool may_catch_up(const struct join *);
 static bool configure(struct join *);
-static bool take_step(struct join *, enum ctl_rotate_action, char *);
+static bool take_rotation_step(struct join *, enum ctl_rotate_action, char *);
 static bool recheck_caught_up(struct join *);
 static bool password_is_known(const struct join *);
 static bool invite(struct join *, size_t);
@@ -156,7 +164,7 @@ is_at(const struct ctl_connection *row, struct endpoint wanted)
  * catch up, it must use the token's password, which is the secondary one.
  */
 static const struct ctl_connection *
-find_connection(const struct join *join)
+find_proving_connection(const struct join *join)
 {
 	const struct ctl_connection *row;
 
@@ -182,7 +190,7 @@ connects_to_token(const struct join *join, const struct ctl_connection *row)
 
 /* Returns true if a host of the token accepts this host's own password. */
 static bool
-reaches_issuer(const struct join *join)
+issuer_accepts_own_password(const struct join *join)
 {
 	const struct ctl_connection *row;
 
@@ -218,7 +226,7 @@ may_catch_up(const struct join *join)
 			? "If this host has missed a rotation, stop weaved, "
 			  "remove that file, and repeat this command"
 			: "Otherwise stop weaved, and remove that file");
-	else if (!join->member || reaches_issuer(join))
+	else if (!join->member || issuer_accepts_own_password(join))
 		print_error("%s has another password. If the token is old, get "
 			    "a new one. To move this host to another mesh, "
 			    "first run: weavectl leave",
@@ -251,7 +259,8 @@ configure(struct join *join)
 
 /* Takes a step of a rotation to the token's password, on this host. */
 static bool
-take_step(struct join *join, enum ctl_rotate_action action, char *error)
+take_rotation_step(
+    struct join *join, enum ctl_rotate_action action, char *error)
 {
 	struct ctl_rotate request = {action};
 	struct report ignored = {0};
@@ -429,8 +438,8 @@ await_mesh(struct join *join)
 		usleep(POLL_MS * 1000);
 		if (!refresh_report(join))
 			return false;
-		if (find_connection(join) != NULL || recheck_caught_up(join) ||
-		    is_own_token(join))
+		if (find_proving_connection(join) != NULL ||
+		    recheck_caught_up(join) || is_own_token(join))
 			return true;
 		if (age >= (uint64_t)join->call->seconds * 1000) {
 			print_failures(join);
@@ -452,20 +461,20 @@ catch_up(struct join *join)
 	char error[CTLCLIENT_ERROR_MAX];
 	uint64_t end;
 
-	if (!take_step(join, CTL_ROTATE_STAGE, error)) {
+	if (!take_rotation_step(join, CTL_ROTATE_STAGE, error)) {
 		print_error("%s", error);
 		return false;
 	}
 	if (!await_mesh(join)) {
-		if (!take_step(join, CTL_ROTATE_ABORT, error))
+		if (!take_rotation_step(join, CTL_ROTATE_ABORT, error))
 			print_error("%s; run: weavectl password abort", error);
 		return false;
 	}
 	/* The daemon refuses a step while it takes one itself. */
 	for (end = now_ms() + SETTLE_MS; now_ms() < end;
 	    usleep(POLL_MS * 1000)) {
-		take_step(join, CTL_ROTATE_COMMIT, error);
-		take_step(join, CTL_ROTATE_FINISH, error);
+		take_rotation_step(join, CTL_ROTATE_COMMIT, error);
+		take_rotation_step(join, CTL_ROTATE_FINISH, error);
 		if (join->relation == PASSWORD_SAME || recheck_caught_up(join))
 			return true;
 	}
@@ -491,7 +500,7 @@ add_target(struct join *join, const char *text)
 static bool
 persist_membership(struct join *join)
 {
-	const struct ctl_connection *row = find_connection(join);
+	const struct ctl_connection *row = find_proving_connection(join);
 	const uint64_t end = now_ms() + SETTLE_MS;
 
 	if (row == NULL)
@@ -552,7 +561,7 @@ join_mesh(struct join *join)
 	if (join->relation == PASSWORD_OTHER)
 		return may_catch_up(join) && service_start(service, false) &&
 		    catch_up(join);
-	if (find_connection(join) != NULL)
+	if (find_proving_connection(join) != NULL)
 		return true;
 	return configure(join) && service_start(service, false) &&
 	    await_mesh(join) && persist_membership(join);

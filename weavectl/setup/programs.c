@@ -19,8 +19,8 @@
 
 static void exec_child(const char *const *, FILE *, bool);
 static bool run(const char *const *, char *, bool);
-static struct json_t *ask(const char *, const char *const *, bool);
-static pid_t find_parent(const char *);
+static struct json_t *read_settings(const char *, const char *const *, bool);
+static pid_t find_root_listener(const char *);
 
 /* Runs in the child process, and does not return. */
 static void
@@ -73,7 +73,7 @@ run(const char *const *argv, char *output, bool quiet)
 
 /* Runs "PROGRAM -nv ARGUMENTS", and parses the settings that it prints. */
 static struct json_t *
-ask(const char *program, const char *const *arguments, bool quiet)
+read_settings(const char *program, const char *const *arguments, bool quiet)
 {
 	char *text = calloc(1, TEXT_MAX);
 	struct json_t *settings = NULL;
@@ -97,7 +97,7 @@ ask(const char *program, const char *const *arguments, bool quiet)
 struct json_t *
 programs_settings(const char *const *arguments, bool quiet)
 {
-	return ask("weaved", arguments, quiet);
+	return read_settings("weaved", arguments, quiet);
 }
 
 /*
@@ -105,7 +105,7 @@ programs_settings(const char *const *arguments, bool quiet)
  * 0.
  */
 static pid_t
-find_parent(const char *path)
+find_root_listener(const char *path)
 {
 	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_un at = {AF_UNIX};
@@ -131,7 +131,8 @@ programs_daemon_settings(const char *socket)
 	char path[64];
 	FILE *file;
 
-	snprintf(path, sizeof(path), "/proc/%d/cmdline", find_parent(socket));
+	snprintf(
+	    path, sizeof(path), "/proc/%d/cmdline", find_root_listener(socket));
 	if ((file = fopen(path, "re")) != NULL) {
 		len = fread(line, 1, sizeof(line) - 1, file);
 		fclose(file);
@@ -143,7 +144,8 @@ programs_daemon_settings(const char *socket)
 	}
 	for (size_t at = 0; at < len; at += strlen(line + at) + 1)
 		argv[n++] = line + at;
-	settings = ask(line[0] == '/' ? line : "weaved", argv + 1, false);
+	settings =
+	    read_settings(line[0] == '/' ? line : "weaved", argv + 1, false);
 	free(argv);
 	return settings;
 }

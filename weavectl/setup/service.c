@@ -29,7 +29,7 @@
 static bool begin_history(const char *);
 static bool uses_password_file(const struct service *, const struct report *);
 static bool probe_daemon(struct service *, const struct call *);
-static bool has_line(const char *);
+static bool conf_has_key(const char *);
 static void add_line(char[LINES_MAX], const char *, const char *);
 static bool append(struct service *, const char *, const json_t *);
 static bool lock_conf(struct service *);
@@ -148,7 +148,7 @@ service_close(struct service *service)
 
 /* Returns true if weaved.conf has a line that begins with "key:". */
 static bool
-has_line(const char *key)
+conf_has_key(const char *key)
 {
 	FILE *file = fopen(SERVICE_CONF, "re");
 	char line[256];
@@ -223,7 +223,7 @@ service_set(struct service *service, const char *const *keys,
 
 		if (values[i] == NULL || strcmp(current, values[i]) == 0)
 			continue;
-		if (has_line(keys[i])) {
+		if (conf_has_key(keys[i])) {
 			print_error("%s sets %s to \"%s\", but this command "
 				    "needs \"%.100s\"; unless the host is in a "
 				    "mesh, remove that line",
@@ -322,6 +322,7 @@ begin_history(const char *path)
 
 /*
  * Uses "restart", because "start" would do nothing while a daemon is exiting.
+ * Then connects to the daemon and, if the password is new, begins its history.
  */
 bool
 service_start(struct service *service, bool restart)
@@ -350,6 +351,11 @@ service_enable(void)
 		print_error("warning: weaved will not start at the next boot");
 }
 
+/*
+ * Undoes each change that a flag of struct service records. A daemon that we
+ * have started erases its bridge and state, if the host had none, and stops. A
+ * daemon that was running before restarts with the restored files.
+ */
 void
 service_undo(struct service *service)
 {
