@@ -1,3 +1,8 @@
+/*
+ * The plugin's requests about network policies; see policy.h. ADD blocks the
+ * pod (policy_block(), policy_block_port()), and then waits for its policies
+ * (policy_await()). DEL calls policy_forget().
+ */
 #include <string.h>
 
 #include "common/ctl_policy.h"
@@ -45,14 +50,15 @@ policy_block(const struct call *call, const struct result *result,
 {
 	char why[CTLCLIENT_ERROR_MAX];
 	struct ctl_pod pod;
-	bool named = get_pod_name(call, &pod);
+	/* No policy can select a pod that has no name in Kubernetes. */
+	const bool unblock = !get_pod_name(call, &pod);
 
 	for (size_t i = 0; i < result->nips && call->daemon != NULL; i++) {
 		const struct ipnet *address = &result->ips[i].address;
 
 		if (address->family == AF_INET &&
 		    ctlip_set_open(
-			call->daemon, ipnet_ipv4(address), !named, why) == -1)
+			call->daemon, ipnet_ipv4(address), unblock, why) == -1)
 			return cni_fail(error, CNI_AGAIN, NULL,
 			    "unable to apply network policies: %s", why);
 	}
@@ -113,7 +119,8 @@ policy_await(const struct call *call, const struct result *result)
 		return;
 	/*
 	 * Send only the first address, which Kubernetes uses as the podIP. The
-	 * label of the pod's port lists all of them.
+	 * label of the pod's port lists all of them. notify_daemon() sets
+	 * pod.addr, which ends the loop.
 	 */
 	for (size_t i = 0; i < result->nips && pod.addr == 0; i++) {
 		struct ipnet ipv4 = result->ips[i].address;
