@@ -38,12 +38,14 @@ struct key {
 #define KEY_OLD_SIZE offsetof(struct key, local_ipv4) /* its size before 6.0 */
 #define KEY_FLAGS (BPF_F_ZERO_CSUM_TX | BPF_F_DONT_FRAGMENT)
 #define KEY_TTL 64
-#define ID_BITS 12
+#define ID_BITS 12 /* a VNI is: receiver's short id << ID_BITS | sender's */
+#define GROUP_BIT 1 /* in the first byte of a multicast MAC address */
+#define LEN_UNKNOWN 0xffff /* makes is_too_long() true */
 #define IPV4_PROTOCOL (ETH_HLEN + 9) /* offsets in a frame, bytes */
 #define IPV6_NEXT (ETH_HLEN + 6)
-#define IPV6_HEADER 40
-#define TCP_OFFSET 12 /* offset of the field "data offset" in a TCP header */
-#define UDP_HEADER 8
+#define IPV6_HEADER_LEN 40
+#define TCP_DATA_OFFSET_AT 12 /* offset of that field in a TCP header */
+#define UDP_HEADER_LEN 8
 /* Keeps the compiler from computing a value again in another way. */
 #define OPAQUE(x) asm volatile("" : "+r"(x))
 
@@ -85,6 +87,7 @@ mac_find(const unsigned char *p, struct fast_mac **found)
 		__u64 entry = *(volatile __u64 *)&ways[i].entry;
 
 		*found = &ways[i];
+		/* An entry is MAC address << 16 | short id, or 0. */
 		if (entry >> 16 == mac && entry != 0)
 			return entry & (FAST_IDS - 1);
 	}
@@ -92,8 +95,8 @@ mac_find(const unsigned char *p, struct fast_mac **found)
 }
 
 static __always_inline void
-count(struct __sk_buff *skb, struct fast_mac *source, __u64 *packets,
-    __u64 *bytes)
+count_and_mark_used(struct __sk_buff *skb, struct fast_mac *source,
+    __u64 *packets, __u64 *bytes)
 {
 	__u64 now = bpf_ktime_get_ns() >> FAST_TIME_SHIFT;
 
@@ -119,7 +122,7 @@ find_transport(struct __sk_buff *skb, __u32 *at)
 		*at += (length & 0xf) * 4;
 	} else if (skb->protocol == bpf_htons(ETH_P_IPV6)) {
 		bpf_skb_load_bytes(skb, IPV6_NEXT, &protocol, 1);
-		*at += IPV6_HEADER;
+		*at += IPV6_HEADER_LEN;
 	}
 	return protocol;
 }
@@ -146,7 +149,7 @@ may_be_mesh_traffic(struct __sk_buff *skb)
 }
 
 /*
- * Returns the length of the headers of a super-frame, or a large number if that
+ * Returns the length of the headers of a super-frame, or LEN_UNKNOWN if that
  * length is unknown. Each frame that is cut from the super-frame gets headers
  * of the same length.
  */
@@ -157,10 +160,10 @@ headers_len(struct __sk_buff *skb)
 	__u8 protocol = find_transport(skb, &at), length = 0;
 
 	if (protocol == IPPROTO_UDP)
-		return at + UDP_HEADER;
+		return at + UDP_HEADER_LEN;
 	if (protocol != IPPROTO_TCP ||
-	    bpf_skb_load_bytes(skb, at + TCP_OFFSET, &length, 1) != 0)
-		return 0xffff;
+	    bpf_skb_load_bytes(skb, at + TCP_DATA_OFFSET_AT, &length, 1) != 0)
+		return LEN_UNKNOWN;
 	return at + (length >> 4) * 4;
 }
 
@@ -194,13 +197,15 @@ fast_out(struct __sk_buff *skb)
 	 * Only untagged unicast frames from a known local MAC address qualify.
 	 */
 	if (to == NULL || bpf_skb_load_bytes(skb, 0, data, sizeof(data)) != 0 ||
-	    self >= FAST_IDS || (data[0] & 1) != 0 || skb->vlan_present ||
-	    is_too_long(skb) || mac_find(data + ETH_ALEN, &source) != self)
+	    self >= FAST_IDS || (data[0] & GROUP_BIT) != 0 ||
+	    skb->vlan_present || is_too_long(skb) ||
+	    mac_find(data + ETH_ALEN, &source) != self)
 		return TC_ACT_OK;
 	id = mac_find(data, &destination);
 	if (id >= FAST_IDS || id == self || may_be_mesh_traffic(skb))
 		return TC_ACT_OK;
 	peer = &fast.peers[id];
+	/* "hop" is the peer's address << 32 | ours; 0 selects the engine. */
 	hop = *(volatile __u64 *)&peer->hop;
 	if (hop == 0)
 		return TC_ACT_OK;
@@ -213,7 +218,7 @@ fast_out(struct __sk_buff *skb)
 	    bpf_skb_set_tunnel_key(
 		skb, (void *)&key, KEY_OLD_SIZE, KEY_FLAGS) != 0)
 		return TC_ACT_OK;
-	count(skb, source, &peer->packets_out, &peer->bytes_out);
+	count_and_mark_used(skb, source, &peer->packets_out, &peer->bytes_out);
 	/* The host's rules and routes for this mark are not meant for VXLAN. */
 	skb->mark = 0;
 	return bpf_redirect(to->vxlan, 0);
@@ -240,17 +245,19 @@ fast_in(struct __sk_buff *skb)
 	    bpf_skb_get_tunnel_key(skb, (void *)&key, KEY_OLD_SIZE, 0) != 0 ||
 	    bpf_skb_load_bytes(skb, 0, data, sizeof(data)) != 0)
 		return TC_ACT_SHOT;
+	/* "id" is the sender's short id. */
 	id = key.tunnel_id & (FAST_IDS - 1);
 	peer = &fast.peers[id];
 	/*
 	 * Deliver a unicast frame for this host, if it comes from its peer's
 	 * address and both MAC addresses are where the table has them.
 	 */
-	if (key.tunnel_id >> ID_BITS == self && (data[0] & 1) == 0 &&
+	if (key.tunnel_id >> ID_BITS == self && (data[0] & GROUP_BIT) == 0 &&
 	    *(volatile __u64 *)&peer->hop >> 32 == key.remote_ipv4 &&
 	    !is_too_long(skb) && mac_find(data, &destination) == self &&
 	    mac_find(data + ETH_ALEN, &source) == id) {
-		count(skb, source, &peer->packets_in, &peer->bytes_in);
+		count_and_mark_used(
+		    skb, source, &peer->packets_in, &peer->bytes_in);
 		skb->mark = 0;
 		return bpf_redirect(to->tap, BPF_F_INGRESS);
 	}
