@@ -2,6 +2,10 @@
  * A healthy server can time out on one broken domain. So a client's failed
  * query only triggers a probe for the root zone, which every server has cached
  * or refuses immediately. netcfg raises the warning, and ends it by a timer.
+ *
+ * An outage is a series of failed probes. It ends with an answer, or after
+ * DNS_SILENT_MS without a further failure. Once it has lasted LASTING_MS, each
+ * failed probe is reported to netcfg.
  */
 #include "weaved/privsep/child.h"
 #include "weaved/dns/addr_filter.h"
@@ -12,8 +16,9 @@
 #define LASTING_MS 10000 /* probes must fail this long */
 
 static struct {
-	struct upstream *probe;
-	uint64_t first, last; /* times of this outage's failed probes, ms */
+	struct upstream *probe; /* NULL unless one is under way */
+	uint64_t began_at; /* when the present outage began, ms */
+	uint64_t failed_at; /* last failed probe, ms; 0 after an answer */
 } outage;
 
 static void
@@ -23,10 +28,10 @@ probe_done(void *arg, const uint8_t *answer, size_t len)
 
 	upstream_free(outage.probe);
 	outage.probe = NULL;
-	if (answer != NULL || now > outage.last + DNS_SILENT_MS)
-		outage.first = now;
-	outage.last = answer != NULL ? 0 : now;
-	if (now >= outage.first + LASTING_MS && addr_filter_pipe() != NULL)
+	if (answer != NULL || now > outage.failed_at + DNS_SILENT_MS)
+		outage.began_at = now;
+	outage.failed_at = answer != NULL ? 0 : now;
+	if (now >= outage.began_at + LASTING_MS && addr_filter_pipe() != NULL)
 		pipe_send(addr_filter_pipe(), IMSG_DNS_SILENT, 0, -1, NULL, 0);
 }
 
@@ -38,7 +43,7 @@ outage_suspect(void)
 
 	/* A host in an air gap has no server by design. */
 	if (!upstream_exists() || outage.probe != NULL ||
-	    proc_now() < outage.last + PAUSE_MS)
+	    proc_now() < outage.failed_at + PAUSE_MS)
 		return;
 	outage.probe =
 	    upstream_query(query, sizeof(query), false, probe_done, NULL);

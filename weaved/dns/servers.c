@@ -3,8 +3,13 @@
 #include <string.h>
 
 static bool parse_line(char *, struct server *);
-static struct server *pick(struct servers *, unsigned *, bool, uint64_t);
+static struct server *take_untried(
+    struct servers *, unsigned *, bool, uint64_t);
 
+/*
+ * Returns false unless the line is "nameserver ADDRESS", or "nameserver
+ * ADDRESS%ZONE" with an IPv6 address.
+ */
 static bool
 parse_line(char *line, struct server *server)
 {
@@ -43,9 +48,14 @@ servers_parse(struct servers *servers, char *text, struct endpoint self)
 	}
 }
 
-/* Returns the first server that has not been tried, or NULL. */
+/*
+ * Returns the first server that has not been tried, and marks it in *tried.
+ * Skips silent servers unless "also_silent" is true. Returns NULL if none is
+ * left.
+ */
 static struct server *
-pick(struct servers *servers, unsigned *tried, bool also_silent, uint64_t now)
+take_untried(
+    struct servers *servers, unsigned *tried, bool also_silent, uint64_t now)
 {
 	for (size_t i = 0; i < servers->n; i++) {
 		struct server *server = &servers->list[i];
@@ -65,9 +75,10 @@ pick(struct servers *servers, unsigned *tried, bool also_silent, uint64_t now)
 struct server *
 servers_next(struct servers *servers, unsigned *tried, uint64_t now)
 {
-	struct server *server = pick(servers, tried, false, now);
+	struct server *server = take_untried(servers, tried, false, now);
 
-	return server != NULL ? server : pick(servers, tried, true, now);
+	return server != NULL ? server
+			      : take_untried(servers, tried, true, now);
 }
 
 void

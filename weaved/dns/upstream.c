@@ -1,3 +1,12 @@
+/*
+ * A query makes one attempt for each server, by UDP or by TCP as its client
+ * did. ask_next() starts an attempt, which ends in one of two ways:
+ *
+ *   take_answer()     The server has answered. A refusal leads to the next
+ *                     attempt, any other answer to done().
+ *   attempt_failed()  After a timeout or a socket error, the next attempt
+ *                     follows, or done() without an answer.
+ */
 #include <sys/ioctl.h>
 
 #include <errno.h>
