@@ -1,3 +1,7 @@
+/*
+ * Runs once at the start: orphans_remove() asks for the list of orphans, and
+ * release_next() then releases one after another. A failed release is skipped.
+ */
 #include <stdlib.h>
 
 #include "common/array.h"
@@ -55,7 +59,8 @@ list_done(struct request *request, const char *error)
 static void
 release_done(struct request *request, const char *error)
 {
-	orphans.released += error == NULL;
+	if (error == NULL)
+		orphans.released++;
 	release_next();
 }
 

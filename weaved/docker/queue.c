@@ -1,3 +1,15 @@
+/*
+ * A request is in one of four places until its done() is called:
+ *
+ *   queue.waiting  until send_next() finds the pipe idle
+ *   queue.sent     until sent_done(); only one request at a time
+ *   queue.async    instead of "sent", for allocations and claims, until
+ *                  async_answer(); these do not block the pipe
+ *   queue.paused   after a temporary failure, or the loss of the control
+ *                  process, until tick() moves it back to "waiting"
+ *
+ * Only waiting and paused requests can expire.
+ */
 #include <string.h>
 
 #include "common/log.h"

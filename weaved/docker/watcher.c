@@ -10,6 +10,10 @@
  * ask() makes the parent send the request. The parent passes back the socket
  * (watcher_handle_answer()), and Docker closes it after the answer
  * (request_ended()).
+ *
+ * A container moves from watcher.waiting to watcher.current in inspect_next(),
+ * and stays there during both the inspection and the registration.
+ * inspect_done() then frees it, or queues it again after a failure.
  */
 #include <errno.h>
 #include <event2/buffer.h>
