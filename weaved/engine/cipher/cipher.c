@@ -42,7 +42,7 @@ struct test {
 
 static const struct cipher_code *code_at(size_t);
 static bool by_library(const struct cipher_packet *, size_t);
-static void prefix(uint8_t[NONCE_LEN], bool);
+static void init_nonce(uint8_t[NONCE_LEN], bool);
 static void test_prepare(struct test *);
 static bool test_sealed(const struct test *, bool, size_t);
 static bool test_opened(const struct test *, size_t, size_t);
@@ -52,7 +52,7 @@ static bool test_run(struct test *, bool);
 static const struct cipher_code *selected;
 
 static void
-prefix(uint8_t nonce[NONCE_LEN], bool outbound)
+init_nonce(uint8_t nonce[NONCE_LEN], bool outbound)
 {
 	memset(nonce, 0, NONCE_LEN);
 	if (outbound)
@@ -65,7 +65,7 @@ cipher_key_init(struct cipher_key *key, const uint8_t session[CIPHER_KEY_LEN],
 {
 	uint8_t nonce[NONCE_LEN];
 
-	prefix(nonce, outbound);
+	init_nonce(nonce, outbound);
 	cipher_key_derive(key, session, nonce);
 }
 
@@ -220,7 +220,7 @@ test_sealed(const struct test *test, bool outbound, size_t i)
 	uint8_t nonce[NONCE_LEN];
 	uint8_t box[CIPHER_TAG_LEN + TEST_TEXT];
 
-	prefix(nonce, outbound);
+	init_nonce(nonce, outbound);
 	for (size_t at = 0; at < sizeof(uint64_t); at++)
 		nonce[PREFIX_LEN + at] =
 		    (uint8_t)(packet->seqdf >> (56 - 8 * at));
@@ -230,6 +230,10 @@ test_sealed(const struct test *test, bool outbound, size_t i)
 	    memcmp(packet->text, box + CIPHER_TAG_LEN, packet->len) == 0;
 }
 
+/*
+ * Returns true if packet i was decrypted or, if it is the forged one, was
+ * refused and left encrypted.
+ */
 static bool
 test_opened(const struct test *test, size_t i, size_t forged)
 {

@@ -16,13 +16,14 @@
 _Static_assert(CIPHER_KEY_LEN == crypto_stream_salsa20_KEYBYTES, "subkey");
 _Static_assert(NONCE_LEN == sizeof(uint64_t), "nonce is seqdf");
 
-static void start(const struct cipher_key *, const struct cipher_packet *,
-    uint8_t[NONCE_LEN], uint8_t[CIPHER_BLOCK]);
-static void mix(const struct cipher_key *, const struct cipher_packet *,
+static void start_stream(const struct cipher_key *,
+    const struct cipher_packet *, uint8_t[NONCE_LEN], uint8_t[CIPHER_BLOCK]);
+static void xor_stream(const struct cipher_key *, const struct cipher_packet *,
     const uint8_t[NONCE_LEN], const uint8_t[CIPHER_BLOCK]);
 
+/* Writes the nonce of the packet, and the first block of its key stream. */
 static void
-start(const struct cipher_key *key, const struct cipher_packet *packet,
+start_stream(const struct cipher_key *key, const struct cipher_packet *packet,
     uint8_t nonce[NONCE_LEN], uint8_t first[CIPHER_BLOCK])
 {
 	for (size_t i = 0; i < NONCE_LEN; i++)
@@ -30,8 +31,9 @@ start(const struct cipher_key *key, const struct cipher_packet *packet,
 	crypto_stream_salsa20(first, CIPHER_BLOCK, nonce, key->key);
 }
 
+/* Encrypts or decrypts the text: XORs the key stream into it. */
 static void
-mix(const struct cipher_key *key, const struct cipher_packet *packet,
+xor_stream(const struct cipher_key *key, const struct cipher_packet *packet,
     const uint8_t nonce[NONCE_LEN], const uint8_t first[CIPHER_BLOCK])
 {
 	size_t head = packet->len < HEAD ? packet->len : HEAD;
@@ -51,8 +53,8 @@ cipher_library_seal(
 	uint8_t nonce[NONCE_LEN], first[CIPHER_BLOCK];
 
 	for (size_t i = 0; i < n; i++) {
-		start(key, &packets[i], nonce, first);
-		mix(key, &packets[i], nonce, first);
+		start_stream(key, &packets[i], nonce, first);
+		xor_stream(key, &packets[i], nonce, first);
 		crypto_onetimeauth(
 		    packets[i].tag, packets[i].text, packets[i].len, first);
 	}
@@ -66,12 +68,12 @@ cipher_library_open(
 	uint8_t nonce[NONCE_LEN], first[CIPHER_BLOCK];
 
 	for (size_t i = 0; i < n; i++) {
-		start(key, &packets[i], nonce, first);
+		start_stream(key, &packets[i], nonce, first);
 		packets[i].ok =
 		    crypto_onetimeauth_verify(packets[i].tag, packets[i].text,
 			packets[i].len, first) == 0;
 		if (packets[i].ok)
-			mix(key, &packets[i], nonce, first);
+			xor_stream(key, &packets[i], nonce, first);
 	}
 	sodium_memzero(first, sizeof(first));
 }
