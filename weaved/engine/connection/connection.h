@@ -384,9 +384,9 @@ uint64_t connection_tick(struct connection *conn, uint64_t now);
  * Handle the parent's answers in a key exchange. refusal is CAUSE_NONE on
  * success.
  */
-void connection_kx_started(struct connection *conn, uint32_t handle,
+void connection_kx2_started(struct connection *conn, uint32_t handle,
     const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now);
-void connection_kx_finished(struct connection *conn,
+void connection_kx2_finished(struct connection *conn,
     const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now);
 
 /*

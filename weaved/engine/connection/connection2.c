@@ -3,6 +3,17 @@
  * Each end sends a flag that says whether it encrypts and, if so, its public
  * key. The parent has the password, so it derives the connection's key; the
  * requests to it are in connection3.c.
+ *
+ * With a password, the steps and the states that they enter are:
+ *
+ *   connection_kx2_started()   sends our flag and key; enters FLAG
+ *   connection2_step_flag()    reads the peer's; enters SECRET, or FRAME if
+ *                              the peer must send first (listen_first)
+ *   connection2_step_frame()   shows the parent that frame; enters SECRET
+ *   connection_kx2_finished()  installs the key; enters FEATURES
+ *
+ * Without a password, FLAG leads directly to FEATURES. The step functions
+ * return true if the next state may read input immediately.
  */
 #include <string.h>
 
@@ -24,7 +35,7 @@ connection2_send_flag(struct connection *conn, const uint8_t key[WIRE_KEY_LEN])
 }
 
 void
-connection_kx_started(struct connection *conn, uint32_t handle,
+connection_kx2_started(struct connection *conn, uint32_t handle,
     const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now)
 {
 	if (conn->state != CONNECTION_KEY ||
@@ -78,7 +89,7 @@ connection2_step_flag(struct connection *conn, uint64_t now)
 		conn->state = CONNECTION_FRAME;
 		return true;
 	}
-	connection_kx_finish(conn, key, NULL, 0);
+	connection_kx2_finish(conn, key, NULL, 0);
 	return false;
 }
 
@@ -100,13 +111,13 @@ connection2_step_frame(struct connection *conn, uint64_t now)
 		connection_end(conn, CAUSE_PASSWORD, now);
 		return false;
 	}
-	connection_kx_finish(conn, conn->peer_key, body, len);
+	connection_kx2_finish(conn, conn->peer_key, body, len);
 	return false;
 }
 
 void
-connection_kx_finished(struct connection *conn, const uint8_t key[WIRE_KEY_LEN],
-    enum cause refusal, uint64_t now)
+connection_kx2_finished(struct connection *conn,
+    const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now)
 {
 	if (conn->state != CONNECTION_SECRET)
 		return;

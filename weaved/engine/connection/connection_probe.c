@@ -1,4 +1,15 @@
-/* Finds out whether the peer, or at least its kernel, still answers. */
+/*
+ * Finds out whether the peer, or at least its kernel, still answers.
+ * connection_probe() sends a message and sets conn->probe_deadline. Any message
+ * from the peer resets that field to 0 (connection.c). What a missed deadline
+ * means depends on the peer:
+ *
+ *   answers probes   It gets WIRE_PROBE, and is silent once the deadline has
+ *                    passed.
+ *   does not         It gets a heartbeat, which only its kernel acknowledges.
+ *                    So it is silent only if the deadline has passed and TCP
+ *                    keeps retransmitting.
+ */
 #include <sys/socket.h>
 
 #include <netinet/in.h>
@@ -6,14 +17,22 @@
 
 #include "weaved/engine/connection/connection_internal.h"
 
+static bool is_probe_pending(const struct connection *, uint64_t);
 static bool is_unacknowledged(const struct connection *);
+
+/* Returns true if the last probe has not succeeded, or not yet. */
+static bool
+is_probe_pending(const struct connection *conn, uint64_t now)
+{
+	if (conn->probe_deadline == 0)
+		return false;
+	return now < conn->probe_deadline || connection_silent(conn, now);
+}
 
 void
 connection_probe(struct connection *conn, uint64_t now)
 {
-	if (conn->probe_deadline != 0 &&
-	    (conn->features.answers || now < conn->probe_deadline ||
-		is_unacknowledged(conn)))
+	if (is_probe_pending(conn, now))
 		return;
 	conn->probe_deadline = now + CONNECTION_PROBE;
 	connection_send(conn,
@@ -37,8 +56,12 @@ is_unacknowledged(const struct connection *conn)
 bool
 connection_silent(const struct connection *conn, uint64_t now)
 {
-	return conn->probe_deadline != 0 && conn->probe_deadline <= now &&
-	    (conn->features.answers || is_unacknowledged(conn));
+	if (conn->probe_deadline == 0 || now < conn->probe_deadline)
+		return false;
+	/* The answer would have reset the deadline. */
+	if (conn->features.answers)
+		return true;
+	return is_unacknowledged(conn);
 }
 
 /* Without a route, the kernel counts retransmissions as window probes. */

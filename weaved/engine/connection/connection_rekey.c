@@ -1,13 +1,25 @@
-/* Renews the keys of a connection of version 3. */
+/*
+ * Renews the keys of a connection of version 3; rekey.h has the messages.
+ *
+ *   dialled                                  accepted
+ *   connection_rekey_tick()  -- REKEY -->    take_rekey()
+ *   take_ok()                <- REKEY_OK --  answer()
+ *                            -- DONE -->     take_done()
+ *
+ * Each side delays its first message until poll_key_confirm() returns true;
+ * connection_rekey_tick() repeats that poll. Each side receives UDP with the
+ * new keys before the peer can send with them. answer() and the take_*()
+ * functions return false if the connection must end.
+ */
 #include "common/log.h"
 #include "weaved/engine/connection/connection_internal.h"
 
 #define VOLUME_POLL 5000 /* ms between two checks of the traffic volume */
-#define CONFIRM_POLL 10 /* ms between two calls of await_key_confirm() */
+#define CONFIRM_POLL 10 /* ms between two calls of poll_key_confirm() */
 
 static bool answer(struct connection *, uint64_t);
 static void receive_with_next(struct connection *, uint64_t);
-static bool await_key_confirm(struct connection *, uint64_t);
+static bool poll_key_confirm(struct connection *, uint64_t);
 static bool take_rekey(struct connection *, const uint8_t *, size_t, uint64_t);
 static bool take_ok(struct connection *, const uint8_t *, size_t, uint64_t);
 static bool take_done(struct connection *, const uint8_t *, size_t, uint64_t);
@@ -37,10 +49,10 @@ connection_rekey_message(
  * keys of two epochs ago, but packets encrypted with those old keys may still
  * wait in the socket. So we first wait until a packet with the current keys has
  * been read, because then no such old packet is left. We wait for REKEY_CONFIRM
- * ms at most.
+ * ms at most, from the first call, whose time is kept in rekey.wait_since.
  */
 static bool
-await_key_confirm(struct connection *conn, uint64_t now)
+poll_key_confirm(struct connection *conn, uint64_t now)
 {
 	uint64_t at = connection_key_time(conn, now);
 
@@ -60,7 +72,10 @@ take_rekey(
 	if (reauth_running(&conn->reauth) ||
 	    !rekey_recv(&conn->rekey, body, len))
 		return false;
-	return !await_key_confirm(conn, now) || answer(conn, now);
+	/* If we must wait, connection_rekey_tick() answers later. */
+	if (!poll_key_confirm(conn, now))
+		return true;
+	return answer(conn, now);
 }
 
 /* Lets the overlay receive with the keys of the next epoch from now on. */
@@ -147,6 +162,14 @@ earlier(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
+/*
+ * Returns when to call again. Does these jobs in order:
+ *
+ *   1. At the key age REKEY_CLOSE, ends the connection.
+ *   2. At the key age REKEY_HOLD, stops the overlay from sending (tx_held).
+ *   3. If we accepted, answers a REKEY that had to wait.
+ *   4. If we dialled, starts a rekeying that is due by time or by volume.
+ */
 uint64_t
 connection_rekey_tick(struct connection *conn, uint64_t now)
 {
@@ -171,7 +194,7 @@ connection_rekey_tick(struct connection *conn, uint64_t now)
 	if (!conn->tx_held)
 		next = earlier(next, now + REKEY_HOLD - age);
 	if (rekey->state == REKEY_RECEIVED) {
-		if (!await_key_confirm(conn, now))
+		if (!poll_key_confirm(conn, now))
 			return earlier(next, now + CONFIRM_POLL);
 		if (!answer(conn, now))
 			connection_close_later(conn, CAUSE_KEY_REKEY);
@@ -183,7 +206,7 @@ connection_rekey_tick(struct connection *conn, uint64_t now)
 	if (is_due(conn, now)) {
 		uint8_t body[REKEY_BODY_LEN];
 
-		if (!await_key_confirm(conn, now))
+		if (!poll_key_confirm(conn, now))
 			return earlier(next, now + CONFIRM_POLL);
 		rekey_request(rekey, body);
 		connection_send(conn, WIRE_REKEY, body, sizeof(body));

@@ -69,6 +69,7 @@ static bool parse_values(
     const struct values *, struct features *, char *, size_t);
 static void put_text(struct gob_encoder *, enum key, const char *);
 static void put_number(struct gob_encoder *, enum key, uint64_t);
+static unsigned count_keys(const struct features *);
 static void put_map(struct gob_encoder *, const struct features *);
 
 /*
@@ -256,17 +257,28 @@ put_number(struct gob_encoder *enc, enum key key, uint64_t number)
 	put_text(enc, key, text);
 }
 
+/* Returns how many keys put_map() writes. */
+static unsigned
+count_keys(const struct features *features)
+{
+	const bool optional[] = {features->has_short_id, features->has_overlays,
+	    features->software[0] != '\0', features->answers,
+	    features->extended, features->pings, features->range.len != 0,
+	    features->range6.family != 0};
+	unsigned count = 6; /* the required keys, and KEY_TRUSTED */
+
+	for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++)
+		if (optional[i])
+			count++;
+	return count;
+}
+
 static void
 put_map(struct gob_encoder *enc, const struct features *features)
 {
 	char name[PEERNAME_STRLEN], range[IPNET_STRLEN];
 
-	/* Six keys are always sent, the others only if they are set. */
-	gob_encode_count(enc,
-	    6u + features->has_short_id + features->has_overlays +
-		(features->software[0] != '\0') + features->answers +
-		features->extended + features->pings +
-		(features->range.len != 0) + (features->range6.family != 0));
+	gob_encode_count(enc, count_keys(features));
 	put_text(enc, KEY_FLAVOUR, "mac");
 	put_text(enc, KEY_NAME, peername_format(features->name, name));
 	put_text(enc, KEY_NICKNAME, features->nickname);

@@ -184,7 +184,8 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 	switch (type) {
 	case IMSG_KX2_STARTED:
 		if (conn != NULL && conn->state == CONNECTION_KEY)
-			connection_kx_started(conn, parent_msg->started2.handle,
+			connection_kx2_started(conn,
+			    parent_msg->started2.handle,
 			    parent_msg->started2.key,
 			    parent_msg->started2.refusal, now);
 		else if (parent_msg->started2.refusal == CAUSE_NONE)
@@ -196,7 +197,7 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 		if (conn == NULL)
 			break;
 		conn->serial = parent_msg->finished2.serial;
-		connection_kx_finished(conn, parent_msg->finished2.key,
+		connection_kx2_finished(conn, parent_msg->finished2.key,
 		    parent_msg->finished2.refusal, now);
 		break;
 	case IMSG_KX3_STARTED:
