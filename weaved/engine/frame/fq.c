@@ -1,4 +1,16 @@
-/* Fair queueing by deficit round-robin; see fq.h. */
+/*
+ * Fair queueing by deficit round-robin; see fq.h.
+ *
+ * A flow with a new frame becomes active in fq->fresh, with a credit
+ * ("deficit") of QUANTUM. Each frame that it sends uses up credit. Without
+ * credit, it gets another QUANTUM and goes to the end of fq->old, which is
+ * served only while no flow is fresh. An empty flow becomes inactive when its
+ * turn comes; a fresh one first takes a turn among the old flows, if there are
+ * any.
+ *
+ * A struct waiting moves from a free list to its flow, then to fq->given in
+ * fq_next(), and back to the free list in fq_done().
+ */
 #include "weaved/engine/frame/fq.h"
 
 #include <sys/queue.h>

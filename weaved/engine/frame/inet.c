@@ -8,6 +8,7 @@
 #define ETHERTYPE_QINQ 0x88a8
 #define VLAN_TAG 4
 #define VLAN_TAGS 2
+#define IPV4_NO_OPTIONS 0x45 /* first byte: version 4, header of 5 words */
 
 static bool find_ip(const uint8_t *, size_t, int, struct inet *);
 
@@ -48,11 +49,14 @@ inet_find_whole(const uint8_t *data, size_t len, struct inet *inet)
 		return false;
 	len -= FRAME_ETHERNET;
 	if (inet->ipv6)
-		whole = be16dec(ip + 4) + (size_t)INET_IPV6 == len;
+		whole =
+		    be16dec(ip + INET_IPV6_LENGTH) + (size_t)INET_IPV6 == len;
 	else
-		whole = ip[0] == 0x45 && be16dec(ip + 2) == len &&
-		    (be16dec(ip + 6) & INET_FRAGMENT) == 0;
-	inet->protocol = inet->ipv6 ? ip[6] : ip[9];
+		whole = ip[0] == IPV4_NO_OPTIONS &&
+		    be16dec(ip + INET_IPV4_LENGTH) == len &&
+		    (be16dec(ip + INET_IPV4_FLAGS) & INET_FRAGMENT) == 0;
+	inet->protocol =
+	    inet->ipv6 ? ip[INET_IPV6_NEXT] : ip[INET_IPV4_PROTOCOL];
 	inet->transport =
 	    (uint16_t)(FRAME_ETHERNET + (inet->ipv6 ? INET_IPV6 : INET_IPV4));
 	return whole;
@@ -68,7 +72,8 @@ inet_find_payload(const uint8_t *data, size_t len, struct inet *inet)
 	if (inet->transport > len || len - inet->transport < least)
 		return false;
 	if (inet->protocol == INET_TCP)
-		header = (size_t)(data[inet->transport + 12] >> 4) * 4;
+		header =
+		    (size_t)(data[inet->transport + INET_TCP_OFFSET] >> 4) * 4;
 	if (header < least || header > len - inet->transport)
 		return false;
 	inet->payload = (uint16_t)(inet->transport + header);
@@ -82,9 +87,9 @@ inet_put_length(uint8_t *data, const struct inet *inet, size_t len)
 	size_t header = (size_t)(inet->transport - inet->ip);
 
 	if (inet->ipv6) {
-		be16enc(ip + 4, header - INET_IPV6 + len);
+		be16enc(ip + INET_IPV6_LENGTH, header - INET_IPV6 + len);
 	} else {
-		be16enc(ip + 2, header + len);
+		be16enc(ip + INET_IPV4_LENGTH, header + len);
 		checksum_ipv4(ip, header);
 	}
 }

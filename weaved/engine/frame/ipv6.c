@@ -62,6 +62,11 @@ find_ip(const struct frame *frame)
  * Walks the extension headers. "at" is the offset of the current header, and
  * "link" that of the field which gives its type. Returns false if the frame has
  * no complete IPv6 packet.
+ *
+ * Each fragment repeats the headers before the fragment header. If there is
+ * none yet, it repeats those up to the last hop-by-hop or routing header (RFC
+ * 8200, 4.5). Lengths count units of 8 bytes after the first 8; only AH counts
+ * units of 4.
  */
 static bool
 read_chain(const struct frame *frame, struct chain *chain)
