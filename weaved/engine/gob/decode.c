@@ -50,8 +50,8 @@ static bool define_member(struct gob_decoder *, struct gob_member *);
 static bool check(struct gob_decoder *, const struct gob_schema *, int64_t);
 static bool check_struct(
     struct gob_decoder *, const struct gob_schema *, const struct gob_type *);
-static bool shares_field(const struct gob_decoder *, const struct gob_schema *,
-    const struct gob_type *);
+static bool is_empty_or_shares_field(const struct gob_decoder *,
+    const struct gob_schema *, const struct gob_type *);
 static bool check_top(struct gob_decoder *, const struct gob_schema *, int64_t);
 static int field_find(const struct gob_schema *, const struct gob_member *);
 static bool skip(struct gob_decoder *, int64_t, unsigned);
@@ -360,8 +360,8 @@ check_struct(struct gob_decoder *dec, const struct gob_schema *schema,
 
 /* Returns true if the type has a field of the schema, or no field at all. */
 static bool
-shares_field(const struct gob_decoder *dec, const struct gob_schema *schema,
-    const struct gob_type *type)
+is_empty_or_shares_field(const struct gob_decoder *dec,
+    const struct gob_schema *schema, const struct gob_type *type)
 {
 	for (unsigned n = 0; n < type->nfields; n++)
 		if (field_find(schema, &dec->fields[type->first + n]) != -1)
@@ -385,7 +385,7 @@ check_top(struct gob_decoder *dec, const struct gob_schema *schema, int64_t id)
 		return true;
 	if (!check(dec, schema, id))
 		return false;
-	if (!shares_field(dec, schema, type))
+	if (!is_empty_or_shares_field(dec, schema, type))
 		return gob_decode_refuse(dec, "no field matches");
 	if (id >= USER_ID_MIN)
 		dec->fits[type - dec->types] = schema;

@@ -1,6 +1,10 @@
 /*
  * Reads and writes whole structures in the gob format, described by tables of
  * their fields.
+ *
+ * A field's offset and size locate its C member. GOB_BYTES always stands for a
+ * peer's name, held in a uint64_t, and GOB_STRING for an array of char. A field
+ * with its own read() or write() function bypasses these rules.
  */
 #include <string.h>
 
@@ -8,7 +12,8 @@
 #include "weaved/engine/gob/gob.h"
 
 static bool read_number(struct gob_decoder *, const struct gob_field *, void *);
-static bool read_bytes(struct gob_decoder *, const struct gob_field *, void *);
+static bool read_name_or_text(
+    struct gob_decoder *, const struct gob_field *, void *);
 static bool read_field(struct gob_decoder *, const struct gob_ref *,
     const struct gob_field *, void *);
 static uint64_t number_at(const struct gob_field *, const void *);
@@ -39,7 +44,8 @@ read_number(struct gob_decoder *dec, const struct gob_field *field, void *at)
  * and converts it to a number. So do we, but we keep only the lowest 48 bits.
  */
 static bool
-read_bytes(struct gob_decoder *dec, const struct gob_field *field, void *at)
+read_name_or_text(
+    struct gob_decoder *dec, const struct gob_field *field, void *at)
 {
 	const uint8_t *bytes;
 	uint64_t name = 0;
@@ -78,7 +84,7 @@ read_field(struct gob_decoder *dec, const struct gob_ref *ref,
 	case GOB_STRUCT:
 		return gob_decode_object(dec, ref, at);
 	default:
-		return read_bytes(dec, field, at);
+		return read_name_or_text(dec, field, at);
 	}
 }
 
