@@ -161,7 +161,7 @@ is_shared(const struct ring *ring)
 }
 
 bool
-ipam_has_peers(const struct ipam *ipam)
+ipam_knows_of_peers(const struct ipam *ipam)
 {
 	return ipam->conf.had_peers || ipam->nnicknames > 1 ||
 	    is_shared(&ipam->ring) || ipam->ops->targets(ipam->arg) > 0;
@@ -176,7 +176,7 @@ may_share_ring(const struct ipam *ipam)
 {
 	if (ipam->conf.damaged)
 		return true;
-	return ipam_has_ring(ipam) ? ipam_has_peers(ipam)
+	return ipam_has_ring(ipam) ? ipam_knows_of_peers(ipam)
 				   : ipam->conf.had_peers;
 }
 

@@ -291,7 +291,7 @@ struct ipam {
 /* allocator.c */
 bool ipam_has_ring(const struct ipam *ipam);
 /* Returns true if this host has, or has had, any peer. */
-bool ipam_has_peers(const struct ipam *ipam);
+bool ipam_knows_of_peers(const struct ipam *ipam);
 /* Returns true while this host waits for a peer's ring after its start. */
 bool ipam_awaits_ring(const struct ipam *ipam, uint64_t now);
 /* Returns why ipam_awaits_ring() is true, or CAUSE_NONE. */

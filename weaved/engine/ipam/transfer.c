@@ -243,7 +243,7 @@ begin_saving(struct ipam *ipam)
 		bool shared;
 
 		leave(ipam);
-		shared = ipam_has_peers(ipam) && !ipam->conf.host_ranges;
+		shared = ipam_knows_of_peers(ipam) && !ipam->conf.host_ranges;
 		finish(ipam, PEERNAME_UNKNOWN, shared ? transfer->count : 0);
 	} else if (transfer->count == 0)
 		finish(ipam, transfer->from, 0);
