@@ -14,9 +14,9 @@
 #define ALONE_MS 10000 /* a restart of either host takes less */
 
 static struct {
-	bool loaded;
+	bool loaded; /* nothing is saved before the file has been read */
 	bool saving; /* the parent has not answered yet */
-	bool failed;
+	bool failed; /* the last save has failed, and must be repeated */
 	/* the book's "changes" and the hash of "peers" at the last save */
 	uint64_t changes;
 	char peers_hash[sizeof(engine.parent_conf.peers_hash)];

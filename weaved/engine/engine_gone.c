@@ -2,6 +2,15 @@
  * Tracks, for the status report, hosts that were evicted, have left, or are
  * missing although they had pods. With IPAM, the ring shows which hosts had
  * pods.
+ *
+ * An entry of "tracked_hosts" is in one of these states:
+ *
+ *   departed  evicted, or left_at is set; engine_gone_show() lists the host
+ *   present   has had pods, and is in the mesh; seen_at keeps advancing
+ *   missing   has had pods, and is not in the mesh; reported for MISSED_MS
+ *
+ * engine_gone_findings() updates the entries, and deletes those in none of
+ * these states.
  */
 #include "common/array.h"
 #include "weaved/privsep/child.h"
@@ -14,21 +23,21 @@
 /* A host that is still in the mesh this long after leaving has rejoined, ms. */
 #define LEAVING_MS 10000
 
-struct gone_host {
+struct tracked_host {
 	struct ctl_departed row;
 	uint64_t left_at; /* when it announced that it leaves, ms, or 0 */
 	uint64_t seen_at; /* when it was last in the mesh with pods, or 0 */
 };
 
-static struct gone_host *gone_hosts;
-static size_t ngone_hosts;
+static struct tracked_host *tracked_hosts;
+static size_t ntracked_hosts;
 
-static bool has_departed(const struct gone_host *);
-static struct gone_host *find_or_add(uint64_t);
+static bool has_departed(const struct tracked_host *);
+static struct tracked_host *find_or_add(uint64_t);
 static void record_address(void *, uint32_t, const void *, size_t);
 
 static bool
-has_departed(const struct gone_host *host)
+has_departed(const struct tracked_host *host)
 {
 	return host->row.evicted || host->left_at != 0;
 }
@@ -37,21 +46,21 @@ has_departed(const struct gone_host *host)
  * Returns the peer's entry, and adds one if needed. In a full table it replaces
  * a host that has left or was evicted. Returns NULL if there is none.
  */
-static struct gone_host *
+static struct tracked_host *
 find_or_add(uint64_t peer)
 {
-	struct gone_host *host;
+	struct tracked_host *host;
 
-	for (size_t i = 0; i < ngone_hosts; i++)
-		if (gone_hosts[i].row.peer == peer)
-			return &gone_hosts[i];
-	host = ARRAY_APPEND(gone_hosts, ngone_hosts, MESH_PEERS_MAX);
-	for (size_t i = 0; host == NULL && i < ngone_hosts; i++)
-		if (has_departed(&gone_hosts[i]))
-			host = &gone_hosts[i];
+	for (size_t i = 0; i < ntracked_hosts; i++)
+		if (tracked_hosts[i].row.peer == peer)
+			return &tracked_hosts[i];
+	host = ARRAY_APPEND(tracked_hosts, ntracked_hosts, MESH_PEERS_MAX);
+	for (size_t i = 0; host == NULL && i < ntracked_hosts; i++)
+		if (has_departed(&tracked_hosts[i]))
+			host = &tracked_hosts[i];
 	if (host == NULL)
 		return NULL;
-	*host = (struct gone_host){{peer}};
+	*host = (struct tracked_host){{peer}};
 	path_print_nickname(mesh_paths(engine_mesh()), peer, host->row.nickname,
 	    sizeof(host->row.nickname));
 	return host;
@@ -73,7 +82,7 @@ void
 engine_gone_evicted(void *arg, struct imsg *imsg)
 {
 	const struct imsg_evicted *message = imsg->data;
-	struct gone_host *host = find_or_add(message->peer);
+	struct tracked_host *host = find_or_add(message->peer);
 
 	if (host != NULL) {
 		host->row.evicted = message->evicted;
@@ -90,7 +99,7 @@ void
 engine_gone_left(void *arg, struct imsg *imsg)
 {
 	const uint64_t peer = *(const uint64_t *)imsg->data;
-	struct gone_host *host = find_or_add(peer);
+	struct tracked_host *host = find_or_add(peer);
 
 	if (host != NULL)
 		host->left_at = proc_now();
@@ -101,9 +110,9 @@ engine_gone_left(void *arg, struct imsg *imsg)
 void
 engine_gone_on_removal(uint64_t peer)
 {
-	for (size_t i = 0; i < ngone_hosts; i++)
-		if (gone_hosts[i].row.peer == peer)
-			gone_hosts[i].seen_at = 0;
+	for (size_t i = 0; i < ntracked_hosts; i++)
+		if (tracked_hosts[i].row.peer == peer)
+			tracked_hosts[i].seen_at = 0;
 	mesh_forget_refusals(engine_mesh(), peer);
 	engine_addrbook_drop(peer);
 }
@@ -111,7 +120,7 @@ engine_gone_on_removal(uint64_t peer)
 void
 engine_gone_record_pod(uint64_t peer)
 {
-	struct gone_host *host = find_or_add(peer);
+	struct tracked_host *host = find_or_add(peer);
 
 	if (host != NULL)
 		host->seen_at = proc_now();
@@ -126,8 +135,8 @@ engine_gone_findings(uint64_t now)
 	size_t nmissing = 0;
 
 	/* Go backwards, because the last entry replaces a removed one. */
-	for (size_t i = ngone_hosts; i-- > 0;) {
-		struct gone_host *host = &gone_hosts[i];
+	for (size_t i = ntracked_hosts; i-- > 0;) {
+		struct tracked_host *host = &tracked_hosts[i];
 		bool known = mesh_peer_known(engine.mesh, host->row.peer);
 
 		if (known && now > host->left_at + LEAVING_MS)
@@ -135,7 +144,7 @@ engine_gone_findings(uint64_t now)
 		if (has_departed(host))
 			continue;
 		if (host->seen_at == 0 || now > host->seen_at + MISSED_MS)
-			*host = gone_hosts[--ngone_hosts];
+			*host = tracked_hosts[--ntracked_hosts];
 		else if (known)
 			host->seen_at = now;
 		else if (nmissing < MISSED_MAX) {
@@ -154,8 +163,8 @@ engine_gone_show(uint32_t parts)
 {
 	if ((parts & CTL_SHOW_CONNECTIONS) == 0)
 		return;
-	for (size_t i = 0; i < ngone_hosts; i++)
-		if (has_departed(&gone_hosts[i]))
-			engine_emit(NULL, CTL_DEPARTED, &gone_hosts[i].row,
-			    sizeof(gone_hosts[i].row));
+	for (size_t i = 0; i < ntracked_hosts; i++)
+		if (has_departed(&tracked_hosts[i]))
+			engine_emit(NULL, CTL_DEPARTED, &tracked_hosts[i].row,
+			    sizeof(tracked_hosts[i].row));
 }

@@ -17,9 +17,14 @@
 static struct departure {
 	uint64_t peer;
 	uint64_t at; /* ms; 0 if the entry is free */
-	unsigned repeats;
+	unsigned repeats; /* departures in a row within FLAP_MS of the last */
 } departures[DEPARTURES_MAX];
 
+/*
+ * Updates the entry of the peer. A new peer takes a free entry or the oldest
+ * one, whose time then passes to the first entry. The engine calls this with
+ * the peer ID 0 when it starts.
+ */
 void
 engine_last_seen_record(uint64_t peer, uint64_t now)
 {

@@ -58,14 +58,14 @@ struct destination {
 	uint64_t except;
 };
 
-static bool is_known(uint64_t);
+static bool is_known_or_awaited(uint64_t);
 static names_send forward_names;
 static void channel_send(names_send *, void *);
 static bool channel_receive(
     uint64_t, uint64_t, const uint8_t *, size_t, uint64_t);
 static void load_line(const char *);
 static void load(void);
-static names_row save_row, emit_row;
+static names_row print_row, emit_row;
 static void save(void);
 static enum cause run_request(uint32_t, struct ctl_name *);
 
@@ -73,7 +73,7 @@ static const struct mesh_names channel = {channel_send, channel_receive};
 
 /* Returns true if the mesh has this peer or awaits it; its names then count. */
 static bool
-is_known(uint64_t peer)
+is_known_or_awaited(uint64_t peer)
 {
 	return mesh_peer_known(engine.mesh, peer) ||
 	    mesh_awaits(engine.mesh, peer);
@@ -163,7 +163,8 @@ load(void)
 void
 engine_names_start(struct evbuffer *file)
 {
-	if ((state.table = names_new(engine.conf.name, is_known)) == NULL ||
+	if ((state.table = names_new(engine.conf.name, is_known_or_awaited)) ==
+		NULL ||
 	    (state.on_disk = evbuffer_new()) == NULL ||
 	    evbuffer_add_buffer(state.on_disk, file) == -1)
 		fatalx("no memory for names");
@@ -173,7 +174,7 @@ engine_names_start(struct evbuffer *file)
 }
 
 static void
-save_row(void *file, const struct ctl_name *row)
+print_row(void *file, const struct ctl_name *row)
 {
 	char addr[IPV4_STRLEN];
 
@@ -191,7 +192,7 @@ save(void)
 
 	if (file == NULL)
 		fatalx("no memory for names");
-	names_list(state.table, true, save_row, file);
+	names_list(state.table, true, print_row, file);
 	if ((data = evbuffer_pullup(file, -1)) == NULL &&
 	    evbuffer_get_length(file) > 0)
 		fatalx("no memory for names");

@@ -7,6 +7,13 @@
  *
  * No timer is needed: the client repeats its request, which sends the notice
  * to the hosts that have not answered yet, and returns the answers so far.
+ *
+ *   engine_removal_handle_request()  origin: sends the notice to each host
+ *   handle_notice()                  each host: asks its parent
+ *   engine_removal_handle_done()     each host: sends the parent's answer
+ *   engine_removal_receive()         origin: stores the answer in "answers"
+ *
+ * The origin calls these functions directly for its own notice and answer.
  */
 #include <sys/endian.h>
 

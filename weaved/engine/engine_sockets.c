@@ -1,6 +1,11 @@
 /*
  * Takes the descriptors that the parent sends. Watches the listening socket on
  * the event loop, and gives the others to the lanes.
+ *
+ * The parent sends the descriptors of the lanes first, and the TCP socket last.
+ * The main thread serves lane 0: its UDP socket (engine.lane_events[0]), its
+ * TAP (engine.lane_events[1]), the timer and wake-ups by workers all lead to
+ * engine_serve().
  */
 #include <sys/socket.h>
 
