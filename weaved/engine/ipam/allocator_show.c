@@ -151,6 +151,12 @@ smaller_subnet_is_full(const struct ipam *ipam)
 	    ipam_subnet_is_full(ipam);
 }
 
+/*
+ * Reports duplicate addresses, the warnings of host-ranges, and at most one
+ * problem with the ring or the subnet. A failed allocation is reported only if
+ * nothing else is. The list needs three entries beside the duplicates: two for
+ * host-ranges, and one for that problem.
+ */
 void
 ipam_findings(
     const struct ipam *ipam, finding_take *take, void *arg, uint64_t now)

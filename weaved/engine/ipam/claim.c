@@ -69,6 +69,10 @@ is_starting(enum ipam_asker asker)
 	    asker == IPAM_UNBRIDGED;
 }
 
+/*
+ * Records the address for the request, and decides the request. "in_space" is
+ * true if the caller has taken the address from our free addresses.
+ */
 static void
 record_claim(
     struct ipam *ipam, struct request *request, bool in_space, uint64_t now)
@@ -163,6 +167,10 @@ claim_try(struct ipam *ipam, struct request *request, uint64_t now)
 		record_claim(ipam, request, false, now);
 }
 
+/*
+ * Asks the peer that owns the address for it. The request stays in the queue,
+ * unless it fails because of host-ranges or a lasting lack of a route.
+ */
 static void
 claim_from_peer(
     struct ipam *ipam, struct request *request, uint64_t peer, uint64_t now)

@@ -4,6 +4,12 @@
  * Every change calls ipam_changed(), which increments ipam->generation.
  * ipam_commit() then starts a save. Announcements and answers carry the
  * generation that they depend on, and are sent once that is on disk.
+ *
+ * One save runs at a time. ipam->saving is its generation, or 0 if none runs,
+ * and ipam->saved is the generation on disk. save() also encodes the state for
+ * gossip, as ipam->unpublished. When ipam_saved() gets a success, that becomes
+ * ipam->published, which is all that peers see. A failed save is repeated after
+ * SAVE_RETRY_MS.
  */
 #include <stdlib.h>
 #include <string.h>

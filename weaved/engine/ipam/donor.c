@@ -4,6 +4,15 @@
  * A donation is announced only when it is on disk. We donate nothing while we
  * are leaving, while our ring may be stale after a start, while a transfer is
  * being committed, or after a failed save. See request.c for the asking side.
+ *
+ * A peer's request takes these steps:
+ *
+ *   1. donor_receive() puts it into ipam->deferred if the answer needs a scan
+ *      of the ports. donor_scanned() takes it out again.
+ *   2. answer() donates addresses, or sends a denial and then our ring.
+ *   3. A donation waits for the disk as an announcement, whose field "wanted"
+ *      holds the requested range; wanted.end is 0 in other announcements. If
+ *      the save fails, donor_unsaved() denies that range.
  */
 
 #include "weaved/engine/ipam/allocator_internal.h"

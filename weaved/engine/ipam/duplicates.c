@@ -7,6 +7,14 @@
  * So at each tick we send an ARP probe (RFC 5227) for it to our bridge and to
  * the mesh, and warn only if both answer several times. The probe makes the
  * other host suspect the address, too.
+ *
+ * Each round of duplicates_tick() counts the answers to a suspect's last probe,
+ * clears "here" and "there", and probes again. ipam_recv_arp() sets these two
+ * flags. After HITS probes with both answers, the duplicate is proven. After
+ * MISSES probes in a row without both, the suspect is dropped.
+ *
+ * Separately, duplicates_scanned() finds addresses that are on several ports of
+ * this host.
  */
 #include "common/podid.h"
 #include "weaved/engine/ipam/allocator_internal.h"
@@ -17,7 +25,7 @@
 
 static struct suspect *find(struct ipam *, uint32_t);
 static void add_suspect(struct ipam *, uint32_t);
-static bool evaluate(struct ipam *, struct suspect *);
+static bool count_answers(struct ipam *, struct suspect *);
 static void describe(
     const struct ipam *, const struct suspect *, struct reason *);
 
@@ -67,6 +75,10 @@ duplicates_scanned(struct ipam *ipam)
 	}
 }
 
+/*
+ * Handles an ARP message about one of our addresses. An answer to our probe is
+ * noted in the suspect. Any other message makes the address suspect.
+ */
 void
 ipam_recv_arp(
     struct ipam *ipam, uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
@@ -111,10 +123,10 @@ describe(
 }
 
 /*
- * Counts the answers to the last probe. Returns false if the address is fine.
+ * Counts the last probe as a hit or a miss. Returns false to drop the suspect.
  */
 static bool
-evaluate(struct ipam *ipam, struct suspect *suspect)
+count_answers(struct ipam *ipam, struct suspect *suspect)
 {
 	if (!suspect->probed)
 		return true;
@@ -135,7 +147,7 @@ duplicates_tick(struct ipam *ipam, uint64_t now)
 		return;
 	ipam->next_probe = now + IPAM_TICK_MS / 2;
 	for (size_t i = 0; i < ipam->nsuspects; i++)
-		if (evaluate(ipam, &ipam->suspects[i]))
+		if (count_answers(ipam, &ipam->suspects[i]))
 			ipam->suspects[kept++] = ipam->suspects[i];
 	ipam->nsuspects = kept;
 	for (size_t i = 0; i < kept; i++) {

@@ -16,6 +16,11 @@ append(struct ring *ring, uint32_t token, uint64_t peer)
 	    ring, &(struct ring_entry){.peer = peer, .token = token});
 }
 
+/*
+ * Replaces the ring by one made from the list, which must be in ascending
+ * order. Each gap gets an entry of PEERNAME_UNKNOWN. Returns false, and changes
+ * nothing, if the ring cannot be built.
+ */
 bool
 ipam_assign(
     struct ipam *ipam, const struct ipam_share *list, size_t n, uint64_t now)

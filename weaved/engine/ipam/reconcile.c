@@ -17,6 +17,11 @@
  *
  * An address is wanted if is_wanted() or is_exhausted() is true. Scans never
  * free an address that was allocated by hand, or to an id that is not a pod's.
+ *
+ * ipam->ports.asked is the number of the last scan that was requested, and
+ * ipam->ports.answered that of the last result. ipam_set_ports() handles a
+ * result: it confirms records, records unknown addresses, frees those that are
+ * gone, and resumes the requests that have waited for the scan.
  */
 #include <string.h>
 
@@ -170,6 +175,11 @@ ports_tick(struct ipam *ipam, uint64_t now)
 	return ipam->ports.next;
 }
 
+/*
+ * Returns true while the request must wait for a scan. The first call for a
+ * request asks for that scan. The wait ends with its result, or after
+ * SCAN_WAIT_MS; the request never waits for a second scan.
+ */
 bool
 ports_await(struct ipam *ipam, struct request *request, uint64_t now)
 {

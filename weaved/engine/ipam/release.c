@@ -1,4 +1,13 @@
-/* Releases addresses for the clients of this host. */
+/*
+ * Releases addresses for the clients of this host.
+ *
+ * release_try() removes the records in memory, and keeps copies of them in
+ * request->released. The request then waits for the disk (request.c), and ends
+ * in release_done(), which reports the addresses as released, or in
+ * release_undo(), which restores the records.
+ *
+ * request->addr selects one address of the id, or all of them if it is 0.
+ */
 #include "weaved/engine/ipam/allocator_internal.h"
 
 void
@@ -28,6 +37,11 @@ copy_lifetime(struct owner *to, const struct owner *from)
 	to->until = from->until;
 }
 
+/*
+ * Decides a release, fails it, or leaves it waiting for a scan. A release by
+ * hand needs a new scan of the ports, and fails if a port still has one of the
+ * addresses. Any release fails if the id has no such address.
+ */
 void
 release_try(struct ipam *ipam, struct request *request, uint64_t now)
 {
@@ -73,6 +87,10 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 		request_decide(ipam, request, 0, 0, true, now);
 }
 
+/*
+ * Restores the records that the request has removed, except those whose address
+ * in our ranges is no longer free.
+ */
 void
 release_undo(struct ipam *ipam, struct request *request)
 {
@@ -92,6 +110,10 @@ release_undo(struct ipam *ipam, struct request *request)
 	owners_free(&request->released);
 }
 
+/*
+ * Reports each released address. The last argument of ops->released() is true
+ * if the ring gives the address to no peer, and it still has a record here.
+ */
 void
 release_done(struct ipam *ipam, const struct request *request)
 {

@@ -388,6 +388,10 @@ ipam_cancel_all(struct ipam *ipam, uint64_t now)
 	ipam_commit(ipam, now);
 }
 
+/*
+ * Ends the requests whose deadline has passed. Returns the next deadline, or
+ * UINT64_MAX.
+ */
 uint64_t
 requests_tick(struct ipam *ipam, uint64_t now)
 {
@@ -467,6 +471,10 @@ needs_retry(const struct request *request)
 	}
 }
 
+/*
+ * Tries the requests again for which needs_retry() is true, every RETRY_MS.
+ * Returns when to call again, or UINT64_MAX if there was no such request.
+ */
 uint64_t
 requests_retry(struct ipam *ipam, uint64_t now)
 {
@@ -493,6 +501,7 @@ requests_retry(struct ipam *ipam, uint64_t now)
 	return ipam->retry_at;
 }
 
+/* Sets the reason for which the request waits for the first ring. */
 void
 request_await_ring(struct ipam *ipam, struct request *request)
 {

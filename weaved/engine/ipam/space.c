@@ -26,7 +26,7 @@ static bool list_remove(struct range_list *, struct ip_range);
 static uint64_t hash(const char *);
 static size_t find_released(const struct space *, uint32_t);
 static bool is_spare(const struct space *, uint32_t);
-static bool choose_block(
+static bool largest_block(
     const struct range_list *, struct ip_range, struct ip_range *);
 static void remember_released(struct space *, uint32_t, const char *);
 static bool choose_donation(
@@ -38,6 +38,10 @@ list_reserve(struct range_list *list, size_t want)
 	return ARRAY_RESERVE(list->items, list->size, want, SPACE_RANGES_MAX);
 }
 
+/*
+ * Appends a range, and joins it to the last one if they touch. Returns false if
+ * it is empty or out of order, or if there is no room.
+ */
 static bool
 list_append(struct range_list *list, struct ip_range range)
 {
@@ -275,6 +279,10 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 	return space_claim(space, *addr);
 }
 
+/*
+ * Takes the lowest free address, whether or not it is fixed. Callers use this
+ * only after space_allocate() has failed, so only fixed addresses are left.
+ */
 bool
 space_allocate_fixed(struct space *space, struct ip_range range, uint32_t *addr)
 {
@@ -409,7 +417,7 @@ space_block(uint32_t start, uint32_t size)
  * of several equally large blocks. Returns false if no address is free.
  */
 static bool
-choose_block(const struct range_list *chunks, struct ip_range range,
+largest_block(const struct range_list *chunks, struct ip_range range,
     struct ip_range *best)
 {
 	struct ip_range block;
@@ -437,10 +445,10 @@ choose_donation(
 {
 	struct range_list unfixed = {0};
 	bool found = list_subtract(&unfixed, &space->free, &space->fixed) &&
-	    choose_block(&unfixed, range, block);
+	    largest_block(&unfixed, range, block);
 
 	free(unfixed.items);
-	return found || choose_block(&space->free, range, block);
+	return found || largest_block(&space->free, range, block);
 }
 
 bool

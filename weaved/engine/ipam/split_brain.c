@@ -15,19 +15,21 @@
 
 /* Rings are compared by these scores, in this order. The higher score wins. */
 enum {
-	SCORE_USED,
+	SCORE_USED, /* 1 if is_shared_or_used(), otherwise 0 */
 	SCORE_REACHABLE, /* number of owners in the topology */
 	SCORE_OWNERS,
 	SCORES
 };
 
-static bool is_used(const struct ring *);
+static bool is_shared_or_used(const struct ring *);
 static void score(const struct ipam *, const struct ring *, size_t[SCORES]);
 static bool seeds_before(const struct ring *, const struct ring *);
+static bool other_ring_wins(const struct ipam *);
 static bool may_adopt(const struct ipam *);
 
+/* Returns true if the ring has several owners, or any address is not free. */
 static bool
-is_used(const struct ring *ring)
+is_shared_or_used(const struct ring *ring)
 {
 	for (size_t i = 0; i < ring->nentries; i++)
 		if (ring->entries[i].peer != ring->entries[0].peer ||
@@ -41,7 +43,7 @@ score(const struct ipam *ipam, const struct ring *ring, size_t scores[SCORES])
 {
 	uint64_t *owners = ring_owners(ring, &scores[SCORE_OWNERS]);
 
-	scores[SCORE_USED] = is_used(ring);
+	scores[SCORE_USED] = is_shared_or_used(ring);
 	scores[SCORE_REACHABLE] = 0;
 	for (size_t i = 0; i < scores[SCORE_OWNERS]; i++)
 		scores[SCORE_REACHABLE] += owners[i] == ipam->conf.name ||
@@ -49,6 +51,7 @@ score(const struct ipam *ipam, const struct ring *ring, size_t scores[SCORES])
 	free(owners);
 }
 
+/* Breaks a tie of the scores: fewer seeds win, then lower peer IDs. */
 static bool
 seeds_before(const struct ring *a, const struct ring *b)
 {
@@ -58,6 +61,19 @@ seeds_before(const struct ring *a, const struct ring *b)
 		if (a->seeds[i] != b->seeds[i])
 			return a->seeds[i] < b->seeds[i];
 	return false;
+}
+
+static bool
+other_ring_wins(const struct ipam *ipam)
+{
+	size_t ours[SCORES], theirs[SCORES];
+
+	score(ipam, &ipam->ring, ours);
+	score(ipam, &ipam->split_brain.ring, theirs);
+	for (size_t i = 0; i < SCORES; i++)
+		if (ours[i] != theirs[i])
+			return theirs[i] > ours[i];
+	return seeds_before(&ipam->split_brain.ring, &ipam->ring);
 }
 
 bool
@@ -70,17 +86,9 @@ split_brain_is_known(const struct ipam *ipam, uint64_t now)
 bool
 split_brain_lost(const struct ipam *ipam, struct reason *why, uint64_t now)
 {
-	size_t ours[SCORES], theirs[SCORES], i = 0;
 	char peer[IPAM_PEER_TEXT];
 
-	if (!split_brain_is_known(ipam, now))
-		return false;
-	score(ipam, &ipam->ring, ours);
-	score(ipam, &ipam->split_brain.ring, theirs);
-	while (i < SCORES && ours[i] == theirs[i])
-		i++;
-	if (i < SCORES ? ours[i] > theirs[i]
-		       : !seeds_before(&ipam->split_brain.ring, &ipam->ring))
+	if (!split_brain_is_known(ipam, now) || !other_ring_wins(ipam))
 		return false;
 	reason_set_detail(why, CAUSE_IPAM_SPLIT_BRAIN, "%.96s",
 	    ipam_peer_text(ipam, ipam->split_brain.peer, peer, sizeof(peer)));

@@ -11,6 +11,19 @@
  *               After "rmpeer" it shows whether another peer took them, too.
  *
  * During the last two steps this host neither assigns nor donates addresses.
+ *
+ * transfer->step changes as follows, and is TRANSFER_IDLE before and after:
+ *
+ *   TRANSFER_ASKING      begin_asking() has taken a waiting request
+ *   TRANSFER_SAVING      begin_saving(): the wait for the rings is over
+ *   TRANSFER_WRITING     save() in commit.c has started the write
+ *   TRANSFER_WRITTEN     transfer_saved(): the write has succeeded
+ *   TRANSFER_CONFIRMING  transfer_commit() has changed ipam->ring;
+ *                        end_confirming() answers the client
+ *
+ * The transfer is a "reset" if transfer->from is this host. transfer->request
+ * becomes NULL when the request is freed; before TRANSFER_WRITTEN, that cancels
+ * the transfer.
  */
 #include <sys/param.h>
 
@@ -185,7 +198,7 @@ transfer_received(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
 	}
 }
 
-/* Returns the first peer that has answered, or PEERNAME_UNKNOWN. */
+/* Returns the first listed peer that has answered, or PEERNAME_UNKNOWN. */
 static uint64_t
 choose_successor(const struct ipam *ipam)
 {
