@@ -65,6 +65,7 @@ must_wait(const struct connection *conn, uint64_t now)
 	return conn->state != CONNECTION_HELD || now < conn->deadline;
 }
 
+/* Makes each waiting connection try to join again at the next tick. */
 void
 collision_changed(void *arg)
 {
@@ -77,6 +78,10 @@ collision_changed(void *arg)
 }
 
 /*
+ * Applies rules 6 to 8. Returns true if conn wins; "old" has then been ended.
+ * Returns false if conn loses, or if it must wait, which *reason shows by
+ * CAUSE_NONE.
+ *
  * Is called again while conn waits in CONNECTION_HELD; only the first call
  * sends a probe. Equal features.uid means the same process at the other end.
  */
@@ -235,11 +240,12 @@ yield_name(struct mesh *mesh, struct connection *conn,
 }
 
 /*
- * The peer has met two hosts with our name. If it has refused us, we note that.
- * If it has kept us, but we know that we are the clone, we yield.
+ * Handles WIRE_COLLISION: the peer has met two hosts with our name. If it has
+ * refused us, we note that. If it has kept us, but we know that we are the
+ * clone, we yield. In both cases, returns false to end the connection.
  */
 bool
-collision_duplicate_id(struct mesh *mesh, struct connection *conn,
+collision_recv_name_twice(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, struct reason *reason, uint64_t now)
 {
 	struct ipaddr other = IPADDR4(0);
@@ -279,6 +285,10 @@ find_silent(const struct mesh *mesh, uint64_t now)
 	return found;
 }
 
+/*
+ * Returns true if no slot is free, and ending a silent connection would not
+ * free one either.
+ */
 bool
 collision_at_limit(const struct mesh *mesh, uint64_t now)
 {
@@ -289,6 +299,9 @@ collision_at_limit(const struct mesh *mesh, uint64_t now)
 }
 
 /*
+ * Returns a connection whose peer stays reachable without it, or NULL. "count"
+ * is the number of connections that the new peer has.
+ *
  * Tries the best-connected neighbour first. If that one needs our connection,
  * searches again among those with fewer connections. Only SHED_TRIES are tried,
  * because each check searches the topology. A candidate needs two connections
@@ -372,7 +385,8 @@ any_probed(const struct mesh *mesh)
 }
 
 /*
- * At the limit, tries in this order:
+ * Returns true if there is room for conn. Otherwise *reason is CAUSE_NONE if
+ * conn must wait, or says why it is refused. At the limit, tries in this order:
  *
  * 1. End a connection whose peer has already missed a probe.
  * 2. Shed a connection.
@@ -418,6 +432,7 @@ collision_make_room(struct mesh *mesh, struct connection *conn,
 	return false;
 }
 
+/* Handles WIRE_FULL. Returns false, to end the connection, unless malformed. */
 bool
 collision_recv_full(const struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason)

@@ -50,6 +50,10 @@ mesh_addrbook_drop(struct mesh *mesh, uint64_t peer)
 	failover_cancel(&mesh->paths, peer);
 }
 
+/*
+ * Returns true, and sets *reason, if our dial has reached a peer that we
+ * neither know nor expected there, and that the dial may not introduce.
+ */
 bool
 mesh_is_outsider(struct mesh *mesh, struct connection *conn, uint64_t peer,
     struct reason *reason)
@@ -75,6 +79,7 @@ mesh_invite(struct mesh *mesh, struct endpoint at, bool anybody, uint64_t now)
 	mesh_wake(mesh);
 }
 
+/* Dials the next absent host, if one is due. Returns when to call again. */
 uint64_t
 mesh_addrbook_tick(struct mesh *mesh, uint64_t now)
 {

@@ -313,7 +313,7 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		}
 		return true;
 	case WIRE_COLLISION:
-		return collision_duplicate_id(
+		return collision_recv_name_twice(
 		    mesh, conn, body + 1, len - 1, reason, now);
 	case WIRE_FULL:
 		return collision_recv_full(conn, body + 1, len - 1, reason);

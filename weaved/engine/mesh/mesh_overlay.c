@@ -16,6 +16,11 @@
 #define DATAGRAMS_PROBE 1000 /* ms between probes while frames go by TCP */
 #define ROUTES_SPREAD 300 /* ms in which most peers learn of a change */
 
+/*
+ * Sends a message of the overlay. A WIRE_DATAGRAM with data carries frames over
+ * TCP: it also marks a path as wanted, probes the connection at intervals, and
+ * is dropped if too much output waits.
+ */
 void
 mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
     const uint8_t *body, size_t len, uint64_t now)

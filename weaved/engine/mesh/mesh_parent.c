@@ -138,7 +138,7 @@ handle_dialling(struct mesh *mesh, uint32_t type,
 			addrbook_drop(&mesh->addrbook, PEERNAME_UNKNOWN, at);
 		dialer_target_remove(
 		    mesh->dialer, parent_msg->target_id.target);
-		failovers_cancel(&mesh->paths);
+		failovers_cancel_unconnected(&mesh->paths);
 		break;
 	case IMSG_RESOLVED:
 		dialer_resolved(mesh->dialer, found->target, found->addrs,

@@ -1,6 +1,11 @@
 /*
  * mesh_tick() runs the mesh's timers and deferred work. Each tick_*() function
  * does its part if that is due, and returns when it is due next, or UINT64_MAX.
+ *
+ * The fields gc_due, routes_due and update_due of struct mesh are 0 while
+ * nothing is scheduled. mesh->urgent makes the next call do its work even
+ * before mesh->next. mesh->ticking is set during that work, because output that
+ * is queued meanwhile is written at its end and needs no further tick.
  */
 #include <stdlib.h>
 
@@ -83,6 +88,11 @@ mark_due(struct mesh *mesh, uint64_t now)
 		mesh_connection_changed(mesh, conn);
 }
 
+/*
+ * Runs the timers of the paths of a connection that is no shortcut, and carries
+ * the results into its stage (neighbours.c): established once UDP or the TCP
+ * fallback works, and suspended while UDP is suspect.
+ */
 static uint64_t
 tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 {

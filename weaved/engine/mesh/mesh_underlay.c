@@ -4,6 +4,10 @@
  */
 #include "weaved/engine/mesh/mesh_internal.h"
 
+/*
+ * Ends the connections from this local address, and begins a failover for each
+ * neighbour among them.
+ */
 void
 mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 {
@@ -25,6 +29,12 @@ mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 }
 
 /*
+ * Returns true if a packet that has looped into the overlay is our own. A TCP
+ * packet is ours if it has a connection's remote address and both its ports. A
+ * UDP packet is ours if it goes to a connection's remote address, or comes from
+ * one of our addresses. A connection whose peer is the destination is marked as
+ * looped.
+ *
  * An unguarded pod can forge such packets. So they end only a connection that
  * is still in the handshake, and only if they match its ports.
  */

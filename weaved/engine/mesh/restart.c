@@ -6,6 +6,22 @@
  * that they have kept the old connection in their records, the new daemon stays
  * quiet: it announces its record only when all neighbours are back, or after
  * QUIET ms.
+ *
+ * A neighbour of the restarting host goes through these steps:
+ *
+ *   restart_recv()      DELTA_STOP sets the connection's grace_until
+ *   restart_left()      the connection ends; adds a struct awaited, which is
+ *                       "kept" if may_keep() allows. While it is kept, we
+ *                       hold the peer's topology record.
+ *   restart_joins()     the new daemon connects; withdraw() ends "kept" if
+ *                       it has another address or knows no deltas
+ *   restart_send_ack()  reports whether we have kept the connection
+ *   restart_tick()      removes the entry when the new record has come, the
+ *                       time is up, or the peer is evicted
+ *
+ * On the restarted host, restart_recv() sets restarts.quiet. end_quiet() clears
+ * it for good, also as soon as a neighbour that has not kept us is established.
+ * mesh->redials is the number of previous neighbours that we have dialled.
  */
 #include <sys/param.h>
 

@@ -137,6 +137,10 @@ addrbook_reset_backoff(struct addrbook *book)
 	book->round_at = 0;
 }
 
+/*
+ * A round walks the entries once, and returns one absent host in each step.
+ * book->next equals book->count between two rounds, and is 0 when one begins.
+ */
 const struct addrbook_entry *
 addrbook_next(struct addrbook *book, bool alone, addrbook_absent *absent,
     const void *arg, uint64_t now, uint64_t *due)

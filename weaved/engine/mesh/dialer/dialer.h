@@ -208,7 +208,7 @@ size_t dialer_target_count(const struct dialer *dialer);
  * Returns the number of targets that are no longer dialled, because all of
  * their addresses turned out to be this host's.
  */
-size_t dialer_targets_self(const struct dialer *dialer);
+size_t dialer_count_self_targets(const struct dialer *dialer);
 /*
  * Returns the text of the target with this index, or NULL after the last one.
  */

@@ -153,7 +153,7 @@ dialer_target_count(const struct dialer *dialer)
 }
 
 size_t
-dialer_targets_self(const struct dialer *dialer)
+dialer_count_self_targets(const struct dialer *dialer)
 {
 	const struct dialer_target *target;
 	const struct attempt *attempt;

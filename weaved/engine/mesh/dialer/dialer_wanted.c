@@ -19,7 +19,7 @@
 static bool is_connected_at(const struct dialer_view *, struct ipaddr, bool);
 static void want_target(struct dialer *dialer, struct dialer_target *target,
     const struct dialer_view *view, uint64_t now);
-static bool drop_least_reliable(struct dialer *dialer, struct attempt **cursor);
+static bool evict_unwanted(struct dialer *dialer, struct attempt **cursor);
 static void want_found(struct dialer *dialer, const struct dialer_found *found,
     struct attempt **cursor, uint64_t now);
 static void attempt_plan_identify(
@@ -108,7 +108,7 @@ want_target(struct dialer *dialer, struct dialer_target *target,
  * together walk the attempts only once.
  */
 static bool
-drop_least_reliable(struct dialer *dialer, struct attempt **cursor)
+evict_unwanted(struct dialer *dialer, struct attempt **cursor)
 {
 	struct attempt *attempt;
 
@@ -144,7 +144,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 	}
 	if (attempt == NULL) {
 		if (dialer->nattempts >= DIALER_FOUND_MAX &&
-		    !drop_least_reliable(dialer, cursor))
+		    !evict_unwanted(dialer, cursor))
 			return;
 		attempt = attempt_get(dialer, found->at, now);
 		if (attempt == NULL)

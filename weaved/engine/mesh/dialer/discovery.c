@@ -55,12 +55,14 @@
 static bool dials_first(uint64_t, uint64_t);
 static bool has_enough(const struct mesh *);
 static bool is_far(const struct mesh *, const struct topology_peer *);
-static bool any_far(struct mesh *);
+static bool measure_any_far(struct mesh *);
 static uint32_t dial_delay(const struct mesh *, const struct topology_peer *);
 static void add_address(struct mesh *, const struct topology_conn *, uint32_t);
-static void add_peer(struct mesh *, const struct topology_peer *, bool);
-static void add_placeholder(struct mesh *, const struct topology_peer *);
-static void add_unknown(struct mesh *, const struct topology_peer *);
+static void add_peer_addresses(
+    struct mesh *, const struct topology_peer *, bool);
+static void add_placeholder_address(
+    struct mesh *, const struct topology_peer *);
+static void add_overflow_addresses(struct mesh *, const struct topology_peer *);
 
 size_t
 discovery_limit(const struct mesh *mesh)
@@ -171,7 +173,7 @@ add_address(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
  * ignores "by_neighbours" and looks at only a few records.
  */
 static void
-add_peer(
+add_peer_addresses(
     struct mesh *mesh, const struct topology_peer *peer, bool by_neighbours)
 {
 	bool crowded = discovery_is_crowded(mesh);
@@ -197,7 +199,7 @@ add_peer(
  * Takes it from the record of a neighbour that is connected to this peer.
  */
 static void
-add_placeholder(struct mesh *mesh, const struct topology_peer *peer)
+add_placeholder_address(struct mesh *mesh, const struct topology_peer *peer)
 {
 	const struct topology_peer *self = topology_self(mesh->topology);
 
@@ -219,7 +221,7 @@ add_placeholder(struct mesh *mesh, const struct topology_peer *peer)
  * adds the addresses of these peers to mesh->found.
  */
 static void
-add_unknown(struct mesh *mesh, const struct topology_peer *neighbour)
+add_overflow_addresses(struct mesh *mesh, const struct topology_peer *neighbour)
 {
 	for (size_t i = 0; i < neighbour->nconns; i++)
 		if (topology_find(mesh->topology, neighbour->conns[i].peer) ==
@@ -259,8 +261,9 @@ is_far(const struct mesh *mesh, const struct topology_peer *peer)
 	return goal > 1 && peer->hops > hops && peer->hops != UINT_MAX;
 }
 
+/* Updates the hop counts of all peers. Returns true if any peer is far. */
 static bool
-any_far(struct mesh *mesh)
+measure_any_far(struct mesh *mesh)
 {
 	const struct topology_peer *peer;
 
@@ -272,6 +275,10 @@ any_far(struct mesh *mesh)
 	return false;
 }
 
+/*
+ * Returns how many more connections we look for: SIZE_MAX unless the mesh is
+ * crowded, else those that the goal lacks, or beyond it one if a peer is far.
+ */
 size_t
 discovery_conns_wanted(const struct mesh *mesh)
 {
@@ -289,7 +296,7 @@ discovery_conns_wanted(const struct mesh *mesh)
  * contain records of peers that do not exist. Our neighbours do exist, so the
  * addresses in their records come first. The more peers the mesh has, the
  * longer it takes to make the list. So with n peers, makes a new list at most
- * every n ms.
+ * every n ms. Returns when a postponed list is due, or else UINT64_MAX.
  */
 uint64_t
 discovery_list(struct mesh *mesh, uint64_t now)
@@ -304,7 +311,8 @@ discovery_list(struct mesh *mesh, uint64_t now)
 	mesh->found_due = now + topology_count(mesh->topology);
 	mesh->found_changes = changes;
 	mesh->nfound = 0;
-	mesh->far = mesh->conf.discovery && has_enough(mesh) && any_far(mesh);
+	mesh->far =
+	    mesh->conf.discovery && has_enough(mesh) && measure_any_far(mesh);
 	/*
 	 * The list stays empty if all peers are neighbours, or if we have
 	 * enough connections. With targets, the dialer still needs its
@@ -319,18 +327,18 @@ discovery_list(struct mesh *mesh, uint64_t now)
 	    peer = topology_next(peer)) {
 		if (peer->held > 0 &&
 		    topology_count(mesh->topology) == TOPOLOGY_PEERS_MAX)
-			add_unknown(mesh, peer);
+			add_overflow_addresses(mesh, peer);
 		if (peer == self || peer->held > 0)
 			continue;
 		if (peer->nconns == 0)
-			add_placeholder(mesh, peer);
+			add_placeholder_address(mesh, peer);
 		else
-			add_peer(mesh, peer, true);
+			add_peer_addresses(mesh, peer, true);
 	}
 	for (peer = topology_first(mesh->topology);
 	    peer != NULL && !discovery_is_crowded(mesh);
 	    peer = topology_next(peer))
 		if (peer != self && peer->held == 0)
-			add_peer(mesh, peer, false);
+			add_peer_addresses(mesh, peer, false);
 	return UINT64_MAX;
 }

@@ -468,7 +468,7 @@ gossip_send_all(struct mesh *mesh, struct connection *conn)
  * because TCP does not lose data.
  */
 static void
-send_to_neighbours(struct mesh *mesh, uint64_t now)
+send_periodic_topology(struct mesh *mesh, uint64_t now)
 {
 	uint64_t changes = topology_changes(mesh->topology);
 	struct payload payload;
@@ -509,7 +509,7 @@ gossip_tick(struct mesh *mesh, uint64_t now)
 	encoded_forget(&mesh->gossip.encoded[true]);
 	if (now >= mesh->gossip.periodic) {
 		mesh->gossip.periodic = now + GOSSIP_INTERVAL;
-		send_to_neighbours(mesh, now);
+		send_periodic_topology(mesh, now);
 		gossip_dns_send(mesh, NULL);
 		if (mesh->gossip.local.local)
 			gossip_pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP,

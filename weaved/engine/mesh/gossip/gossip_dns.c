@@ -61,15 +61,16 @@ gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
 {
 	struct gossip *gossip = &mesh->gossip;
 	uint64_t peer = conn->features.name;
+	const uint64_t source =
+	    env->tag == WIRE_GOSSIP_BROADCAST ? env->source : PEERNAME_UNKNOWN;
+	const bool is_router = conn->features.software[0] == '\0';
+	const bool clock_agrees =
+	    gossip->names->receive(source, peer, env->data, env->len, now);
 
-	if (gossip->names->receive(env->tag == WIRE_GOSSIP_BROADCAST
-		    ? env->source
-		    : PEERNAME_UNKNOWN,
-		peer, env->data, env->len, now)) {
+	if (clock_agrees) {
 		for (size_t i = 0; i < GOSSIP_SKEWED_MAX; i++)
 			if (gossip->skewed[i] == peer)
 				gossip->skewed[i] = PEERNAME_UNKNOWN;
-	} else if (conn->features.software[0] == '\0' &&
-	    !gossip_dns_is_skewed(mesh, conn))
+	} else if (is_router && !gossip_dns_is_skewed(mesh, conn))
 		gossip->skewed[gossip->nskewed++ % GOSSIP_SKEWED_MAX] = peer;
 }

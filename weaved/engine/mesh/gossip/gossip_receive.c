@@ -1,4 +1,15 @@
-/* Hands each received gossip message to its channel, or passes it on. */
+/*
+ * Hands each received gossip message to its channel, or passes it on.
+ *
+ * A unicast is delivered if it is for this host, and otherwise sent to the next
+ * hop. Gossip and broadcasts are handled by channel:
+ *
+ *   topology         merged; the records are passed on
+ *   multicast, pods  broadcasts are delivered; all messages are passed on
+ *   local (IPAM)     delivered; the receiver decides what to pass on
+ *   nameserver       likewise if this host serves names, else only passed on
+ *   any other        only passed on
+ */
 #include <string.h>
 
 #include "common/ratelimit.h"
@@ -9,9 +20,9 @@
 
 static bool receive_topology(struct mesh *, const struct connection *,
     const struct envelope *, struct reason *, uint64_t);
-static void receive_other(struct mesh *, struct connection *, struct channel *,
+static void relay_once(struct mesh *, struct connection *, struct channel *,
     const struct envelope *, uint64_t);
-static bool unicast_harmful(const uint8_t *, size_t, struct envelope *);
+static bool parse_safe_unicast(const uint8_t *, size_t, struct envelope *);
 static void receive_unicast(struct mesh *, struct connection *,
     struct envelope *, const uint8_t *, size_t, uint64_t);
 static void relay(struct mesh *, struct channel *, const struct envelope *,
@@ -62,7 +73,7 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	    mesh->gossip.names != NULL)
 		gossip_dns_receive(mesh, conn, &env, now);
 	else
-		receive_other(mesh, conn, channel, &env, now);
+		relay_once(mesh, conn, channel, &env, now);
 	return true;
 }
 
@@ -137,12 +148,13 @@ receive_topology(struct mesh *mesh, const struct connection *conn,
 }
 
 /*
- * Handles a message on a channel that this host does not use, but only passes
- * on. IPAM's channel is such a channel if IPAM is off on this host.
+ * Passes a message on unchanged, unless we have seen it lately or the neighbour
+ * exceeds its rate limit. IPAM's channel takes this path if IPAM is off on this
+ * host.
  */
 static void
-receive_other(struct mesh *mesh, struct connection *conn,
-    struct channel *channel, const struct envelope *env, uint64_t now)
+relay_once(struct mesh *mesh, struct connection *conn, struct channel *channel,
+    const struct envelope *env, uint64_t now)
 {
 	struct payload payload = {0};
 	bool broadcast = env->tag == WIRE_GOSSIP_BROADCAST;
@@ -152,7 +164,7 @@ receive_other(struct mesh *mesh, struct connection *conn,
 		mesh->gossip_dropped++;
 		return;
 	}
-	if (surrogate_seen(mesh->gossip.seen, channel->name,
+	if (surrogate_test_and_add(mesh->gossip.seen, channel->name,
 		broadcast ? env->source : PEERNAME_UNKNOWN, env->data, env->len,
 		now))
 		return;
@@ -165,18 +177,18 @@ receive_other(struct mesh *mesh, struct connection *conn,
 }
 
 /*
- * Returns true for unicasts that make a Weave Net router crash, stop receiving
- * (docs/protocol-weave.md 13), or close the connection to the peer that passed
- * them on.
+ * Parses the data of a unicast into *env. Returns false if it is malformed, or
+ * would make a Weave Net router crash, stop receiving (docs/protocol-weave.md
+ * 13), or close the connection to the peer that passed it on.
  */
 static bool
-unicast_harmful(const uint8_t *body, size_t len, struct envelope *env)
+parse_safe_unicast(const uint8_t *body, size_t len, struct envelope *env)
 {
 	if (!envelope_parse_data(body, len, env) ||
 	    strcmp(env->channel, TOPOLOGY) == 0)
-		return true;
-	return strcmp(env->channel, IPAM) == 0 &&
-	    (env->len == 0 || env->data[0] > IPAM_KIND_LAST);
+		return false;
+	return strcmp(env->channel, IPAM) != 0 ||
+	    (env->len > 0 && env->data[0] <= IPAM_KIND_LAST);
 }
 
 /* Hands a unicast that is addressed to this host to its channel. */
@@ -217,7 +229,7 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 	 * A unicast is not returned to the neighbour it came from, because that
 	 * neighbour would send it here again.
 	 */
-	if (unicast_harmful(body, len, env)) {
+	if (!parse_safe_unicast(body, len, env)) {
 		why = "malformed";
 	} else if (env->destination == mesh->conf.name) {
 		deliver_unicast(mesh, env, now);

@@ -95,8 +95,8 @@ forget(struct surrogate *sur, struct seen *seen)
 }
 
 bool
-surrogate_seen(struct surrogate *sur, const char *channel, uint64_t source,
-    const uint8_t *data, size_t len, uint64_t now)
+surrogate_test_and_add(struct surrogate *sur, const char *channel,
+    uint64_t source, const uint8_t *data, size_t len, uint64_t now)
 {
 	uint8_t digest[crypto_generichash_BYTES_MIN];
 	struct seen *seen;

@@ -26,7 +26,7 @@ void surrogate_free(struct surrogate *sur);
  * it is PEERNAME_UNKNOWN. Also returns true if there is no memory, because data
  * that is not remembered would circulate forever.
  */
-bool surrogate_seen(struct surrogate *sur, const char *channel, uint64_t source,
-    const uint8_t *data, size_t len, uint64_t now);
+bool surrogate_test_and_add(struct surrogate *sur, const char *channel,
+    uint64_t source, const uint8_t *data, size_t len, uint64_t now);
 
 #endif

@@ -509,7 +509,7 @@ failover_cancel(struct paths *paths, uint64_t peer)
 
 /* mesh_free() calls this after it has deleted all connections. */
 void
-failovers_cancel(struct paths *paths)
+failovers_cancel_unconnected(struct paths *paths)
 {
 	struct failover *failover, *next;
 

@@ -294,6 +294,11 @@ offer_tick(struct paths *paths, uint64_t now)
 	return UINT64_MAX;
 }
 
+/*
+ * Handles WIRE_REFLEXIVE. A bare address and port is how the peer sees this
+ * connection. With one more byte, it answers query_reflexive(), and that byte
+ * is the index of our own address from which the query was sent.
+ */
 void
 offer_recv_reflexive(struct paths *paths, struct connection *conn,
     const uint8_t *body, size_t len)

@@ -211,6 +211,10 @@ path_recv_relays(struct paths *paths, struct connection *conn,
 	}
 }
 
+/*
+ * Switches the TCP fallback (conn->by_tcp) on or off, by the rules at the top.
+ * Returns when to call again.
+ */
 uint64_t
 path_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {

@@ -331,7 +331,7 @@ void failover_peer_up(struct paths *paths, const struct connection *conn);
 bool failover_avoids(
     const struct paths *paths, uint64_t peer, struct ipaddr addr);
 /* Stops dialling the peers that have no connection. */
-void failovers_cancel(struct paths *paths);
+void failovers_cancel_unconnected(struct paths *paths);
 /* Stops dialling a peer that the operator has removed. */
 void failover_cancel(struct paths *paths, uint64_t peer);
 

@@ -28,6 +28,18 @@
  * An attempt is a path evaluation (path_eval.c) as long as both ends report
  * that their path works. It then chooses only after the last repetition, in
  * PUNCH_MEASURING. An evaluation that finds nothing does not give up that path.
+ *
+ * Two counters keep the ends in step: punch->round is the number of rounds that
+ * we have sent, and punch->reports the number that the peer has reported. While
+ * we climb, a round is due if reports > round. Outside an attempt, reports > 0
+ * means that the peer has begun one.
+ *
+ * The meaning of punch->due depends on the state:
+ *
+ *   PUNCH_QUIET      earliest time of our next attempt
+ *   PUNCH_CLIMBING   deadline for the peer's reports
+ *   PUNCH_REPEATING  time of the next repetition, or end of the last wait
+ *   PUNCH_MEASURING  deadline of the accepting end for the evaluation
  */
 #include <stdlib.h>
 #include <string.h>

@@ -504,9 +504,9 @@ TEST(target_is_self_only_with_all_addresses)
 	run();
 	ATF_REQUIRE_EQ(2, seen.count);
 	dialer_ended(dialer, seen.dial, &ended, true, now);
-	ATF_CHECK_EQ(0, dialer_targets_self(dialer));
+	ATF_CHECK_EQ(0, dialer_count_self_targets(dialer));
 	dialer_ended(dialer, seen.dial - 1, &ended, true, now);
-	ATF_CHECK_EQ(1, dialer_targets_self(dialer));
+	ATF_CHECK_EQ(1, dialer_count_self_targets(dialer));
 	dialer_free(dialer);
 
 	/*
@@ -519,10 +519,10 @@ TEST(target_is_self_only_with_all_addresses)
 	addrs[0] = ipaddr_from_ipv4(0x7f000101);
 	dialer_resolved(dialer, 9, addrs, 2, NULL, now);
 	run();
-	ATF_CHECK_EQ(0, dialer_targets_self(dialer));
+	ATF_CHECK_EQ(0, dialer_count_self_targets(dialer));
 	dialer_ended(dialer, seen.dial - !ipaddr_equal(seen.to.addr, addrs[1]),
 	    &ended, true, now);
-	ATF_CHECK_EQ(1, dialer_targets_self(dialer));
+	ATF_CHECK_EQ(1, dialer_count_self_targets(dialer));
 	dialer_free(dialer);
 }
 

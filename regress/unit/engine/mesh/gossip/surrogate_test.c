@@ -9,14 +9,16 @@ TEST(duplicates_are_detected_until_expiry)
 	const uint8_t data[] = {1, 2, 3};
 
 	ATF_REQUIRE(sur != NULL);
-	ATF_CHECK(!surrogate_seen(sur, "a", 0, data, 3, 1000));
-	ATF_CHECK(surrogate_seen(sur, "a", 0, data, 3, 1001));
-	ATF_CHECK(!surrogate_seen(sur, "b", 0, data, 3, 1001));
-	ATF_CHECK(!surrogate_seen(sur, "a", 7, data, 3, 1001));
-	ATF_CHECK(!surrogate_seen(sur, "a", 0, data, 2, 1001));
-	ATF_CHECK(!surrogate_seen(sur, "a", 0, NULL, 0, 1001));
-	ATF_CHECK(surrogate_seen(sur, "a", 0, data, 3, 999 + SURROGATE_LIFE));
-	ATF_CHECK(!surrogate_seen(sur, "a", 0, data, 3, 1000 + SURROGATE_LIFE));
+	ATF_CHECK(!surrogate_test_and_add(sur, "a", 0, data, 3, 1000));
+	ATF_CHECK(surrogate_test_and_add(sur, "a", 0, data, 3, 1001));
+	ATF_CHECK(!surrogate_test_and_add(sur, "b", 0, data, 3, 1001));
+	ATF_CHECK(!surrogate_test_and_add(sur, "a", 7, data, 3, 1001));
+	ATF_CHECK(!surrogate_test_and_add(sur, "a", 0, data, 2, 1001));
+	ATF_CHECK(!surrogate_test_and_add(sur, "a", 0, NULL, 0, 1001));
+	ATF_CHECK(
+	    surrogate_test_and_add(sur, "a", 0, data, 3, 999 + SURROGATE_LIFE));
+	ATF_CHECK(!surrogate_test_and_add(
+	    sur, "a", 0, data, 3, 1000 + SURROGATE_LIFE));
 	surrogate_free(sur);
 }
 
@@ -32,18 +34,19 @@ TEST(full_cache_evicts_only_oldest)
 
 	ATF_REQUIRE(sur != NULL);
 	for (i = 0; i < SURROGATE_ENTRIES_MAX - 10; i++)
-		ATF_REQUIRE(!surrogate_seen(
+		ATF_REQUIRE(!surrogate_test_and_add(
 		    sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
 	for (i = 0; i < 10; i++)
-		ATF_CHECK(
-		    !surrogate_seen(sur, "a", 0, big, sizeof(big) - i, 1));
+		ATF_CHECK(!surrogate_test_and_add(
+		    sur, "a", 0, big, sizeof(big) - i, 1));
 	for (i = 0; i < 10; i++)
-		ATF_CHECK(surrogate_seen(sur, "a", 0, big, sizeof(big) - i, 1));
+		ATF_CHECK(surrogate_test_and_add(
+		    sur, "a", 0, big, sizeof(big) - i, 1));
 	i = 0;
-	ATF_CHECK(
-	    surrogate_seen(sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
-	ATF_CHECK(!surrogate_seen(sur, "b", 0, big, 1, 1));
-	ATF_CHECK(
-	    !surrogate_seen(sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
+	ATF_CHECK(surrogate_test_and_add(
+	    sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
+	ATF_CHECK(!surrogate_test_and_add(sur, "b", 0, big, 1, 1));
+	ATF_CHECK(!surrogate_test_and_add(
+	    sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
 	surrogate_free(sur);
 }
