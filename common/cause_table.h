@@ -1111,10 +1111,12 @@ FINDING(615, SCOPE_CLEARTEXT, WARNING, BY_NETCFG, NONE,
     "packets from the node %s are dropped, because they come in clear although "
     "encryption-scope covers them",
     "check that weaved runs there, with the same encryption-exempt-ports")
-/* %s: CHAIN | INTERFACE | BRIDGE | RULES */
+/* %s: ADDRESS | PORT */
 FINDING(616, SCOPE_FIREWALL, WARNING, BY_NETCFG, NONE,
-    "chain %s admits other nodes by %s, but their encrypted traffic arrives "
-    "by %s", "add this to your saved firewall rules, and run: nft '%s'")
+    "this host's firewall refuses connections from the node %s, or its pods, "
+    "to TCP port %s",
+    "they arrive by weaved's bridge, so if the firewall admits nodes by the "
+    "name of an interface, add the bridge")
 
 /* Plain hosts. */
 /* %s: PEER-ID | ADDRESS | */

@@ -46,6 +46,7 @@ static const char *const inet_rules[] = {
     "ct direction reply meta mark set meta mark | 0x1000 ct mark set ct mark | 0x1000",
     "meta mark set meta mark & 0xffffefff",
     "update @seen { iif . meta l4proto timeout 10m counter }",
+    "delete @seen { iif . meta l4proto }",
     "update @seen { iif . ip protocol limit rate over 9/second burst 7 packets }",
     "limit rate 10/second burst 20 packets meta nfproto ipv6",
     "ip6 nexthdr icmpv6 ip6 length != 8 icmpv6 type { 133, nd-router-advert }",

@@ -411,60 +411,23 @@ TEST(exempt_port_works_while_the_lists_differ)
 	}
 }
 
-/* Loads an input chain that admits pods, and has these further rules. */
-static void
-load_firewall(struct host *host, const char *rules)
-{
-	net_run(host->ns,
-	    "nft 'table inet fw; delete table inet fw; table inet fw { "
-	    "chain input { type filter hook input priority 0; policy drop; "
-	    "iif lo accept; ct state established,related accept; "
-	    "th dport 6783 accept; ip saddr 10.32.0.0/12 accept; %s }; }'",
-	    rules);
-}
-
-/* Each healthy firewall ends the warning about the one before it. */
 TEST(firewall_that_admits_by_uplink_warns)
 {
-	static const struct {
-		const char *harmful, *healthy;
-	} firewalls[] = {
-	    {"iifname u0 accept;", "iifname u0 accept; iifname weave accept;"},
-	    {"iif u0 accept;", "iif u0 accept; ip saddr 10.77.0.0/22 accept;"},
-	    {"iifname u0 tcp dport 80 accept;",
-		"iifname u0 tcp dport 22 accept; tcp dport 80 accept;"},
-	    {"iifname u0 ip saddr 10.77.0.0/24 accept;",
-		"iifname u0 ip saddr 10.77.1.0/24 accept;"},
-	    {"iifname u0 accept; ip saddr 10.77.0.0/24 tcp dport 22 accept;",
-		"iifname u0 ip protocol 112 accept; iifname u1 accept;"},
-	};
-
 	start_covered("pod-to-node");
-	for (size_t i = 0; i < sizeof(firewalls) / sizeof(firewalls[0]); i++) {
-		load_firewall(b, firewalls[i].harmful);
-		NET_WAIT(warns(b, CAUSE_SCOPE_FIREWALL));
-		ATF_CHECK_EQ(LOST, way_to(pa->ns, b->address, 80, b->ns, 80));
-		load_firewall(b, firewalls[i].healthy);
-		NET_WAIT(!warns(b, CAUSE_SCOPE_FIREWALL));
-	}
-	load_firewall(b, firewalls[0].harmful);
-	NET_WAIT(says(b, "status",
-	    "nft 'insert rule inet fw input iifname \"weave\" accept'"));
-	net_run(b->ns, "nft 'insert rule inet fw input iifname weave accept'");
-	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
-}
-
-TEST(iptables_that_admit_by_uplink_warn_after_a_start)
-{
-	prepare("pod-to-node");
 	net_run(b->ns,
-	    "for rule in '-i lo' '-m state --state ESTABLISHED' '-s 10.32.0.0/12' "
-	    "'-i u+ -p tcp --dport 80' '-p tcp --dport 6783' '-p udp --dport 6783'; do "
-	    "iptables-nft -A INPUT $rule -j ACCEPT; done; iptables-nft -P INPUT DROP");
-	start();
-	NET_WAIT(warns(b, CAUSE_SCOPE_FIREWALL));
-	net_run(b->ns,
-	    "iptables-nft -R INPUT 4 -i u0 -m state --state ESTABLISHED -j ACCEPT");
+	    "nft 'table inet fw { chain input { "
+	    "type filter hook input priority 0; policy drop; "
+	    "iifname { lo, " UPLINK " } accept; tcp dport 83 accept; "
+	    "ct state established accept; ip saddr 10.32.0.0/12 accept; }; }'");
+	/* Another port of the same node works meanwhile. */
+	NET_WAIT(way_to(pa->ns, b->address, 82, b->ns, 82) == LOST &&
+	    way_to(pa->ns, b->address, 83, b->ns, 83) == HIDDEN &&
+	    warns(b, CAUSE_SCOPE_FIREWALL));
+	ATF_CHECK_MSG(
+	    says(b, "status", "10.77.0.2, or its pods, to TCP port 82"), "%s",
+	    printed);
+	net_run(b->ns, "nft insert rule inet fw input iifname weave accept");
+	EXPECT(HIDDEN, pa->ns, b->address, 82, b->ns, 82);
 	NET_WAIT(!warns(b, CAUSE_SCOPE_FIREWALL));
 }
 

@@ -3,12 +3,11 @@
  * libnftnl refuses a rule with an expression that it does not know, and ends
  * the process if an attribute has changed.
  */
-#include <sys/endian.h>
-
 #include <netinet/in.h>
 #include <netinet/ip.h>
 #include <netinet/ip6.h>
 
+#include <endian.h>
 #include <libmnl/libmnl.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
@@ -23,7 +22,6 @@
 #include "weaved/netcfg/foreign/foreign_parse.h"
 
 #define DEST_PORT_OFFSET 2 /* in the headers of TCP, UDP and SCTP */
-#define LOOPBACK_INDEX 1
 
 /* A sequence of attributes, or the value of one. Empty if it is missing. */
 struct bytes {
@@ -37,19 +35,14 @@ static struct bytes get_attribute(struct bytes, uint16_t);
 static uint32_t as_number(struct bytes);
 static const char *as_text(struct bytes);
 static enum foreign_link read_link(struct bytes, const char *);
-static struct bytes take_expression(struct bytes *, const char *);
-static struct bytes take_compared(struct bytes *);
-static bool loads_source(const char *, struct bytes);
-static bool read_source(struct bytes, struct bytes *, struct ipnet *);
-static bool read_origin(
-    const char *, struct bytes, struct bytes *, struct foreign_rule *);
+static bool tests_origin(const char *, struct bytes, struct bytes);
 static bool is_ipv4(struct bytes);
 static void read_verdict(struct bytes, struct foreign_rule *);
 static void read_states(const char *, struct bytes, struct foreign_rule *);
 static void read_expression(const char *, struct bytes, struct foreign_rule *);
 static bool tests_destination(const char *, struct bytes);
 static bool tests_ports(const char *, struct bytes);
-static uint16_t single_port(const char *, struct bytes, struct bytes);
+static bool is_port_53(const char *, struct bytes, struct bytes);
 static void note_tests(
     const char *, struct bytes, struct bytes, struct foreign_rule *);
 static void read_expressions(struct bytes, const char *, struct foreign_rule *);
@@ -164,107 +157,34 @@ read_link(struct bytes cmp, const char *bridge)
 }
 
 /*
- * If the first expression of the list is of this kind, removes it and returns
- * its data. Otherwise returns an empty value.
+ * Returns true if the expression selects packets by their origin in a way that
+ * we cannot evaluate: by source address, or by the index of a link other than
+ * loopback. "rest" has the expressions that follow.
  */
-static struct bytes
-take_expression(struct bytes *exprs, const char *kind)
-{
-	struct bytes rest = *exprs, expr;
-	uint16_t type;
-
-	if (!next_attribute(&rest, &type, &expr) ||
-	    strcmp(as_text(get_attribute(expr, NFTA_EXPR_NAME)), kind) != 0)
-		return (struct bytes){0};
-	*exprs = rest;
-	return get_attribute(expr, NFTA_EXPR_DATA);
-}
-
-/*
- * Removes a comparison from the start of the list. Returns its operand if it
- * tests for equality, and otherwise an empty value.
- */
-static struct bytes
-take_compared(struct bytes *exprs)
-{
-	const struct bytes cmp = take_expression(exprs, "cmp");
-
-	if (as_number(get_attribute(cmp, NFTA_CMP_OP)) != NFT_CMP_EQ)
-		return (struct bytes){0};
-	return get_attribute(
-	    get_attribute(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
-}
-
 static bool
-loads_source(const char *kind, struct bytes data)
+tests_origin(const char *kind, struct bytes data, struct bytes rest)
 {
 	const uint32_t offset =
-	    as_number(get_attribute(data, NFTA_PAYLOAD_OFFSET));
+			   as_number(get_attribute(data, NFTA_PAYLOAD_OFFSET)),
+		       loopback = 1;
+	struct bytes value = {0};
 
-	if (strcmp(kind, "payload") != 0 ||
-	    as_number(get_attribute(data, NFTA_PAYLOAD_BASE)) !=
-		NFT_PAYLOAD_NETWORK_HEADER)
-		return false;
-	/* At the offset of IPv6's source, a single byte is IPv4's TTL. */
-	if (offset == offsetof(struct ip6_hdr, ip6_src))
-		return as_number(get_attribute(data, NFTA_PAYLOAD_LEN)) > 1;
-	return offset == offsetof(struct iphdr, saddr);
-}
-
-/*
- * Reads the subnet with which "exprs" compare the source that "payload" loads,
- * and removes these expressions. A prefix is either a mask, or a shorter load.
- * Returns false if they do something else, such as a lookup in a set.
- */
-static bool
-read_source(struct bytes payload, struct bytes *exprs, struct ipnet *source)
-{
-	const bool ipv4 =
-	    as_number(get_attribute(payload, NFTA_PAYLOAD_OFFSET)) ==
-	    offsetof(struct iphdr, saddr);
-	const struct bytes bitwise = take_expression(exprs, "bitwise");
-	const struct bytes mask = get_attribute(
-	    get_attribute(bitwise, NFTA_BITWISE_MASK), NFTA_DATA_VALUE);
-	const struct bytes value = take_compared(exprs);
-	struct ipnet net = {ipv4 ? AF_INET : AF_INET6};
-
-	if (value.len == 0 || value.len > ipnet_size(&net))
-		return false;
-	memcpy(net.bytes, value.at, value.len);
-	for (size_t i = 0; i < value.len; i++)
-		net.len +=
-		    i < mask.len ? __builtin_popcount((uint8_t)mask.at[i]) : 8;
-	*source = net;
-	return true;
-}
-
-/*
- * Records an expression that selects packets by their source address, or by the
- * index of their link. If it compares with a single subnet or index, removes
- * the rest of that test from "exprs", and returns true.
- */
-static bool
-read_origin(const char *kind, struct bytes data, struct bytes *exprs,
-    struct foreign_rule *rule)
-{
-	struct bytes rest = *exprs, index;
-
-	if (loads_source(kind, data)) {
-		rule->origin = true;
-		if (!read_source(data, &rest, &rule->source))
-			return false;
-	} else if (strcmp(kind, "meta") == 0 &&
-	    as_number(get_attribute(data, NFTA_META_KEY)) == NFT_META_IIF) {
-		index = take_compared(&rest);
-		if (index.len == sizeof(rule->in_index))
-			memcpy(&rule->in_index, index.at, index.len);
-		rule->origin |= rule->in_index != LOOPBACK_INDEX;
-		if (rule->in_index == 0)
-			return false;
-	} else
-		return false;
-	*exprs = rest;
-	return true;
+	if (strcmp(kind, "payload") == 0)
+		return as_number(get_attribute(data, NFTA_PAYLOAD_BASE)) ==
+		    NFT_PAYLOAD_NETWORK_HEADER &&
+		    (offset == offsetof(struct iphdr, saddr) ||
+			/* At that offset, a single byte is IPv4's TTL. */
+			(offset == offsetof(struct ip6_hdr, ip6_src) &&
+			    as_number(get_attribute(data, NFTA_PAYLOAD_LEN)) >
+				1));
+	/* The next expression has the index to compare with. */
+	next_attribute(&rest, &(uint16_t){0}, &value);
+	value = get_attribute(
+	    get_attribute(get_attribute(value, NFTA_EXPR_DATA), NFTA_CMP_DATA),
+	    NFTA_DATA_VALUE);
+	return strcmp(kind, "meta") == 0 &&
+	    as_number(get_attribute(data, NFTA_META_KEY)) == NFT_META_IIF &&
+	    (value.len != 4 || memcmp(value.at, &loopback, 4) != 0);
 }
 
 static bool
@@ -376,46 +296,45 @@ tests_ports(const char *kind, struct bytes data)
 }
 
 /*
- * For an expression that tests_ports() accepts, returns the destination port if
- * it is a single one, and otherwise 0. The port is in a module of iptables, or
- * in the first of the expressions in "rest".
+ * Returns true if the expression tests for the destination port 53: as a module
+ * of iptables, or together with the first of the expressions in "rest".
  */
-static uint16_t
-single_port(const char *kind, struct bytes data, struct bytes rest)
+static bool
+is_port_53(const char *kind, struct bytes data, struct bytes rest)
 {
-	const char *match = as_text(get_attribute(data, NFTA_MATCH_NAME));
-	const struct bytes info = get_attribute(data, NFTA_MATCH_INFO);
-	struct bytes value;
-	struct xt_tcp tcp;
+	struct bytes value = get_attribute(data, NFTA_MATCH_INFO);
 	struct xt_udp udp;
+	uint16_t type;
 
-	if (strcmp(kind, "payload") == 0) {
-		value = take_compared(&rest);
-		return value.len == sizeof(uint16_t) ? be16dec(value.at) : 0;
+	if (strcmp(kind, "match") == 0 &&
+	    strcmp(as_text(get_attribute(data, NFTA_MATCH_NAME)), "udp") == 0 &&
+	    value.len >= sizeof(udp)) {
+		memcpy(&udp, value.at, sizeof(udp));
+		return udp.dpts[0] == 53 && udp.invflags == 0;
 	}
-	if (strcmp(match, "tcp") == 0 && info.len >= sizeof(tcp)) {
-		memcpy(&tcp, info.at, sizeof(tcp));
-		if (tcp.dpts[0] == tcp.dpts[1] && tcp.invflags == 0)
-			return tcp.dpts[0];
-	}
-	if (strcmp(match, "udp") == 0 && info.len >= sizeof(udp)) {
-		memcpy(&udp, info.at, sizeof(udp));
-		if (udp.dpts[0] == udp.dpts[1] && udp.invflags == 0)
-			return udp.dpts[0];
-	}
-	return 0;
+	if (strcmp(kind, "payload") != 0 ||
+	    as_number(get_attribute(data, NFTA_PAYLOAD_BASE)) !=
+		NFT_PAYLOAD_TRANSPORT_HEADER ||
+	    as_number(get_attribute(data, NFTA_PAYLOAD_OFFSET)) !=
+		DEST_PORT_OFFSET ||
+	    !next_attribute(&rest, &type, &data))
+		return false;
+	data = get_attribute(data, NFTA_EXPR_DATA);
+	value =
+	    get_attribute(get_attribute(data, NFTA_CMP_DATA), NFTA_DATA_VALUE);
+	return as_number(get_attribute(data, NFTA_CMP_OP)) == NFT_CMP_EQ &&
+	    value.len == 2 && memcmp(value.at, "\0\x35", 2) == 0;
 }
 
-/* Records a test of the destination or of ports, and a verdict map. */
+/* Records a test of the origin, the destination or ports, and a verdict map. */
 static void
 note_tests(const char *kind, struct bytes data, struct bytes rest,
     struct foreign_rule *rule)
 {
 	rule->destination |= tests_destination(kind, data);
-	if (tests_ports(kind, data)) {
-		rule->ports = true;
-		rule->port = single_port(kind, data, rest);
-	}
+	rule->ports |= tests_ports(kind, data);
+	rule->dns |= is_port_53(kind, data, rest);
+	rule->origin |= tests_origin(kind, data, rest);
 	rule->by_map |= strcmp(kind, "lookup") == 0 &&
 	    as_number(get_attribute(data, NFTA_LOOKUP_DREG)) == NFT_REG_VERDICT;
 }
@@ -449,8 +368,6 @@ read_expressions(
 			    !is_ipv4(get_attribute(expr, NFTA_EXPR_DATA));
 			continue;
 		}
-		if (read_origin(kind, data, &exprs, rule))
-			continue;
 		note_tests(kind, data, exprs, rule);
 		/* A name that is looked up in a set stays LINK_UNKNOWN. */
 		if (loaded != NULL && strcmp(kind, "cmp") == 0)
@@ -477,7 +394,5 @@ foreign_rule_parse(
 	rule->handle = be64toh(rule->handle);
 	read_expressions(
 	    get_attribute(list, NFTA_RULE_EXPRESSIONS), bridge, rule);
-	if (!rule->more && (rule->source.family != 0 || rule->in_index != 0))
-		rule->more = rule->only_origin = true;
 	return true;
 }

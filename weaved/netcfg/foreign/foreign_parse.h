@@ -9,8 +9,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "common/ipnet.h"
-
 #define FOREIGN_NAME_MAX 256 /* the kernel's limit for names, with NUL */
 
 struct nlmsghdr;
@@ -53,12 +51,8 @@ struct foreign_rule {
 	bool replies, redirected;
 	bool more; /* the rule has further conditions or actions */
 	bool ports; /* one of them is a destination port */
-	uint16_t port; /* that port, if it is a single one; otherwise 0 */
+	bool dns; /* one of them is the destination port 53 */
 	bool origin; /* one of them is a source address or a link's index */
-	/* that address, if it is one subnet; otherwise the family is 0 */
-	struct ipnet source;
-	uint32_t in_index; /* that index, if it is a single one; otherwise 0 */
-	bool only_origin; /* "more" is true only for "source" or "in_index" */
 	bool destination; /* one of them is a destination address */
 	bool by_map; /* a map has the verdict */
 	bool nflog; /* the rule sends packets to a logging program */

@@ -17,7 +17,6 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/netcfg/foreign/foreign_nodes.h"
 #include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
@@ -97,8 +96,6 @@ static bool may_match_between_pods(
 static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
 static void check_docker_dns(const struct foreign_chain *, struct reason *);
-static void check_nodes(const struct foreign_needs *,
-    const struct foreign_chain *, struct reason *);
 static void note_if_uncertain(const struct foreign_needs *,
     const struct foreign_chain *, struct reason *);
 static bool must_remove(const struct foreign_rule *, bool);
@@ -300,15 +297,6 @@ program_for(const struct foreign_chain *chain)
 	return chain->family == NFPROTO_IPV4 ? "iptables-nft" : "ip6tables-nft";
 }
 
-/* Returns the word of nft(8) for the family of the chain's table. */
-static const char *
-family_name(const struct foreign_chain *chain)
-{
-	if (chain->family == NFPROTO_INET)
-		return "inet";
-	return chain->family == NFPROTO_IPV4 ? "ip" : "ip6";
-}
-
 /*
  * Returns true if an input chain with these PASSES_ bits lacks something that
  * pods need. Outside Kubernetes they need only their host's name server, and
@@ -321,6 +309,15 @@ needs_input(const struct foreign_needs *needs,
 	return needs->inbound ||
 	    (lost_probes(needs, NF_INET_LOCAL_IN) &&
 		chain->family != NFPROTO_IPV6 && (passes & PASSES_DNS) == 0);
+}
+
+/* Returns the word of nft(8) for the family of the chain's table. */
+static const char *
+family_name(const struct foreign_chain *chain)
+{
+	if (chain->family == NFPROTO_INET)
+		return "inet";
+	return chain->family == NFPROTO_IPV4 ? "ip" : "ip6";
 }
 
 /* Sets the warning, with nft(8) commands that accept the pods' packets. */
@@ -575,23 +572,6 @@ check_docker_dns(const struct foreign_chain *chain, struct reason *warning)
 		    name, family, table, rule, rule);
 }
 
-/* Warns if this input chain drops what other nodes send by the overlay. */
-static void
-check_nodes(const struct foreign_needs *needs,
-    const struct foreign_chain *chain, struct reason *warning)
-{
-	const char *table = chain->table, *name = chain->name;
-	struct netlink_link uplink;
-
-	if (has_safe_names(chain) &&
-	    foreign_nodes_are_dropped(needs, chain, &uplink))
-		reason_set_detail(warning, CAUSE_SCOPE_FIREWALL,
-		    "%.64s of table %s %.64s\t%s\t%s\t"
-		    "insert rule %s %.64s %.64s iifname \"%s\" accept",
-		    name, family_name(chain), table, uplink.name, needs->bridge,
-		    family_name(chain), table, name, needs->bridge);
-}
-
 /*
  * Sets *note if the chain deserves a warning when pods fail its tests of
  * addresses. Only the health check could show whether pods fail these tests.
@@ -644,10 +624,6 @@ foreign_rules_scan(
 		    found[FOREIGN_INPUT].cause == CAUSE_NONE)
 			note_if_uncertain(
 			    needs, chain, &found[FOREIGN_MAY_DROP]);
-		/* The warning about pods has the same remedy. */
-		if (chain->hook == NF_INET_LOCAL_IN &&
-		    found[FOREIGN_INPUT].cause == CAUSE_NONE)
-			check_nodes(needs, chain, &found[FOREIGN_NODES]);
 		if (needs->docker_dns && chain->hook == NF_INET_LOCAL_IN &&
 		    chain->family != NFPROTO_IPV6)
 			check_docker_dns(chain, &found[FOREIGN_DNS]);

@@ -24,18 +24,12 @@ struct foreign_needs {
 	bool checked; /* the health check runs */
 	/* a bit for each netfilter hook at which its probes are lost */
 	unsigned blocked;
-	/* another node that encryption-scope covers, for IPv4 and IPv6 */
-	struct ipaddr nodes[2];
-	/* Packets of nodes to these ports keep arriving by the uplink. */
-	const struct ctl_ports *exempt_ports;
-	unsigned mesh_port;
 };
 
 /* Of each kind of harmful rules, only one is reported. */
 enum foreign_kind {
 	FOREIGN_DROP,
 	FOREIGN_INPUT,
-	FOREIGN_NODES,
 	FOREIGN_MAY_DROP,
 	FOREIGN_DNS,
 	FOREIGN_WEAVE_FILTER,

@@ -5,7 +5,6 @@
 /* Further jumps are not followed. ufw makes about ten. */
 #define JUMPS_MAX 32 /* jumps from one chain */
 #define CHAINS_MAX 64 /* chains from one hook */
-#define DNS_PORT 53
 
 /*
  * One chain. Its jumps are followed afterwards, because the kernel lists only
@@ -66,9 +65,8 @@ foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 		return;
 	switch (rule->verdict) {
 	case VERDICT_ACCEPT:
-		walk->passes |= accepted(rule, from_bridge);
-		if (rule->port == DNS_PORT)
-			walk->passes |= PASSES_DNS;
+		walk->passes |=
+		    accepted(rule, from_bridge) | (rule->dns ? PASSES_DNS : 0);
 		break;
 	case VERDICT_DROP:
 	case VERDICT_REJECT:

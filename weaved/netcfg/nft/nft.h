@@ -134,6 +134,7 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	FIELD set VALUE, FIELD set KEY map @MAP
  *	FIELD set FIELD | VALUE, FIELD set FIELD & MASK
  *	update @SET { KEY [timeout N{m|s|ms}] [counter | LIMIT] }
+ *	delete @SET { KEY }
  *	limit rate [over] N/second burst N packets
  *	limit rate [over] N bytes/second burst N bytes
  *	counter, notrack, masquerade fully-random

@@ -85,7 +85,7 @@ static bool field_statement(struct rule *);
 static bool take_byte_rate(struct rule *, uint32_t *, uint32_t *);
 static bool take_packet_rate(struct rule *, uint32_t *, uint32_t *);
 static struct nftnl_expr *take_stateful(struct rule *);
-static bool update_statement(struct rule *);
+static bool set_statement(struct rule *, enum nft_dynset_ops);
 static bool match_states(struct rule *, uint16_t);
 static bool add_numbered_expr(struct rule *, const char *, uint16_t);
 static bool xt_queue(struct rule *);
@@ -671,9 +671,9 @@ take_stateful(struct rule *rule)
 	return expr;
 }
 
-/* Parses what follows "update". */
+/* Parses what follows "update" or "delete". */
 static bool
-update_statement(struct rule *rule)
+set_statement(struct rule *rule, enum nft_dynset_ops op)
 {
 	struct nftnl_expr *expr, *stateful;
 	char set[WORD_MAX];
@@ -686,7 +686,7 @@ update_statement(struct rule *rule)
 	load_key(rule, &key);
 	expr = add_expr(rule, "dynset");
 	nftnl_expr_set_str(expr, NFTNL_EXPR_DYNSET_SET_NAME, set + 1);
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_OP, op);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_SREG_KEY, REGISTER);
 	if (take(rule, "timeout")) {
 		if (!take_duration(rule, &ms))
@@ -864,7 +864,9 @@ statement(struct rule *rule)
 	if (take(rule, "goto"))
 		return add_jump(rule, NFT_GOTO);
 	if (take(rule, "update"))
-		return update_statement(rule);
+		return set_statement(rule, NFT_DYNSET_OP_UPDATE);
+	if (take(rule, "delete"))
+		return set_statement(rule, NFT_DYNSET_OP_DELETE);
 	if (take(rule, "xt ct state established,related"))
 		return match_states(rule,
 		    XT_CONNTRACK_STATE_BIT(IP_CT_ESTABLISHED) |

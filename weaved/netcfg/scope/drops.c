@@ -1,101 +1,176 @@
 /*
- * The two chains in which the table of encryption-scope drops packets, and the
- * warnings about them. Each chain counts by the other node's address, in a set
- * whose elements expire. A few drops are normal while two nodes switch, or a
- * route is restored; so only a count that keeps rising is reported.
+ * Counts the packets of encryption-scope that are dropped, and warns about
+ * them. Each kind of drop has a set whose elements expire:
+ *
+ *   misrouted   the chain of this name drops packets to a node
+ *   cleartext   the chain of this name drops packets from a node
+ *   refused     the host's own firewall drops or rejects a node's SYN
+ *
+ * A few drops are normal while two nodes switch, or a route is restored; so
+ * only a count that keeps rising is reported.
  */
+#include <sys/endian.h>
+
 #include <stdio.h>
 #include <string.h>
 
 #include "weaved/netcfg/scope/scope_internal.h"
 
 #define TIMEOUT "timeout 30s" /* a warning ends this long after the last drop */
-#define ADDRESSES_MAX 64
+#define ELEMENTS_MAX 1024
 #define RISES_MIN 4 /* checks that must each find new drops */
+/* Our two input chains enclose those of all other programs. */
+#define PRIORITY_FIRST (-1000)
+#define PRIORITY_LAST 1000
+/* Of the flags SYN and ACK, only the first is set. */
+#define TCP_OPENS "meta l4proto tcp @th,104,8 & 0x12 == 0x02"
+
+enum {
+	MISROUTED,
+	CLEARTEXT,
+	REFUSED,
+	KINDS
+};
 
 static struct kind {
-	const char *chain;
 	const char *sets[2]; /* for IPv4 and IPv6 */
-	const char *field; /* the other node's address */
 	enum cause cause;
 	uint64_t packets; /* at the last check */
 	/* checks with new drops since the sets were last empty */
 	unsigned rises;
-} kinds[] = {
-    {"misrouted", {"misrouted", "misrouted6"}, "daddr", CAUSE_SCOPE_MISROUTED},
-    {"cleartext", {"cleartext", "cleartext6"}, "saddr", CAUSE_SCOPE_CLEARTEXT},
+} kinds[KINDS] = {
+    [MISROUTED] = {{"misrouted", "misrouted6"}, CAUSE_SCOPE_MISROUTED},
+    [CLEARTEXT] = {{"cleartext", "cleartext6"}, CAUSE_SCOPE_CLEARTEXT},
+    [REFUSED] = {{"refused", "refused6"}, CAUSE_SCOPE_FIREWALL},
 };
 
-#define KINDS (sizeof(kinds) / sizeof(kinds[0]))
+/* The words of nft(8) for IPv4 and IPv6. */
+static const struct {
+	const char *ip, *type;
+	size_t len; /* of an address, bytes */
+} families[2] = {{"ip", "ipv4_addr", 4}, {"ip6", "ipv6_addr", 16}};
 
 struct sum {
+	size_t family; /* that of the set which is being read */
 	uint64_t packets;
-	struct nft_element most; /* the address with the most drops */
+	struct nft_element most; /* the element with the most drops */
+	size_t most_family;
 };
 
+static void write_dropping_chain(
+    struct nft_batch *, const struct kind *, const char *);
+static void write_firewall_watch(struct nft_batch *, const char *);
 static void add_up(const struct nft_element *, void *);
-static struct ipaddr address_of(const struct nft_key *);
+static void describe(const struct kind *, const struct sum *, struct reason *);
 
-void
-scope_drops_write(struct nft_batch *batch)
+/* The chain has the name of the first set. "field" has the node's address. */
+static void
+write_dropping_chain(
+    struct nft_batch *batch, const struct kind *kind, const char *field)
 {
-	for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
-		nft_add_chain(batch, kind->chain);
-		for (size_t i = 0; i < 2; i++) {
-			nft_add_set(batch, kind->sets[i],
-			    i == 0 ? "ipv4_addr" : "ipv6_addr",
-			    NFT_SET_TIMEOUT | NFT_SET_EVAL, ADDRESSES_MAX);
-			nft_add_rule(batch, kind->chain,
-			    "update @%s { %s %s " TIMEOUT " counter }",
-			    kind->sets[i], i == 0 ? "ip" : "ip6", kind->field);
-		}
-		nft_add_rule(batch, kind->chain, "counter drop");
+	const char *chain = kind->sets[0];
+
+	nft_add_chain(batch, chain);
+	for (size_t i = 0; i < 2; i++) {
+		nft_add_set(batch, kind->sets[i], families[i].type,
+		    NFT_SET_TIMEOUT | NFT_SET_EVAL, ELEMENTS_MAX);
+		nft_add_rule(batch, chain,
+		    "update @%s { %s %s " TIMEOUT " counter }", kind->sets[i],
+		    families[i].ip, field);
+	}
+	nft_add_rule(batch, chain, "counter drop");
+}
+
+/*
+ * A firewall that admits nodes by their uplink's name refuses what comes by the
+ * bridge. To notice that in any kind of firewall, the first input chain records
+ * each SYN from the overlay, and the last one deletes that record again.
+ */
+static void
+write_firewall_watch(struct nft_batch *batch, const char *bridge)
+{
+	char type[64], key[32], match[128];
+
+	snprintf(match, sizeof(match),
+	    "iifname \"%s\" " TCP_OPENS " " SCOPE_LABELLED, bridge);
+	nft_add_hook(
+	    batch, "offered", "filter", NF_INET_LOCAL_IN, PRIORITY_FIRST);
+	nft_add_hook(
+	    batch, "admitted", "filter", NF_INET_LOCAL_IN, PRIORITY_LAST);
+	for (size_t i = 0; i < 2; i++) {
+		const char *set = kinds[REFUSED].sets[i];
+
+		snprintf(
+		    type, sizeof(type), "%s . inet_service", families[i].type);
+		snprintf(
+		    key, sizeof(key), "%s saddr . th dport", families[i].ip);
+		nft_add_set(batch, set, type, NFT_SET_TIMEOUT | NFT_SET_EVAL,
+		    ELEMENTS_MAX);
+		nft_add_rule(batch, "offered",
+		    "%s update @%s { %s " TIMEOUT " counter }", match, set,
+		    key);
+		nft_add_rule(
+		    batch, "admitted", "%s delete @%s { %s }", match, set, key);
 	}
 }
 
+void
+scope_drops_write(struct nft_batch *batch, const char *bridge)
+{
+	write_dropping_chain(batch, &kinds[MISROUTED], "daddr");
+	write_dropping_chain(batch, &kinds[CLEARTEXT], "saddr");
+	write_firewall_watch(batch, bridge);
+}
+
+/* A single packet may be one that the firewall is about to admit. */
 static void
 add_up(const struct nft_element *element, void *arg)
 {
 	struct sum *sum = arg;
 
+	if (element->packets < 2)
+		return;
 	sum->packets += element->packets;
-	if (element->packets > sum->most.packets)
+	if (element->packets > sum->most.packets) {
 		sum->most = *element;
+		sum->most_family = sum->family;
+	}
 }
 
-static struct ipaddr
-address_of(const struct nft_key *key)
+/* A key is the node's address and, for REFUSED, our port. */
+static void
+describe(const struct kind *kind, const struct sum *sum, struct reason *why)
 {
-	struct ipaddr addr;
-	uint32_t ipv4;
+	const uint8_t *key = sum->most.key.data;
+	const size_t len = families[sum->most_family].len;
+	struct ipaddr addr = ipaddr_from_ipv4(0);
+	char text[IPADDR_STRLEN];
 
-	if (key->len == sizeof(ipv4)) {
-		memcpy(&ipv4, key->data, sizeof(ipv4));
-		return ipaddr_from_ipv4(ntohl(ipv4));
-	}
-	memcpy(addr.bytes, key->data, sizeof(addr.bytes));
-	return addr;
+	memcpy(addr.bytes + sizeof(addr.bytes) - len, key, len);
+	ipaddr_format(addr, text);
+	if (kind == &kinds[REFUSED])
+		reason_set_detail(
+		    why, kind->cause, "%s\t%u", text, be16dec(key + len));
+	else
+		reason_set_detail(why, kind->cause, "%s", text);
 }
 
 void
 scope_drops_check(const char *table, struct reason *why)
 {
-	char text[IPADDR_STRLEN];
-
 	reason_set(why, CAUSE_NONE);
 	for (struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
 		struct sum sum = {0};
 
-		for (size_t i = 0; i < 2; i++)
-			nft_each_element(
-			    NFPROTO_INET, table, kind->sets[i], add_up, &sum);
+		for (sum.family = 0; sum.family < 2; sum.family++)
+			nft_each_element(NFPROTO_INET, table,
+			    kind->sets[sum.family], add_up, &sum);
 		if (sum.packets == 0)
 			kind->rises = 0;
 		else if (sum.packets > kind->packets)
 			kind->rises++;
 		kind->packets = sum.packets;
 		if (kind->rises >= RISES_MIN && why->cause == CAUSE_NONE)
-			reason_set_detail(why, kind->cause, "%s",
-			    ipaddr_format(address_of(&sum.most.key), text));
+			describe(kind, &sum, why);
 	}
 }

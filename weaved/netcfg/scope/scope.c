@@ -529,9 +529,6 @@ use_incoming_list(void)
 		write_changes(&old);
 	else
 		scope.written = false;
-	/* scope_describe() depends on whether the list has a node. */
-	if ((old.n == 0) != (scope.list.n == 0))
-		scope.changed();
 	free(old.nodes);
 	if (scope.written)
 		update_status(true);
@@ -556,19 +553,6 @@ scope_links_changed(void)
 		return;
 	set_up_links();
 	update_status(false);
-}
-
-/* One node of each family stands for all. */
-void
-scope_describe(struct foreign_needs *needs)
-{
-	needs->exempt_ports = &scope.conf.set.exempt_ports;
-	needs->mesh_port = scope.conf.set.port;
-	for (size_t i = 0; scope.on && i < scope.list.n; i++) {
-		const struct policy_node *node = &scope.list.nodes[i];
-
-		needs->nodes[POLICY_OWN_IS_IPV6(node->own)] = node->addr;
-	}
 }
 
 const char *

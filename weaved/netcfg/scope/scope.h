@@ -4,13 +4,12 @@
 
 #include <stdbool.h>
 
-#include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/shared/policy.h"
 #include "weaved/weaved.h"
 
 /*
- * changed() is called when the finding or the needs have changed. report()
- * tells kube whether the kernel has all that the setting needs.
+ * changed() is called when the finding has changed. report() tells kube whether
+ * the kernel has all that the setting needs.
  */
 void scope_init(void (*changed)(void), void (*report)(bool ready));
 /* Call this when the bridge is up. With pod-to-pod, it removes everything. */
@@ -21,8 +20,6 @@ void scope_configure(const struct imsg_conf *conf);
  */
 bool scope_take_nodes(const struct policy_nodes *part);
 void scope_links_changed(void);
-/* Adds what the scope needs of the host's firewall. */
-void scope_describe(struct foreign_needs *needs);
 /* Returns the name of the nftables table, which scope_restore() rewrites. */
 const char *scope_table(void);
 void scope_restore(void);

@@ -11,6 +11,12 @@
  * clear, or the reverse. routes.c says why that needs a bit of its own.
  */
 #define SCOPE_MARK_ONWARD 0x800
+/*
+ * The conntrack label of connections that take the overlay. domain_rules.c has
+ * the next two bits.
+ */
+#define SCOPE_LABEL "0x10"
+#define SCOPE_LABELLED "ct label & " SCOPE_LABEL " != 0"
 
 /* What kube has sent; see struct policy_nodes. */
 struct scope_list {
@@ -27,9 +33,12 @@ void scope_table_add(struct nft_batch *batch, const struct settings *set,
 void scope_table_delete(struct nft_batch *batch, const struct settings *set,
     const struct policy_node *node);
 
-/* drops.c: writes the chains "misrouted" and "cleartext", which drop. */
-void scope_drops_write(struct nft_batch *batch);
-/* Call this every second. Sets "why" while the table keeps dropping packets. */
+/*
+ * drops.c: writes the chains "misrouted" and "cleartext", which drop, and those
+ * that count what the host's firewall refuses.
+ */
+void scope_drops_write(struct nft_batch *batch, const char *bridge);
+/* Call this every second. Sets "why" while packets keep being dropped. */
 void scope_drops_check(const char *table, struct reason *why);
 
 /*

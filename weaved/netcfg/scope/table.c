@@ -32,6 +32,7 @@
  *    prerouting   "arrive"    before DNAT: note what came by the overlay, and
  *                             drop what should have
  *                 "forward"   on to "select"
+ *    input        "offered", "admitted"   watch the firewall; see drops.c
  *    output       "output"    on to "select"
  *                 "select"    mark the packet, or remove the mark; replies go
  *                             on to "replies"
@@ -53,8 +54,6 @@
 #define STRINGIFY(number) #number
 #define EXPAND_TO_TEXT(macro) STRINGIFY(macro)
 #define MARK EXPAND_TO_TEXT(SCOPE_MARK)
-#define LABEL "0x10" /* domain_rules.c has the next two bits */
-#define LABELLED "ct label & " LABEL " != 0"
 /*
  * Version 0.6 uses a conntrack mark instead of the label. It counts too,
  * because connections outlive updates and rollbacks.
@@ -285,7 +284,7 @@ write_marking(struct nft_batch *batch)
 	nft_add_rule(batch, "cover", "jump tag");
 	/* An ICMP error says nothing about the connection that it quotes. */
 	nft_add_rule(batch, "cover", "ct state related return");
-	nft_add_rule(batch, "cover", "ct label set " LABEL);
+	nft_add_rule(batch, "cover", "ct label set " SCOPE_LABEL);
 }
 
 static void
@@ -320,7 +319,7 @@ static void
 write_common(struct nft_batch *batch, const struct settings *set)
 {
 	write_exempt_set(batch, set);
-	scope_drops_write(batch);
+	scope_drops_write(batch, set->bridge);
 	write_marking(batch);
 	write_hooks(batch, set);
 }
@@ -352,7 +351,8 @@ write_replies(struct nft_batch *batch, const struct side *side)
 
 	nft_add_chain(batch, chain);
 	nft_add_rule(batch, chain,
-	    "ct original %s daddr %s " LABELLED " goto cover", ip, side->own);
+	    "ct original %s daddr %s " SCOPE_LABELLED " goto cover", ip,
+	    side->own);
 	nft_add_rule(batch, chain, "ct original proto-dst @exempt return");
 	nft_add_rule(batch, chain, "meta l4proto tcp th dport @exempt return");
 	nft_add_rule(
@@ -425,7 +425,7 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	write_exempt_protocols(batch, set, chain);
 
 	nft_add_rule(batch, chain, "ct direction reply goto %s", side->replies);
-	nft_add_rule(batch, chain, LABELLED " goto cover");
+	nft_add_rule(batch, chain, SCOPE_LABELLED " goto cover");
 	nft_add_rule(batch, chain,
 	    "meta l4proto udp %s daddr . th dport . th sport @%s goto cover",
 	    ip, side->udp_flows);
@@ -482,7 +482,7 @@ write_arrive(struct nft_batch *batch, const struct settings *set,
 	 * connection with it, so that it has no data to send.
 	 */
 	nft_add_rule(batch, chain,
-	    "ct direction reply " LABELLED
+	    "ct direction reply " SCOPE_LABELLED
 	    " ct original %s saddr != %s goto cleartext",
 	    ip, side->own);
 	nft_add_rule(batch, chain,
@@ -562,7 +562,7 @@ write_forward(struct nft_batch *batch, const struct settings *set,
 	/* Undo what other programs have done to our bits since "arrive". */
 	for (const struct side *side = sides; side < sides + n; side++) {
 		nft_add_rule(batch, "forward",
-		    "%s saddr @%s iifname \"%s\" " LABELLED " jump tag",
+		    "%s saddr @%s iifname \"%s\" " SCOPE_LABELLED " jump tag",
 		    side->ip, side->nodes, set->bridge);
 		nft_add_rule(batch, "forward",
 		    "%s saddr @%s iifname != \"%s\" "
@@ -580,8 +580,8 @@ write_forward(struct nft_batch *batch, const struct settings *set,
 		    side->ip, side->nodes, set->bridge, SCOPE_MARK_ONWARD);
 	for (const struct side *side = sides; side < sides + n; side++)
 		nft_add_rule(batch, "forward",
-		    "%s saddr @%s iifname \"%s\" " LABELLED " meta mark & " MARK
-		    " == 0 meta mark set meta mark | %#x",
+		    "%s saddr @%s iifname \"%s\" " SCOPE_LABELLED
+		    " meta mark & " MARK " == 0 meta mark set meta mark | %#x",
 		    side->ip, side->nodes, set->bridge,
 		    SCOPE_MARK | SCOPE_MARK_ONWARD);
 }
