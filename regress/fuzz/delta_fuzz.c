@@ -27,7 +27,7 @@ merge(struct topology *topo, const uint8_t *data, size_t len)
 	if (delta_merge(topo, NAME + 1, data, len, &update, &wants, cause,
 		sizeof(cause)))
 		topology_update_free(&update);
-	delta_wants_any(topo, &wants);
+	delta_wants_prune(topo, &wants);
 	delta_wants_free(&wants);
 	topology_resolve_short_id(topo);
 }

@@ -111,10 +111,10 @@ static uint64_t take_next_name(struct reading *, uint64_t);
 static bool take_entry(struct reading *, struct delta_entry *);
 static void take_conn(struct reading *, uint64_t, struct topology_conn *);
 
-static bool is_known(const struct topology_peer *);
+static bool has_valid_record(const struct topology_peer *);
 static bool is_same(struct topology *, const struct topology_peer *,
     const struct delta_entry *);
-static bool is_missing(struct topology *, const struct topology_peer *,
+static bool may_be_newer(struct topology *, const struct topology_peer *,
     const struct delta_entry *);
 static void want(struct merging *, const struct delta_entry *);
 static bool add_record(struct merging *, struct topology_record *);
@@ -320,7 +320,7 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
 
 	for (; *from < count; (*from)++) {
 		peer = topology_find(topo, names[*from]);
-		if (peer == NULL || !is_known(peer))
+		if (peer == NULL || !has_valid_record(peer))
 			continue;
 		before = enc->len;
 		/*
@@ -405,7 +405,7 @@ take_conn(struct reading *reading, uint64_t last, struct topology_conn *conn)
  * we have only the peer's name, or because our copy of the record may be wrong.
  */
 static bool
-is_known(const struct topology_peer *peer)
+has_valid_record(const struct topology_peer *peer)
 {
 	return !peer->accept_next && !peer->stale &&
 	    (peer->uid != 0 || peer->version != 0 || peer->nconns != 0);
@@ -425,10 +425,10 @@ is_same(struct topology *topo, const struct topology_peer *peer,
  * describes this record. "peer" is our own record of the same peer, or NULL.
  */
 static bool
-is_missing(struct topology *topo, const struct topology_peer *peer,
+may_be_newer(struct topology *topo, const struct topology_peer *peer,
     const struct delta_entry *entry)
 {
-	if (peer == NULL || !is_known(peer))
+	if (peer == NULL || !has_valid_record(peer))
 		return true;
 	if (entry->version != peer->version)
 		return entry->version > peer->version;
@@ -448,15 +448,14 @@ want(struct merging *merging, const struct delta_entry *entry)
 		wants->more = true;
 }
 
-/* Also forgets the wanted records at the end of the list that have arrived. */
 bool
-delta_wants_any(struct topology *topo, struct delta_wants *wants)
+delta_wants_prune(struct topology *topo, struct delta_wants *wants)
 {
 	const struct delta_entry *entry;
 
 	for (; wants->count > 0; wants->count--) {
 		entry = &wants->list[wants->count - 1];
-		if (is_missing(topo, topology_find(topo, entry->name), entry))
+		if (may_be_newer(topo, topology_find(topo, entry->name), entry))
 			return true;
 	}
 	return wants->more;
@@ -585,8 +584,9 @@ static bool
 changes_apply_to(const struct topology_peer *old, uint64_t since,
     const struct topology_record *record)
 {
-	return old != NULL && is_known(old) && old->uid == record->uid &&
-	    old->version >= since && old->version < record->version;
+	return old != NULL && has_valid_record(old) &&
+	    old->uid == record->uid && old->version >= since &&
+	    old->version < record->version;
 }
 
 /*
@@ -698,7 +698,7 @@ merge_record(struct merging *merging, const struct delta_entry *entry)
 	if (peer == topology_self(merging->topo) &&
 	    (entry->version != peer->version || entry->uid != peer->uid)) {
 		add_record(merging, &header);
-	} else if (is_missing(merging->topo, peer, entry)) {
+	} else if (may_be_newer(merging->topo, peer, entry)) {
 		if (len > 0)
 			merge_contents(merging, &contents, entry);
 		else
@@ -754,7 +754,7 @@ delta_list(struct topology *topo, struct gob_encoder *enc)
 
 	for (peer = topology_first(topo); peer != NULL;
 	    peer = topology_next(peer))
-		if (is_known(peer))
+		if (has_valid_record(peer))
 			put_entry(topo, peer, enc);
 	return !enc->failed;
 }
@@ -781,7 +781,7 @@ answer_peer(struct topology *topo, const struct topology_peer *peer,
 {
 	enum form form = FORM_WHOLE;
 
-	if (!is_known(peer))
+	if (!has_valid_record(peer))
 		return true;
 	if (entry != NULL) {
 		if (is_same(topo, peer, entry))

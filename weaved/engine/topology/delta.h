@@ -65,8 +65,11 @@ bool delta_encode(struct topology *topo, const uint64_t *names, size_t count,
 bool delta_merge(struct topology *topo, uint64_t from, const uint8_t *data,
     size_t len, struct topology_update *update, struct delta_wants *wants,
     char *cause, size_t size);
-/* Returns true if we still lack one of these records. */
-bool delta_wants_any(struct topology *topo, struct delta_wants *wants);
+/*
+ * Forgets the records at the end of the list that have arrived. Returns true if
+ * we still lack a record.
+ */
+bool delta_wants_prune(struct topology *topo, struct delta_wants *wants);
 void delta_wants_free(struct delta_wants *wants);
 
 /*

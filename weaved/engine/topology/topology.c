@@ -1,6 +1,11 @@
 /*
  * The table of peers, our own record, and short ids. topology_internal.h lists
  * the other files.
+ *
+ * For deltas (delta.h), each record has a short history. A connection has the
+ * version in which it last changed, and peer->gone lists the removed ones. This
+ * history is complete since the version peer->oldest. topology_begin_change()
+ * runs with each change, and advances peer->stable, where deltas begin.
  */
 #include <endian.h>
 #include <sodium.h>

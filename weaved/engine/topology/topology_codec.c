@@ -44,7 +44,7 @@ struct reading {
 
 static void decode_conns(
     struct reading *, const struct gob_ref *, struct topology_record *);
-static void conns_sort(struct topology_record *);
+static void conns_sort_unique(struct topology_record *);
 static int conn_compare(const void *, const void *);
 static struct topology_record *record_new(struct reading *);
 static void decode_all(struct reading *);
@@ -81,7 +81,7 @@ decode_conns(struct reading *reading, const struct gob_ref *ref,
 		if (!gob_decode_object(
 			dec, &elem, &record->conns[record->nconns++]))
 			return;
-	conns_sort(record);
+	conns_sort_unique(record);
 }
 
 static int
@@ -98,7 +98,7 @@ conn_compare(const void *a, const void *b)
  * message can hold very many of them, at one byte each.
  */
 static void
-conns_sort(struct topology_record *record)
+conns_sort_unique(struct topology_record *record)
 {
 	struct topology_conn *conns = record->conns;
 	size_t n = 0;

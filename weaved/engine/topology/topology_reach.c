@@ -1,4 +1,14 @@
-/* Finds the peers that we can reach, and removes the others. */
+/*
+ * Finds the peers that we can reach, and removes the others. search_run() has
+ * two uses:
+ *
+ *   topology_collect()  searches from this host, over all connections
+ *   topology_reaches()  sets "frames", and searches from the peer for
+ *                       a neighbour of this host
+ *
+ * Each search has a new number, which marks the reached peers in peer->search.
+ * topology_measure() needs distances, so it has its own breadth-first search.
+ */
 #include <limits.h>
 #include <stdlib.h>
 
@@ -108,6 +118,7 @@ search_expand(struct search *search, const struct topology_peer *peer)
 	struct topology_peer *far;
 	size_t n = 0;
 
+	/* Follow the connections while they are fewer than the peers left. */
 	for (size_t i = 0;
 	    i < peer->nconns && !search->found && search->left > peer->nconns;
 	    i++)
@@ -118,6 +129,7 @@ search_expand(struct search *search, const struct topology_peer *peer)
 		return true;
 	if (!search_list_rest(search))
 		return false;
+	/* Try each peer that is left, and keep only the unreached ones. */
 	for (size_t i = 0; i < search->nrest && !search->found; i++) {
 		far = search->rest[i];
 		if (!is_reached(search, far) &&
@@ -205,6 +217,7 @@ topology_is_redundant(struct topology *topo, uint64_t name)
 
 	if (conn == NULL || !conn->established)
 		return false;
+	/* Hide our own connection during the search. */
 	conn->established = false;
 	reaches = topology_reaches(topo, name);
 	conn->established = true;

@@ -107,7 +107,7 @@ take_delta(struct topology *to, uint64_t from, const struct gob_encoder *enc)
 			    &wants, cause, sizeof(cause)),
 	    "%s", cause);
 	topology_update_free(&update);
-	behind = delta_wants_any(to, &wants);
+	behind = delta_wants_prune(to, &wants);
 	delta_wants_free(&wants);
 	return behind;
 }

@@ -179,7 +179,7 @@ recheck_ahead(struct mesh *mesh, struct connection *conn)
 		0)
 		neighbour->has_digest = false;
 	if (neighbour->has_digest ||
-	    delta_wants_any(mesh->topology, &neighbour->wants))
+	    delta_wants_prune(mesh->topology, &neighbour->wants))
 		return true;
 	delta_wants_free(&neighbour->wants);
 	return false;
