@@ -219,7 +219,7 @@ tick_routes(struct mesh *mesh, uint64_t now)
 	mesh->routes_version++;
 	mesh->paths.offer.stale = mesh->urgent = true;
 	gossip_flush_deferred(mesh);
-	shortcuts_routed(&mesh->paths);
+	shortcuts_check_restarts(&mesh->paths);
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
 		neighbour_update_from_peer(mesh, conn, now);
 		if (path_udp_is_down(conn))

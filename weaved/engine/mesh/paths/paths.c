@@ -340,7 +340,7 @@ connection_or_shortcut(const struct paths *paths, uint64_t peer)
 static bool
 will_reopen(const struct shortcut *shortcut)
 {
-	return shortcut != NULL && shortcut->visit != 0 &&
+	return shortcut != NULL && shortcut->visit_at != 0 &&
 	    shortcut->ended == CAUSE_NONE;
 }
 

@@ -11,6 +11,15 @@
  * at a limited rate. A failed handshake is retried with exponential backoff. A
  * shortcut ends when it is idle, when its peer restarts or leaves, or when the
  * peer becomes a neighbour.
+ *
+ * The states of a struct shortcut:
+ *
+ *   closed     "conn" is NULL; after a failure, at least until "retry_at"
+ *   waiting    "waits" is set, until shortcuts_tick() calls shortcut_open()
+ *   handshake  "conn" is set, until shortcut_join() accepts the peer
+ *   up         shortcut_tick() punches, and ends the connection when idle
+ *
+ * shortcut_ended() leads from the last two states back to closed.
  */
 #include <stdlib.h>
 
@@ -101,7 +110,10 @@ shortcut_get(struct paths *paths, uint64_t peer)
 	return shortcut;
 }
 
-/* Keeps the shortcut to this peer open, or has shortcuts_tick() open it. */
+/*
+ * Keeps the shortcut to this peer open, or has shortcuts_tick() open it.
+ * Returns NULL if no shortcut is possible.
+ */
 static struct shortcut *
 shortcut_need(struct paths *paths, uint64_t peer, uint64_t now)
 {
@@ -109,9 +121,10 @@ shortcut_need(struct paths *paths, uint64_t peer, uint64_t now)
 
 	if (shortcut == NULL)
 		return NULL;
-	shortcut->wanted = now;
+	shortcut->wanted_at = now;
 	shortcut->brief = false;
-	if (shortcut->conn != NULL || shortcut->waits || now < shortcut->retry)
+	if (shortcut->conn != NULL || shortcut->waits ||
+	    now < shortcut->retry_at)
 		return shortcut;
 	if (paths->shortcuts.open + paths->shortcuts.waiting >= SHORTCUTS_MAX) {
 		shortcut->ended = CAUSE_PATH_LIMIT;
@@ -148,7 +161,7 @@ is_nearly_up(const struct shortcut *shortcut, uint64_t now)
 	return shortcut->waits ||
 	    (shortcut->conn != NULL &&
 		connection_in_handshake(shortcut->conn) &&
-		now < shortcut->opened + OPEN_WAIT);
+		now < shortcut->opened_at + OPEN_WAIT);
 }
 
 /* Returns the number of peers that are not our neighbours. */
@@ -176,6 +189,7 @@ shortcuts_reach_all(struct paths *paths, uint64_t now)
 	return done;
 }
 
+/* Starts a handshake. On failure, shortcut->conn stays NULL. */
 static void
 shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
     uint64_t stream, uint64_t now)
@@ -202,7 +216,7 @@ shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
 	shortcut->stream = stream;
 	shortcut->sent = shortcut->received = 0;
 	shortcut->resend_at = shortcut->dial_due = 0;
-	shortcut->opened = shortcut->wanted = now;
+	shortcut->opened_at = shortcut->wanted_at = now;
 	paths->shortcuts.open++;
 	connection_start(conn, now);
 }
@@ -226,7 +240,7 @@ visit_distant(struct paths *paths, uint64_t now)
 		if ((shortcut = shortcut_find(paths, peer->name)) == NULL)
 			shortcut_get(paths, peer->name);
 		else if (shortcut->conn == NULL && !shortcut->waits &&
-		    now >= shortcut->visit &&
+		    now >= shortcut->visit_at &&
 		    shortcut_need(paths, peer->name, now) != NULL)
 			shortcut->brief = true;
 }
@@ -285,6 +299,7 @@ shortcut_accept(
 	return NULL;
 }
 
+/* Completes a handshake. Returns false, with *reason, to refuse the peer. */
 bool
 shortcut_join(
     void *arg, struct connection *conn, struct reason *reason, uint64_t now)
@@ -300,7 +315,7 @@ shortcut_join(
 	    !paths->calls->prepare(paths->mesh, conn, reason))
 		return false;
 	shortcut->failures = 0;
-	shortcut->visit = now + VISIT_AGAIN;
+	shortcut->visit_at = now + VISIT_AGAIN;
 	shortcut->ended = CAUSE_NONE;
 	if (log_limit_pass(&paths->log_shortcuts, now, &suppressed))
 		log_info("%s: relays can no longer read our unicast frames",
@@ -320,7 +335,7 @@ shortcut_failed(struct shortcut *shortcut, uint64_t now)
 	for (unsigned i = 0; i < shortcut->failures && pause < RETRY_MAX; i++)
 		pause *= 4;
 	shortcut->failures++;
-	shortcut->retry = now + (pause < RETRY_MAX ? pause : RETRY_MAX);
+	shortcut->retry_at = now + (pause < RETRY_MAX ? pause : RETRY_MAX);
 	shortcut->ended = (enum cause)conn->reason.cause;
 	if (shortcut->received == 0 &&
 	    shortcut->ended == CAUSE_HANDSHAKE_TIMEOUT)
@@ -329,6 +344,7 @@ shortcut_failed(struct shortcut *shortcut, uint64_t now)
 		shortcut->second = !conn->second;
 }
 
+/* Detaches an ended connection, and delays a retry if its handshake failed. */
 void
 shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 {
@@ -392,7 +408,7 @@ shortcut_tick(struct paths *paths, struct connection *conn, uint64_t now)
 
 	if (shortcut == NULL)
 		return UINT64_MAX;
-	idle_at = shortcut->wanted +
+	idle_at = shortcut->wanted_at +
 	    (shortcut->brief && conn->outbound ? VISIT_IDLE : SHORTCUT_IDLE);
 	if (now >= idle_at) {
 		connection_end(conn, CAUSE_PATH_UNUSED, now);
@@ -434,7 +450,7 @@ shortcut_forget(struct paths *paths, uint64_t peer)
 }
 
 void
-shortcuts_routed(struct paths *paths)
+shortcuts_check_restarts(struct paths *paths)
 {
 	const struct topology_peer *known;
 	struct shortcut *shortcut;
@@ -444,7 +460,8 @@ shortcuts_routed(struct paths *paths)
 		if (known == NULL || known->uid == shortcut->uid)
 			continue;
 		shortcut->uid = known->uid;
-		shortcut->visit = shortcut->retry = shortcut->failures = 0;
+		shortcut->visit_at = shortcut->retry_at = shortcut->failures =
+		    0;
 		if (shortcut->conn != NULL && shortcut->conn->prepared &&
 		    shortcut->conn->features.uid != known->uid)
 			connection_close_later(

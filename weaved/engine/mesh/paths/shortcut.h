@@ -27,19 +27,24 @@ struct shortcut {
 	struct buffer kept; /* the last bytes sent, in case they get lost */
 	uint64_t repeats_ratelimit; /* rate limit of retransmissions */
 	uint64_t resend_at; /* when to ask for lost bytes; 0 if we await none */
-	uint64_t wanted; /* when the shortcut was last needed */
+	uint64_t wanted_at; /* when the shortcut was last needed */
 	/*
-	 * when to open the shortcut again to refresh the parent's key of the
-	 * peer
+	 * When to open the shortcut again to refresh the parent's key of the
+	 * peer; 0 until a handshake with the peer's present process succeeds.
 	 */
-	uint64_t visit;
+	uint64_t visit_at;
 	uint64_t dial_due; /* earliest next TCP dial over the direct path */
-	bool brief; /* needed only to give the parent a session with the peer */
+	/*
+	 * The shortcut is needed only for a visit, and so ends sooner. Set by
+	 * visit_distant(), and cleared by any other need.
+	 */
+	bool brief;
 	bool waits; /* to be opened as soon as the limit on the rate allows */
 	bool has_frames; /* frames have used the connection, so punch for it */
-	bool second; /* open it with our second password */
-	uint64_t opened; /* when the last handshake began */
-	uint64_t retry; /* do not open it before this time */
+	/* Use our second password. Flips when the peer refuses a password. */
+	bool second;
+	uint64_t opened_at; /* when the last handshake began */
+	uint64_t retry_at; /* do not open it before this time */
 	unsigned failures; /* handshakes that have failed in a row */
 	enum cause ended; /* why the last handshake failed or did not begin */
 	/* rate limit of punching, kept across connections */
@@ -80,7 +85,7 @@ void shortcut_close(struct paths *paths, uint64_t peer, uint64_t now);
 /* Forgets a peer that has left the topology. */
 void shortcut_forget(struct paths *paths, uint64_t peer);
 /* Call this after the topology has changed; notices restarted peers. */
-void shortcuts_routed(struct paths *paths);
+void shortcuts_check_restarts(struct paths *paths);
 /* These two do what is due, and return when to call them again. */
 uint64_t shortcuts_tick(struct paths *paths, uint64_t now);
 uint64_t shortcut_tick(

@@ -1,6 +1,12 @@
 /*
  * Sends the byte stream of a shortcut in gossip unicasts, and retransmits bytes
  * that a relay has lost.
+ *
+ * shortcut_write() sends the bytes in pieces, each with its offset in the
+ * stream, and keeps the last PIECE_MAX bytes. Nothing is acknowledged. A
+ * receiver sends PIECE_RESEND if it sees a gap (recv_bytes()), or if an answer
+ * is late (shortcut_request_resend()). If the bytes are no longer kept, the
+ * shortcut ends. Only a peer with "sends_addresses" is new enough to resend.
  */
 #include <sys/endian.h>
 
@@ -41,6 +47,7 @@ static void recv_bytes(struct paths *, struct shortcut *, uint32_t,
     const uint8_t *, size_t, uint64_t);
 static void retransmit(struct paths *, struct shortcut *, uint32_t, uint64_t);
 
+/* Returns false if the unicast could not be sent. */
 static bool
 send_piece(struct paths *paths, const struct shortcut *shortcut,
     enum piece_kind kind, uint32_t offset, const uint8_t *data, size_t len)
@@ -77,6 +84,7 @@ send_last(struct paths *paths, const struct shortcut *shortcut, size_t len)
 	    len == 0 ? NULL : buffer_bytes(kept) + buffer_len(kept) - len, len);
 }
 
+/* Sends one piece of conn->out. Returns how many bytes it has consumed. */
 size_t
 shortcut_write(void *arg, struct connection *conn)
 {
@@ -162,6 +170,7 @@ shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
 		return;
 	stream = be64dec(header.stream);
 	offset = be32dec(header.offset);
+	/* The stream is unknown: accept its first piece, and refuse others. */
 	if (shortcut == NULL || shortcut->conn == NULL ||
 	    shortcut->stream != stream) {
 		shortcut = NULL;
@@ -178,7 +187,8 @@ shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
 		connection_end(conn, CAUSE_PATH_CLOSED, now);
 	else if (header.kind == PIECE_RESEND)
 		retransmit(paths, shortcut, shortcut->sent - offset, now);
-	else if (conn->outbound != (header.kind == PIECE_ACCEPTOR))
+	else if (header.kind !=
+	    (conn->outbound ? PIECE_ACCEPTOR : PIECE_OPENER))
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 	else
 		recv_bytes(paths, shortcut, offset, data + PIECE_HEADER,
@@ -194,15 +204,19 @@ shortcut_request_resend(
     struct paths *paths, struct shortcut *shortcut, uint64_t now)
 {
 	struct connection *conn = shortcut->conn;
-	const struct path *peer = path_of(conn);
+	const struct path *path = path_of(conn);
+	bool punching =
+	    path->sends_addresses && path->punch.state == PUNCH_CLIMBING;
+	bool awaits_answer = connection_in_handshake(conn) ||
+	    conn->probe_deadline != 0 || punching;
 
-	if (!connection_in_handshake(conn) && conn->probe_deadline == 0 &&
-	    !(peer->sends_addresses && peer->punch.state == PUNCH_CLIMBING)) {
+	if (!awaits_answer) {
 		shortcut->resend_at = 0;
 		return UINT64_MAX;
 	}
 	if (now < shortcut->resend_at)
 		return shortcut->resend_at;
+	/* The first call of a wait only starts the timer. */
 	if (shortcut->resend_at != 0) {
 		path_probe(paths, shortcut->peer, now);
 		send_last(paths, shortcut, 0);

@@ -138,7 +138,7 @@ TEST(oversized_piece_opens_nothing)
 	begin();
 	shortcut_receive(&net.nodes[1].mesh->paths, net.nodes[3].conf.name,
 	    piece, sizeof(piece), net.now);
-	ATF_CHECK(shortcut(1, 3) == NULL || shortcut(1, 3)->opened == 0);
+	ATF_CHECK(shortcut(1, 3) == NULL || shortcut(1, 3)->opened_at == 0);
 	meshes_free(&net);
 }
 
