@@ -67,7 +67,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	frame_decode(&frame);
 	if (frame.class < FRAME_IPV4)
 		return 0;
-	if (ranged_accepts(overlay_conn_find(overlay, 3), &frame, 0) &&
+	if (ranged_admit(overlay_conn_find(overlay, 3), &frame, 0) &&
 	    !forward_is_outer_frame(&frame) && !bench_is_frame(data, len) &&
 	    be32dec(data + source_at(data)) >> 8 != 0x0a2003 &&
 	    /* neighbour discovery from a link-local address */

@@ -8,9 +8,12 @@
 
 #define SENDER 28 /* offsets of the IP addresses in the frame */
 #define TARGET 38
+#define AT_TYPE 12 /* offset of the Ethernet type */
+#define OPERATION_LEN 2
+#define GOLDEN_RATIO UINT64_C(0x9e3779b97f4a7c15) /* for Fibonacci hashing */
 
 /* Ethernet type, kinds and lengths of the addresses, operation "request" */
-static const uint8_t head[] = {8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
+static const uint8_t request_head[] = {8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
 
 bool
 arp_decode(const struct frame *frame, struct arp_request *request)
@@ -19,7 +22,8 @@ arp_decode(const struct frame *frame, struct arp_request *request)
 
 	if (frame->len < ARP_LEN ||
 	    memcmp(frame->data, all, sizeof(all)) != 0 ||
-	    memcmp(frame->data + 12, head, sizeof(head)) != 0)
+	    memcmp(frame->data + AT_TYPE, request_head, sizeof(request_head)) !=
+		0)
 		return false;
 	request->sender = be32dec(frame->data + SENDER);
 	request->target = be32dec(frame->data + TARGET);
@@ -32,10 +36,10 @@ arp_history_add(
 {
 	uint64_t both = (uint64_t)request.sender << 32 | request.target;
 	struct arp_entry *entry =
-	    &history->entries[both * UINT64_C(0x9e3779b97f4a7c15) >>
-		(64 - ARP_BITS)];
+	    &history->entries[(both * GOLDEN_RATIO) >> (64 - ARP_BITS)];
 	bool first = now >= entry->until;
 
+	/* Take a free slot, or extend the time of a repeated request. */
 	if (first || memcmp(&entry->request, &request, sizeof(request)) == 0)
 		*entry = (struct arp_entry){request, now + ARP_REPEAT};
 	return first;
@@ -47,7 +51,8 @@ arp_claimed(const struct frame *frame)
 	uint32_t sender;
 
 	if (frame->len < ARP_LEN ||
-	    memcmp(frame->data + 12, head, sizeof(head) - 2) != 0)
+	    memcmp(frame->data + AT_TYPE, request_head,
+		sizeof(request_head) - OPERATION_LEN) != 0)
 		return 0;
 	sender = be32dec(frame->data + SENDER);
 	return sender != 0 ? sender : be32dec(frame->data + TARGET);
@@ -59,7 +64,7 @@ arp_encode_probe(uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr)
 	memset(data, 0, ARP_LEN);
 	memset(data, 0xff, FRAME_MAC);
 	peername_put(mac, data + FRAME_MAC);
-	memcpy(data + 12, head, sizeof(head));
-	peername_put(mac, data + 12 + sizeof(head));
+	memcpy(data + AT_TYPE, request_head, sizeof(request_head));
+	peername_put(mac, data + AT_TYPE + sizeof(request_head));
 	be32enc(data + TARGET, addr);
 }

@@ -1,4 +1,15 @@
-/* The test frames and phases of "weavectl bench"; see bench.h. */
+/*
+ * The test frames and phases of "weavectl bench"; see bench.h. A struct bench
+ * has two independent roles. It answers the frames of other peers in
+ * bench_data(). It also runs one measurement of its own, whose phases
+ * bench_tick() selects by the time:
+ *
+ *   start_at  idle: small pings measure the RTT
+ *   load_at   load: bench_load() sends at a rate that follows loss and RTT
+ *   count_at  the load goes on, and counts for the throughput
+ *   stop_at   drain: small pings fetch the peer's last counts
+ *   end_at    "running" ends; "done" is set until bench_result() is called
+ */
 #include "weaved/engine/overlay/bench.h"
 
 #include <endian.h>
@@ -95,8 +106,8 @@ struct bench {
 	/* highest RTT since the rate was last decided, microseconds */
 	uint64_t worst_rtt;
 	uint32_t idle_rtt; /* median RTT without load, us */
-	struct bench_mark last;
-	struct bench_mark decided;
+	struct bench_mark last; /* the latest echo */
+	struct bench_mark decided; /* "last" when the rate was last decided */
 	/*
 	 * The throughput is computed from two echoes: the last one before the
 	 * time "count_at", and the last one before the time "stop_at".

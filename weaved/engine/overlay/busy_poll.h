@@ -42,8 +42,8 @@ struct busy_poll {
 /* Records a batch of the lane, and how many bytes it has read. */
 void busy_poll_batch(
     struct busy_poll *busy_poll, uint64_t start, uint64_t end, size_t bytes);
-/* Returns true if the lane shall poll once more. */
-bool busy_poll_wanted(struct busy_poll *busy_poll, uint64_t now);
+/* Returns true if the lane shall poll once more, and then sets "waiting". */
+bool busy_poll_begin(struct busy_poll *busy_poll, uint64_t now);
 /*
  * Returns true if the lane is idle: it sees only a small packet now and then.
  */

@@ -1,4 +1,15 @@
-/* Tracks by heartbeats whether the fast path to a peer works; see fastdp.h. */
+/*
+ * Tracks by heartbeats whether the fast path to a peer works; see fastdp.h.
+ * The peer's heartbeats prove the direction towards us, until "rx_valid_until".
+ * Its reports of our heartbeats prove the other direction, and set our pace:
+ *
+ *   no report yet  Send every HEARTBEAT_FAST.
+ *   one report     The peer may be Weave Net, which sends no more reports.
+ *                  Send every HEARTBEAT_SLOW, and expect none.
+ *   more reports   The peer reports each heartbeat. Send HEARTBEAT_SLOW after a
+ *                  report; repeat after HEARTBEAT_AGAIN while one is missing.
+ *                  After LOST_MAX tries, the path is down and we slow down.
+ */
 #include "weaved/engine/overlay/fastdp.h"
 
 /*
@@ -32,7 +43,7 @@
  */
 #define REPORT_PAUSE 400
 #define TIMEOUT 60000 /* ms until a path that never worked counts as failed */
-#define IDLE_HEARTBEATS 12
+#define IDLE_HEARTBEATS 12 /* without large frames, until the path is idle */
 #define IDLE_BYTES 512 /* a frame of this size fits every path, bytes */
 
 static uint64_t interval(const struct fastdp *);
@@ -48,9 +59,9 @@ bool
 fastdp_recv_heartbeat(struct fastdp *fastdp, uint64_t now)
 {
 	fastdp->rx_valid_until = now + SILENCE_MAX;
-	if (now < fastdp->answer_due)
+	if (now < fastdp->report_due)
 		return false;
-	fastdp->answer_due = now + REPORT_PAUSE;
+	fastdp->report_due = now + REPORT_PAUSE;
 	return true;
 }
 
@@ -60,6 +71,7 @@ fastdp_reported(struct fastdp *fastdp, uint64_t now)
 	if (fastdp->reports < 2)
 		fastdp->reports++;
 	fastdp->unreported = 0;
+	/* Both directions have worked, so the time to start is over. */
 	if (fastdp->rx_valid_until != 0)
 		fastdp->wait_until = now;
 	fastdp->heartbeat_due = now + HEARTBEAT_SLOW;
@@ -88,6 +100,7 @@ fastdp_tick(struct fastdp *fastdp, uint64_t now, uint64_t *due)
 		fastdp->heartbeat_due = now + interval(fastdp);
 	}
 	*due = fastdp->heartbeat_due;
+	/* Also wake up when the peer's last heartbeat gets too old. */
 	if (fastdp->rx_valid_until > now && fastdp->rx_valid_until < *due)
 		*due = fastdp->rx_valid_until;
 	return send;
@@ -98,9 +111,9 @@ fastdp_update_idle(struct fastdp *fastdp, uint64_t bytes, uint64_t now)
 {
 	if (bytes - fastdp->bytes > IDLE_BYTES || fastdp->unreported > 1 ||
 	    !fastdp_works(fastdp, now))
-		fastdp->rested = 0;
+		fastdp->idle_heartbeats = 0;
 	fastdp->bytes = bytes;
-	return fastdp->rested++ >= IDLE_HEARTBEATS;
+	return fastdp->idle_heartbeats++ >= IDLE_HEARTBEATS;
 }
 
 bool

@@ -45,8 +45,8 @@ struct fastdp {
 	 */
 	uint64_t rx_valid_until;
 	uint64_t bytes; /* see fastdp_update_idle() */
-	unsigned rested; /* heartbeats since the last large frames */
-	uint64_t answer_due; /* earliest time of our next report, ms */
+	unsigned idle_heartbeats; /* heartbeats since the last large frames */
+	uint64_t report_due; /* earliest time of our next report, ms */
 };
 
 void fastdp_start(struct fastdp *fastdp, uint64_t now);

@@ -1,6 +1,14 @@
 /*
  * Reads and writes the table that the kernel's fast path shares with the
  * engine; see fasttable.h.
+ *
+ * A MAC address is in one of FAST_WAYS slots, from fast_slot() on. The kernel
+ * reads without a lock, so values that belong together share one 64-bit word:
+ *
+ *   fast_mac.entry  MAC address (48 bits), short id (16 bits); 0 if free
+ *   fast_peer.hop   remote IPv4 address, local IPv4 address; 0 if unused
+ *
+ * fast_mac.used is a time in units of 2^FAST_TIME_SHIFT ns.
  */
 #include "weaved/engine/overlay/fasttable.h"
 

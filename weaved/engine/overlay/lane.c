@@ -4,6 +4,9 @@
  * With several lanes, the slow work is deferred until the lock is released:
  * encrypting, sending, and writing to the TAP. This file takes and releases the
  * lock, and handles frames from the TAP.
+ *
+ * lane_tap_readable() moves frames from the TAP into the fair queue lane->local
+ * (read_tap()), and forwards one batch of them (serve_local()).
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -42,7 +45,7 @@
 #define TAP_READS 256
 #define TAP_READ_BYTES (1024 * 1024)
 
-static void leave(struct lane *, uint64_t);
+static void end_batch_and_release(struct lane *, uint64_t);
 static size_t handle_local(struct overlay *, struct fq_frame *, uint64_t);
 static size_t read_tap(struct lane *);
 static void serve_local(struct lane *, uint64_t);
@@ -123,6 +126,7 @@ lane_has_work(const struct lane *lane)
 	return !fq_empty(lane->local) || !fq_empty(lane->remote);
 }
 
+/* Adds a batch's duration, us, to the load that the status shows. */
 void
 lane_worked(struct lane *lane, uint64_t start, uint64_t end)
 {
@@ -141,6 +145,7 @@ lane_worked(struct lane *lane, uint64_t start, uint64_t end)
  * The lock. A single lane needs none, and defers nothing.
  */
 
+/* Takes the lock. Returns the present time, because the wait may be long. */
 uint64_t
 lane_lock(struct lane *lane, uint64_t now)
 {
@@ -160,7 +165,7 @@ lane_lock(struct lane *lane, uint64_t now)
  * packet belongs to this lane's pool.
  */
 static void
-leave(struct lane *lane, uint64_t now)
+end_batch_and_release(struct lane *lane, uint64_t now)
 {
 	struct overlay *overlay = lane->overlay;
 
@@ -179,12 +184,17 @@ leave(struct lane *lane, uint64_t now)
 	lock_release();
 }
 
+/*
+ * Releases the lock, and does the deferred work: first the frames for the TAP,
+ * then the packets for peers. Takes the lock once more to count these packets,
+ * and to retry or queue those that were not sent.
+ */
 void
 lane_unlock(struct lane *lane, uint64_t now)
 {
 	if (lane->overlay->conf.threads == 0)
 		return;
-	leave(lane, now);
+	end_batch_and_release(lane, now);
 	lane_inject_deferred(lane);
 	if (lane->noutgoing == 0)
 		return;
@@ -192,7 +202,7 @@ lane_unlock(struct lane *lane, uint64_t now)
 	now = lane_lock(lane, now);
 	lane->deferring = false;
 	overlay_socket_finish(lane, now);
-	leave(lane, now);
+	end_batch_and_release(lane, now);
 }
 
 /*
@@ -246,7 +256,7 @@ read_tap(struct lane *lane)
 	struct virtio_net_hdr header;
 	uint64_t dropped = 0;
 	size_t bytes = 0;
-	int more = 0;
+	int result = 0;
 
 	for (int i = 0; i < TAP_READS && bytes < TAP_READ_BYTES &&
 	    packet_pool_left(lane->pool) >= PACKETS_LOCAL_LOW;
@@ -255,8 +265,8 @@ read_tap(struct lane *lane)
 			lane->reading = packet_get(lane->pool);
 		if (lane->reading == NULL)
 			break;
-		more = tap_read(&lane->tap, lane->reading, &header);
-		if (more != 1)
+		result = tap_read(&lane->tap, lane->reading, &header);
+		if (result != 1)
 			break;
 		bytes += lane->reading->len;
 		lane->reading =
@@ -266,7 +276,7 @@ read_tap(struct lane *lane)
 	}
 	if (dropped != 0)
 		lane->drop[DROP_LOCAL_FULL] += dropped;
-	if (more == -1)
+	if (result == -1)
 		lane->drop[DROP_TAP_ERROR]++;
 	return bytes;
 }

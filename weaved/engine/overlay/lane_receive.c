@@ -305,7 +305,7 @@ renew_buffer(struct lane *lane, struct packet **packet)
 }
 
 void
-lane_received(struct lane *lane, size_t count)
+lane_end_receive(struct lane *lane, size_t count)
 {
 	if (lane->queueing)
 		lane_deliver(lane);
@@ -332,7 +332,7 @@ lane_udp_readable(struct lane *lane, uint64_t now)
 		split_packet(lane, lane->in[i], &lane->from[i], now);
 	process_batch(lane, now);
 	adapt_rx_budget(lane, count);
-	lane_received(lane, count);
+	lane_end_receive(lane, count);
 	now = lane_lock(lane, now);
 	/*
 	 * Read the error queue: its entries make receiving fail, or wake us

@@ -59,7 +59,7 @@ static bool mac_expired(
     const struct mactable *, const struct mac_entry *, uint64_t);
 static void mac_mirror(const struct mactable *, struct mac_entry *);
 static void mac_remove(struct mactable *, struct mac_entry *);
-static void mac_evict(struct mactable *);
+static void mac_make_room(struct mactable *);
 static void mac_insert(struct mactable *, const uint8_t *, uint64_t, uint64_t);
 static void mac_refresh(struct mactable *, struct mac_entry *, uint64_t);
 static int peer_compare(const void *, const void *);
@@ -210,7 +210,7 @@ mac_remove(struct mactable *table, struct mac_entry *entry)
  * used.
  */
 static void
-mac_evict(struct mactable *table)
+mac_make_room(struct mactable *table)
 {
 	struct mac_entry *entry;
 	uint64_t used;
@@ -230,7 +230,7 @@ mac_insert(
 {
 	struct mac_entry *entry;
 
-	mac_evict(table);
+	mac_make_room(table);
 	entry = TAILQ_FIRST(&table->free);
 	if (entry == NULL)
 		return;

@@ -1,4 +1,11 @@
-/* Creates the overlay, ends batches and runs timers; see overlay.h. */
+/*
+ * Creates the overlay, ends batches and runs timers; see overlay.h.
+ *
+ * Whatever gives a connection packets to send, or changes its timers, marks it
+ * as dirty. overlay_end_batch() flushes and ticks each dirty connection, and
+ * stores its next timer in conn->due. overlay->due is the earliest of these
+ * times; then overlay_tick() marks the connections that are due as dirty.
+ */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <stdlib.h>
@@ -187,6 +194,7 @@ overlay_tick(struct overlay *overlay, uint64_t now)
 	}
 	next = bench_tick(overlay->bench, now);
 	overlay_end_batch(overlay, now);
+	/* A lane that sets an earlier timer than this must wake our thread. */
 	overlay->promised = overlay->due;
 	if (lane_has_work(overlay->lane))
 		return now;

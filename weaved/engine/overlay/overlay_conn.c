@@ -1,4 +1,14 @@
-/* Creates, finds and ends the overlay's connections to neighbours. */
+/*
+ * Creates, finds and ends the overlay's connections to neighbours. Each has a
+ * sleeve, and passes these stages:
+ *
+ *   overlay_prepare()  makes it; overlay_conn_find() finds it by its id
+ *   overlay_confirm()  starts it; overlay_conn_of_peer() finds it, too
+ *   overlay_stop()     frees it
+ *
+ * The other overlay_*() functions pass the mesh's requests to the sleeve, and
+ * ignore unknown ids. The on_*() functions are the sleeve's callbacks.
+ */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <stdio.h>
@@ -446,9 +456,9 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 	struct overlay_conn *conn = arg;
 
 	conn->overlay->lane->frames_in++;
-	if (conn->overlay->conf.ranged && !ranged_accepts(conn, frame, now))
+	if (conn->overlay->conf.ranged && !ranged_admit(conn, frame, now))
 		overlay_drop(conn->overlay, DROP_NOT_ITS_OWN);
-	else if (fallback_accepts(conn, frame, now))
+	else if (fallback_admit(conn, frame, now))
 		forward_remote(&conn->overlay->forward, conn->peer, frame, now);
 	else
 		overlay_drop(conn->overlay, DROP_UNKNOWN_PEER);

@@ -14,6 +14,12 @@
  * sleeve_set_fallback(), where an MTU of 0 means plain UDP. Otherwise that
  * sleeve gives its encrypted packets to fallback_send(). They arrive in
  * fallback_receive_frame() by a relay, or in fallback_receive_message() by TCP.
+ *
+ * While frames flow, compare_paths() decides on a detour once a second:
+ *
+ *   UDP is clean     No relay is measured.
+ *   UDP is lossy     Pings test conn->relay. If it fails, they test the next.
+ *   relay is better  conn->detour is set, until UDP recovers or frames stop.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -100,6 +106,7 @@ sealed_mtu(const struct overlay_conn *conn, const struct overlay_conn *hop)
 	return (first < last ? first : last) - SEAL_COST;
 }
 
+/* Returns true if we can send this peer sealed frames. conn may be NULL. */
 static bool
 may_seal(const struct overlay_conn *conn)
 {
@@ -308,6 +315,7 @@ send_sealed(struct overlay_conn *conn, struct overlay_conn *hop,
 	overlay_conn_mark_dirty(hop);
 }
 
+/* Sends each of the packet's datagrams by TCP, or sealed through a relay. */
 void
 fallback_send(void *arg, struct packet *packet, uint64_t now)
 {
@@ -343,6 +351,10 @@ receive_datagram(
 		overlay_drop(conn->overlay, DROP_UNKNOWN_NAME);
 }
 
+/*
+ * Unseals an outer frame that "neighbour" has relayed. Meanwhile,
+ * overlay->unsealing and overlay->came_by show the callbacks how it has come.
+ */
 void
 fallback_receive_frame(
     void *arg, uint64_t neighbour, const struct frame *frame, uint64_t now)
@@ -382,7 +394,7 @@ fallback_receive_message(
 }
 
 bool
-fallback_accepts(
+fallback_admit(
     struct overlay_conn *conn, const struct frame *frame, uint64_t now)
 {
 	if (!conn->shortcut && !conn->overlay->unsealing)
@@ -394,6 +406,7 @@ fallback_accepts(
 	    frame->last == conn->overlay->conf.name;
 }
 
+/* Keeps the connection while UDP is down, and returns to UDP when it works. */
 void
 fallback_tick(struct overlay_conn *conn, uint64_t now)
 {

@@ -16,6 +16,11 @@
  *   fast_ready  the parent has set up ESP, or none is needed; heartbeats begin
  *   fast_works  heartbeats pass in both directions
  *   fast_id     the kernel forwards frames to the peer; see update_hop()
+ *
+ * When heartbeats stop, two more flags apply:
+ *
+ *   fast_kept   only the peer's daemon is silent, so the kernel forwards on
+ *   fast_failed the failure is logged; cleared when heartbeats pass again
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -53,8 +58,8 @@ static void update_table(struct overlay *, uint64_t);
 static void update_hop(struct overlay_conn *, uint64_t);
 static void send_heartbeat(struct overlay_conn *, uint64_t);
 static void explain_failure(const struct overlay_conn *, struct reason *);
-static void log_state(struct overlay_conn *, uint64_t);
-static void renew_keys(struct overlay_conn *, uint64_t);
+static void track_failure(struct overlay_conn *, uint64_t);
+static void request_keys_on_failure(struct overlay_conn *, uint64_t);
 static struct overlay_conn *conn_at(struct overlay *, uint32_t, uint64_t);
 static void recv_heartbeat(
     struct overlay_conn *, const struct packet *, uint32_t, uint64_t);
@@ -420,11 +425,11 @@ overlay_fast_problem(
 }
 
 /*
- * Logs the reason once when the fast path to a neighbour begins to fail, and
- * logs a message when it works again.
+ * Updates conn->fast_failed. Logs the reason once when the fast path to a
+ * neighbour begins to fail, and logs a message when it works again.
  */
 static void
-log_state(struct overlay_conn *conn, uint64_t now)
+track_failure(struct overlay_conn *conn, uint64_t now)
 {
 	char text[CAUSE_TEXT_MAX], peer[PEERNAME_STRLEN];
 	struct reason why;
@@ -450,7 +455,7 @@ log_state(struct overlay_conn *conn, uint64_t now)
  * renew keys.
  */
 static void
-renew_keys(struct overlay_conn *conn, uint64_t now)
+request_keys_on_failure(struct overlay_conn *conn, uint64_t now)
 {
 	uint64_t received = sleeve_stats(conn->sleeve)->packets_received;
 
@@ -475,8 +480,8 @@ overlay_fast_tick(struct overlay_conn *conn, uint64_t now)
 	if (fastdp_works(&conn->fastdp, now) != conn->fast_works ||
 	    conn->fast_kept)
 		update_hop(conn, now);
-	log_state(conn, now);
-	renew_keys(conn, now);
+	track_failure(conn, now);
+	request_keys_on_failure(conn, now);
 	return due;
 }
 
@@ -631,5 +636,5 @@ lane_miss_readable(struct lane *lane, uint64_t now)
 		recv_miss(overlay, lane->in[i], now);
 	overlay_end_batch(overlay, now);
 	lane_unlock(lane, now);
-	lane_received(lane, count);
+	lane_end_receive(lane, count);
 }

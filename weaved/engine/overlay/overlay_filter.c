@@ -13,7 +13,7 @@ static struct endpoint endpoint_at(const uint8_t *, bool, const uint8_t *);
 static bool read_endpoints(
     const struct frame *, uint8_t *, struct endpoint *, struct endpoint *);
 static bool has_mesh_ports(const struct overlay *, bool, uint16_t, uint16_t);
-static bool refuse(struct overlay *, const struct frame *, uint64_t);
+static bool answer_too_big(struct overlay *, const struct frame *, uint64_t);
 static void write_fragments(
     struct overlay *, struct frame, uint8_t *, uint8_t *);
 
@@ -116,7 +116,7 @@ overlay_catch_loop(
  * address.
  */
 static bool
-refuse(struct overlay *overlay, const struct frame *frame, uint64_t now)
+answer_too_big(struct overlay *overlay, const struct frame *frame, uint64_t now)
 {
 	uint8_t out[IPV6_TOO_BIG_MAX];
 	uint32_t mtu = overlay->conf.mtu;
@@ -141,6 +141,10 @@ refuse(struct overlay *overlay, const struct frame *frame, uint64_t now)
 	return !group;
 }
 
+/*
+ * Writes the frame to the TAP in fragments. "copy" is a scratch buffer for the
+ * frame, and "out" one for each fragment.
+ */
 static void
 write_fragments(
     struct overlay *overlay, struct frame frame, uint8_t *copy, uint8_t *out)
@@ -173,7 +177,7 @@ overlay_handle_oversize(
 {
 	struct packet *copy, *out;
 
-	if (refuse(overlay, frame, now)) {
+	if (answer_too_big(overlay, frame, now)) {
 		overlay_drop(overlay, DROP_TOO_BIG_ANSWERED);
 		return true;
 	}

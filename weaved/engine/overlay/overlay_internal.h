@@ -311,7 +311,7 @@ void lane_inject_deferred(struct lane *lane);
  * Writes the frames of the first "count" packets in lane->in to the TAP, and
  * makes these packets ready to receive again.
  */
-void lane_received(struct lane *lane, size_t count);
+void lane_end_receive(struct lane *lane, size_t count);
 /* See coalesce_conf.write. */
 void lane_write(void *lane, const struct iovec *iov, int count, size_t frames);
 
@@ -370,7 +370,7 @@ bool overlay_handle_oversize(
 /* Looks the host up in the table, by its name and its key. */
 void ranged_bind(const struct overlay *overlay, struct range_holder *host);
 /* Returns true if this peer may give us the frame. */
-bool ranged_accepts(
+bool ranged_admit(
     struct overlay_conn *conn, const struct frame *frame, uint64_t now);
 /* See forward.choose. */
 void ranged_send(void *overlay, struct frame *frame, uint64_t now);
@@ -394,7 +394,7 @@ void fallback_receive_message(
  * Returns false if a frame came by a shortcut or in an outer frame, but is not
  * from that peer to this host.
  */
-bool fallback_accepts(
+bool fallback_admit(
     struct overlay_conn *conn, const struct frame *frame, uint64_t now);
 /* Call this before sleeve_tick(). */
 void fallback_tick(struct overlay_conn *conn, uint64_t now);

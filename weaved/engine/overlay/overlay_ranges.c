@@ -6,7 +6,7 @@
  *
  * read_ends() finds a frame's source and destination IP address, its "ends",
  * and the kind of its receiver. ranged_send() uses them for frames from the
- * TAP, and ranged_accepts() for frames from peers. Both require that the
+ * TAP, and ranged_admit() for frames from peers. Both require that the
  * sending host owns the source address. A host (struct range_holder) owns a
  * range if the table gives the range to its peer ID and its host key.
  */
@@ -193,8 +193,7 @@ overlay_set_ranges(struct overlay *overlay, const struct ranges *table)
  * range.
  */
 bool
-ranged_accepts(
-    struct overlay_conn *conn, const struct frame *frame, uint64_t now)
+ranged_admit(struct overlay_conn *conn, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = conn->overlay;
 	struct ends ends = {0};

@@ -1,6 +1,10 @@
 /*
  * Encodes and decodes control messages for a connection's overlays; see
  * switch.h.
+ *
+ * With sw->compat, the outer tag is the message's tag, and the payload is its
+ * body. Otherwise the outer tag is SWITCH_TAG, and the payload is the overlay's
+ * number (one byte), the message's tag (one byte), and the body.
  */
 #include "weaved/engine/overlay/switch.h"
 
@@ -36,9 +40,14 @@ switch_init(struct overlay_switch *sw, const char *ours, const char *theirs)
 	memset(sw, 0, sizeof(*sw));
 	sw->compat = theirs == NULL;
 	for (int kind = 0; kind < OVERLAY_KINDS; kind++) {
-		if (theirs == NULL ? kind == OVERLAY_SLEEVE
-				   : list_has(ours, kind_names[kind]) &&
-			    list_has(theirs, kind_names[kind]))
+		const char *name = kind_names[kind];
+		bool common;
+
+		if (theirs == NULL)
+			common = kind == OVERLAY_SLEEVE;
+		else
+			common = list_has(ours, name) && list_has(theirs, name);
+		if (common)
 			sw->kinds[sw->count++] = (enum overlay_kind)kind;
 	}
 	return switch_has(sw, OVERLAY_SLEEVE);

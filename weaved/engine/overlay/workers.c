@@ -1,6 +1,10 @@
 /*
  * The threads that run the lanes, and how each waits for packets; see
  * workers.h.
+ *
+ * Each worker repeats: wait, then serve_and_poll(). Worker 0 is the engine's
+ * thread, whose event loop waits and calls workers_run_batch(). The others loop
+ * in worker_main(). "self" is the worker of the calling thread.
  */
 #include "weaved/engine/overlay/workers.h"
 
@@ -124,7 +128,7 @@ serve_and_poll(struct epoll_event *ready, int n)
 
 	while (may_poll && !self->in_loop && now < until &&
 	    !lane_has_work(self->lane) &&
-	    busy_poll_wanted(&self->busy_poll, now)) {
+	    busy_poll_begin(&self->busy_poll, now)) {
 		sched_yield();
 		n = epoll_wait(self->inner, ready, READY_MAX, 0);
 		before = now;
@@ -235,6 +239,7 @@ workers_watch_miss(int fd)
 	return watch(workers[0].inner, EPOLL_CTL_ADD, fd, EPOLLIN);
 }
 
+/* Updates the events for which "inner" watches the socket LANE_DF. */
 static void
 watch_socket(void)
 {
@@ -281,6 +286,10 @@ workers_catch_up(void)
 	workers_run_batch(self->lane->sockets[LANE_DF].fd);
 }
 
+/*
+ * Sockets that are always in "inner" only change their events. Any other socket
+ * is in "inner" only while packets wait for it.
+ */
 void
 workers_watch_write(struct mesh *mesh, int fd, bool on)
 {

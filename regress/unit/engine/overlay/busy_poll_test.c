@@ -25,7 +25,7 @@ run(struct lane *lane, unsigned seconds, uint64_t gap, size_t bytes)
 		const uint64_t arrival = lane->now + gap;
 
 		while (lane->now < arrival &&
-		    busy_poll_wanted(&lane->busy_poll, lane->now)) {
+		    busy_poll_begin(&lane->busy_poll, lane->now)) {
 			busy_poll_polled(&lane->busy_poll, lane->now,
 			    lane->now + lane->poll);
 			lane->now += lane->poll;

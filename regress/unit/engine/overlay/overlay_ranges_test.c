@@ -410,7 +410,7 @@ accepts(int first, int last)
 	struct frame got = {frame, LEN, NAME(first), NAME(last)};
 
 	frame_decode(&got);
-	return ranged_accepts(
+	return ranged_admit(
 	    overlay_conn_find(world.nodes[1].overlay, 2), &got, world.now);
 }
 
