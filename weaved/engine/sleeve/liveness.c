@@ -1,6 +1,18 @@
 /*
  * Detects a failed UDP path by tests that the peer answers over TCP; see
  * liveness.h.
+ *
+ * liveness_tick() asks for tests, and counts them in "large" and "small" until
+ * liveness_answered() resets these counts. An unanswered large test is repeated
+ * together with a small one. The results:
+ *
+ *   only large tests fail        work.hole: search for a smaller MTU
+ *   small tests fail, too        "lost" and CAUSE_UDP_SENT, until RECOVER_TESTS
+ *                                answers have come
+ *   no packet of the peer comes  CAUSE_UDP_RECEIVED
+ *
+ * While the peer is silent on TCP as well ("mute"), the cause is CAUSE_SILENT.
+ * "due" is UINT64_MAX while no test is open or planned.
  */
 #include "weaved/engine/sleeve/liveness.h"
 
@@ -45,6 +57,7 @@ liveness_start(struct liveness *liveness, uint64_t now)
 	liveness->due = UINT64_MAX;
 }
 
+/* Plans a test if the peer is silent, or after IDLE_HEARTBEATS heartbeats. */
 void
 liveness_heartbeat(struct liveness *liveness, uint64_t received, uint64_t now)
 {
@@ -54,7 +67,7 @@ liveness_heartbeat(struct liveness *liveness, uint64_t received, uint64_t now)
 	liveness->received = received;
 	if (liveness->due == UINT64_MAX &&
 	    (liveness->silent_heartbeats > 0 ||
-		liveness->heartbeats++ % IDLE_HEARTBEATS == 0))
+		liveness->idle_heartbeats++ % IDLE_HEARTBEATS == 0))
 		liveness->due = now;
 }
 

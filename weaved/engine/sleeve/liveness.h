@@ -34,7 +34,7 @@ struct liveness {
 	 */
 	enum cause cause;
 	bool lost; /* our packets count as lost */
-	bool mute; /* see liveness_small_sent() */
+	bool mute; /* the peer is silent on TCP; cleared by any answer there */
 	/*
 	 * value of "reached" in the last call of liveness_small_sent(), or 0
 	 * if it is too old
@@ -53,7 +53,8 @@ struct liveness {
 	uint64_t due; /* time of the next test, ms */
 	/* heartbeats that we sent since the last packet arrived */
 	unsigned silent_heartbeats;
-	unsigned heartbeats; /* number of heartbeats that we have sent */
+	/* heartbeats sent while the peer was not silent, and no test planned */
+	unsigned idle_heartbeats;
 	/* number of packets received up to our last heartbeat */
 	uint64_t received;
 	/*
@@ -104,7 +105,7 @@ void liveness_answered(struct liveness *liveness, bool large, uint64_t now);
 void liveness_small_sent(
     struct liveness *liveness, bool mute, uint64_t reached);
 /*
- * Sends a large and a small test now. If the peer runs weaved, the small test
+ * Plans a large and a small test now. If the peer runs weaved, the small test
  * makes it test the path in the other direction, too.
  */
 void liveness_probe_now(

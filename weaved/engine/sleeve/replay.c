@@ -1,4 +1,9 @@
-/* The replay window: two bitmaps of sequence numbers; see replay.h. */
+/*
+ * The replay window; see replay.h. Sequence numbers are divided into blocks of
+ * HALF numbers, and replay->window is the newest block with a packet. The
+ * bitmap "current" has a bit for each number of that block, and "previous" for
+ * the block before it. Older numbers are refused.
+ */
 #include "weaved/engine/sleeve/replay.h"
 
 #include <sys/mman.h>
@@ -45,6 +50,7 @@ bits_free(uint64_t *bits)
 		munmap(bits, HALF_BYTES);
 }
 
+/* Sets the number's bit. Returns false if it was set already. */
 static bool
 bits_mark(uint64_t *bits, uint64_t seq)
 {

@@ -576,7 +576,7 @@ sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 }
 
 void
-sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now)
+sleeve_mtu_search_ended(struct sleeve *sleeve, uint64_t now)
 {
 	char peer[PEERNAME_STRLEN];
 	uint32_t suppressed;
@@ -600,11 +600,11 @@ sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now)
 static void
 sleeve_test_answered(struct sleeve *sleeve, uint32_t mtu, uint64_t now)
 {
-	if (sleeve_port_answered(sleeve, mtu) || sleeve->conf.pings)
+	if (sleeve_port_recv_answer(sleeve, mtu) || sleeve->conf.pings)
 		return;
 	liveness_answered(&sleeve->liveness, mtu >= sleeve->pmtu.mtu, now);
 	if (pmtu_acknowledged(&sleeve->pmtu, mtu, now))
-		sleeve_mtu_changed(sleeve, now);
+		sleeve_mtu_search_ended(sleeve, now);
 }
 
 void
@@ -621,7 +621,7 @@ sleeve_tick_pmtu(struct sleeve *sleeve, uint64_t now)
 	uint32_t mtu = pmtu_tick(&sleeve->pmtu, now, &ended);
 
 	if (ended)
-		sleeve_mtu_changed(sleeve, now);
+		sleeve_mtu_search_ended(sleeve, now);
 	if (mtu != 0)
 		sleeve_send_special(
 		    sleeve, PATH_DF, NULL, mtu + FRAME_ETHERNET, now);

@@ -1,6 +1,13 @@
 /*
  * The keys, sequence numbers and replay windows of a connection's epochs; see
  * sleeve_cipher.h.
+ *
+ * Version 2 has only epoch 0. In version 3, keys change in these steps:
+ *
+ * 1. sleeve_cipher_expect() adds the epoch "newest"; we receive under both.
+ * 2. sleeve_cipher_switch() makes it the epoch "sending", and clears "held".
+ *    The peer's first packet of the new epoch causes this, too.
+ * 3. sleeve_cipher_tick() wipes the old epoch when it expires.
  */
 #include <sys/endian.h>
 

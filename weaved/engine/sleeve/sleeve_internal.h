@@ -140,7 +140,7 @@ void sleeve_send_heartbeat(
 void sleeve_heartbeat(struct sleeve *sleeve, uint64_t now);
 void sleeve_set_established(struct sleeve *sleeve, uint64_t now);
 void sleeve_probe(struct sleeve *sleeve, uint64_t now);
-void sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now);
+void sleeve_mtu_search_ended(struct sleeve *sleeve, uint64_t now);
 /* Sets sleeve->suspicion, and reports a change. */
 void sleeve_suspect(struct sleeve *sleeve, enum cause cause, uint64_t now);
 /* Forgets all that tests have shown about the path, except its MTU. */
@@ -201,7 +201,7 @@ void sleeve_test_ports(struct sleeve *sleeve, uint64_t now);
  */
 void sleeve_test_used_ports(struct sleeve *sleeve, bool large, uint64_t now);
 /* Takes the answer to any test. Returns true if it was a port's test. */
-bool sleeve_port_answered(struct sleeve *sleeve, uint32_t mtu);
+bool sleeve_port_recv_answer(struct sleeve *sleeve, uint32_t mtu);
 void sleeve_forget_ports(struct sleeve *sleeve);
 
 #endif

@@ -1,4 +1,10 @@
-/* Builds, encrypts, decrypts and parses datagrams; see sleeve_packet.h. */
+/*
+ * Builds, encrypts, decrypts and parses datagrams; see sleeve_packet.h.
+ *
+ * Index packet->count stands for the datagram that is being filled. After
+ * sleeve_packet_defer(), only the first head[] bytes of its text are in the
+ * packet, and rest[] points to the others. Encryption reads them from there.
+ */
 #include "weaved/engine/sleeve/sleeve_packet.h"
 
 #include <sys/endian.h>
@@ -37,6 +43,7 @@ sleeve_packet_add(
 
 	if (len > UINT16_MAX)
 		return NULL;
+	/* Only the last frame can be deferred, so copy the previous one in. */
 	if (packet->rest[packet->count] != NULL) {
 		struct cipher_packet text = packet_text(packet);
 
@@ -149,6 +156,7 @@ sleeve_datagrams_open(const struct cipher_key *key,
 		    .len = datagram->len};
 	}
 	cipher_open_batch(key, batch, n);
+	/* The batch has only the datagrams that were long enough. */
 	n = 0;
 	for (size_t i = 0; i < count; i++) {
 		if (datagrams[i].ok)

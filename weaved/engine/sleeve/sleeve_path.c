@@ -1,6 +1,13 @@
 /*
  * The pair of addresses between which a connection's packets go: how heartbeats
  * move it, and what the mesh needs to search for another (docs/protocol.md 14).
+ *
+ * The pair is conf.local and conf.remote. It changes in three ways:
+ *
+ *   sleeve_follow()       a heartbeat has come from another address
+ *   sleeve_use_path()     the mesh has chosen a pair that has passed the checks
+ *                         of sleeve_punch(); this sets conf.chosen
+ *   sleeve_forget_path()  the mesh gives the pair up
  */
 #include "weaved/engine/sleeve/sleeve_internal.h"
 
@@ -109,6 +116,7 @@ sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
 	sleeve_set_path(sleeve, local, remote, now);
 	sleeve_reset_mtu(sleeve, remote.addr);
 	sleeve->conf.chosen = sleeve->has_rx = true;
+	/* Clear this, so that sleeve_set_established() restarts the tests. */
 	sleeve->established = false;
 	sleeve_keep(sleeve, now);
 	sleeve_heartbeat(sleeve, now);

@@ -290,7 +290,7 @@ recv_answer(
 	case FOR_MTU:
 		pings->retries = pings->tiny = 0;
 		if (pmtu_acknowledged(&sleeve->pmtu, number, now))
-			sleeve_mtu_changed(sleeve, now);
+			sleeve_mtu_search_ended(sleeve, now);
 		break;
 	case FOR_CONTROL_PROBE:
 		pmtu_control_probe_arrived(&sleeve->pmtu, number, now);
@@ -590,7 +590,7 @@ tick_mtu(struct sleeve *sleeve, uint64_t now)
 	if (try.control_probe != 0)
 		pings->retries++;
 	if (try.ended)
-		sleeve_mtu_changed(sleeve, now);
+		sleeve_mtu_search_ended(sleeve, now);
 	if (try.mtu != 0)
 		send_ping(sleeve, false, FOR_MTU, try.mtu,
 		    try.mtu + FRAME_ETHERNET, now);

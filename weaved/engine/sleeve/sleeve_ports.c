@@ -8,6 +8,11 @@
  * name the lane. So the frame is short, and empty frames, which every peer
  * ignores, fill the packet. Each lane has SLEEVE_FRAME_HEADER lengths, so that
  * the packet can have any size.
+ *
+ * Tests go in rounds. Each test takes one from the lane's "port_rounds", and an
+ * answer refills it to PORT_ROUNDS. A lane uses its own port while this count
+ * is above 0. Each round also sets "mesh_port_silent", which the answer to a
+ * test from the mesh's port clears.
  */
 #include <string.h>
 
@@ -36,14 +41,16 @@ test_port(struct sleeve *sleeve, unsigned lane, bool large, uint64_t now)
 	uint32_t mtu = sleeve->pmtu.mtu == PMTU_UNLIMITED
 	    ? *sleeve->conf.pod_mtu
 	    : sleeve->pmtu.mtu;
-	uint32_t len = PORT_TEST + (mtu - PORT_TEST) % SLEEVE_FRAME_HEADER +
-	    (lane - 1) * SLEEVE_FRAME_HEADER;
+	uint32_t shortest = PORT_TEST + (lane - 1) * SLEEVE_FRAME_HEADER;
+	/* Choose the lane's length that empty frames can pad to the MTU. */
+	uint32_t len = shortest + (mtu - PORT_TEST) % SLEEVE_FRAME_HEADER;
+	uint32_t empty_frames = large ? (mtu - len) / SLEEVE_FRAME_HEADER : 0;
 
 	if (sleeve->port_rounds[lane] > 0)
 		sleeve->port_rounds[lane]--;
 	if (!sleeve->mesh_port_silent && mtu >= PORT_MTU_MIN)
-		sleeve_send_special_from(sleeve, lane, len + FRAME_ETHERNET,
-		    large ? (mtu - len) / SLEEVE_FRAME_HEADER : 0, now);
+		sleeve_send_special_from(
+		    sleeve, lane, len + FRAME_ETHERNET, empty_frames, now);
 }
 
 void
@@ -59,18 +66,19 @@ sleeve_test_ports(struct sleeve *sleeve, uint64_t now)
 void
 sleeve_test_used_ports(struct sleeve *sleeve, bool large, uint64_t now)
 {
-	for (unsigned lane = 1; lane <= sleeve->conf.ports; lane++)
-		if ((sleeve->ports_used >> lane & 1) != 0 &&
-		    (large || sleeve->port_rounds[lane] > 0))
-			test_port(sleeve, lane,
-			    large || sleeve->port_rounds[lane] < PORT_ROUNDS,
-			    now);
+	for (unsigned lane = 1; lane <= sleeve->conf.ports; lane++) {
+		bool used = (sleeve->ports_used >> lane & 1) != 0;
+		bool last_unanswered = sleeve->port_rounds[lane] < PORT_ROUNDS;
+
+		if (used && (large || sleeve_port_works(sleeve, lane)))
+			test_port(sleeve, lane, large || last_unanswered, now);
+	}
 	sleeve->ports_used = 0;
 	sleeve->mesh_port_silent = true;
 }
 
 bool
-sleeve_port_answered(struct sleeve *sleeve, uint32_t mtu)
+sleeve_port_recv_answer(struct sleeve *sleeve, uint32_t mtu)
 {
 	uint32_t lane = 1 + (mtu - PORT_TEST) / SLEEVE_FRAME_HEADER;
 

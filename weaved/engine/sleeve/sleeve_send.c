@@ -63,7 +63,7 @@ static void sleeve_send_singly(
     struct sleeve *, const struct frame *, size_t, uint64_t);
 static void sleeve_send_without_df(
     struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_refuse_too_big(
+static void sleeve_handle_large_df(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_large_other(
     struct sleeve *, const struct frame *, uint64_t);
@@ -504,7 +504,7 @@ sleeve_send_without_df(
  * ICMP may answer it, the answer tells its sender which size fits.
  */
 static void
-sleeve_refuse_too_big(
+sleeve_handle_large_df(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
 	uint8_t out[FRAME_TOO_BIG_MAX];
@@ -717,7 +717,7 @@ sleeve_send_ipv4(struct sleeve *sleeve, const struct frame *frame, bool too_big,
 	else if (!too_big)
 		sleeve_put_frame(sleeve, PATH_DF, frame, now);
 	else if (frame->df)
-		sleeve_refuse_too_big(sleeve, frame, now);
+		sleeve_handle_large_df(sleeve, frame, now);
 	else
 		sleeve_send_fragments(sleeve, frame, now);
 }
@@ -728,7 +728,7 @@ sleeve_send_ipv4(struct sleeve *sleeve, const struct frame *frame, bool too_big,
  *
  *   super-frame      see sleeve_send_segments()
  *   not IPv4         PATH_NODF; sleeve_send_large_other() above sleeve_mtu()
- *   IPv4 with DF     PATH_DF; sleeve_refuse_too_big() if it is too big
+ *   IPv4 with DF     PATH_DF; sleeve_handle_large_df() if it is too big
  *   IPv4 without DF  PATH_NODF if sleeve_kernel_may_fragment(); otherwise
  *                    PATH_DF, in fragments that we cut if it is too big
  *
