@@ -1,3 +1,9 @@
+/*
+ * Encodes this host's announcement of multicast groups, and stores the latest
+ * announcement of each peer; see listeners.h. A higher serial number replaces a
+ * lower one. Groups are listed only in the state CTL_SNOOPING_ON; in any other
+ * state, the peer gets all multicast.
+ */
 #include "weaved/engine/multicast/listeners.h"
 
 #include <sys/endian.h>
@@ -7,7 +13,7 @@
 
 #include "common/array.h"
 
-#define KNOWS_ROUTER 1 /* a flag */
+#define KNOWS_ROUTER 1 /* flag: the sender knows of a multicast router */
 
 /* Begins an announcement. The groups follow, in ascending order. */
 struct header {

@@ -31,7 +31,7 @@ size_t listeners_encode(uint8_t out[LISTENERS_MESSAGE_MAX],
     const struct snoop *snoop, uint64_t uid, uint64_t serial, uint64_t now);
 /*
  * Takes an announcement of the peer, whose process has this UID, or 0 if it is
- * unknown. Returns the peer's new entry, or NULL if it has none.
+ * unknown. Returns the peer's new entry, or NULL if nothing was stored.
  */
 const struct listener *listeners_receive(struct listeners *listeners,
     uint64_t peer, uint64_t uid, const uint8_t *data, size_t len, uint64_t now);
@@ -41,6 +41,7 @@ void listeners_sweep(
 /* Returns NULL if the peer has no valid announcement. */
 const struct listener *listeners_find(
     const struct listeners *listeners, uint64_t peer);
+/* Returns true if the peer listens to the group, or gets all multicast. */
 bool listeners_want(
     const struct listeners *listeners, uint64_t peer, struct ipaddr group);
 
