@@ -35,7 +35,7 @@ struct node {
 	 * never queue it twice: two equal entries in a message crash Weave Net
 	 */
 	bool queued;
-	bool pod;
+	bool pod; /* own entry of a pod, which is deleted with its port */
 	bool primary; /* only for own entries; see marks_primary() */
 	bool missed; /* its port or its host was missing in the last check */
 };
@@ -518,6 +518,7 @@ merge_own(struct merge *merge, const struct name_entry *theirs)
 	struct node *node = find(names, theirs);
 
 	if (node == NULL) {
+		/* We no longer have this name, so announce its deletion. */
 		if (theirs->tombstone == 0 &&
 		    names->nown < 2 * (size_t)NAMES_OWN_MAX &&
 		    (node = insert(names, theirs)) != NULL)
@@ -590,6 +591,7 @@ names_receive(struct names *names, const uint8_t *data, size_t len,
 	struct merge merge = {.names = names, .wall = wall};
 	int64_t timestamp;
 
+	/* The first pass only validates, so a bad message changes nothing. */
 	if (!entries_decode(data, len, &timestamp, NULL, NULL))
 		return NAMES_MALFORMED;
 	if (timestamp < wall - NAMES_CLOCK_S ||
