@@ -8,6 +8,11 @@
  * The addresses are only lent, and a pod may get one at any time. So we never
  * answer ARP. The host learns our MAC address from each round's own request,
  * which is a unicast.
+ *
+ * A round has three steps. handle_round() sends the probes and marks them all
+ * in result.lost. take_packet() clears a probe's bit when its answer arrives;
+ * the answer's destination port identifies the probe. After HEALTH_ROUND_MS,
+ * end_round() sends the result to netcfg.
  */
 #include <sys/param.h>
 #include <sys/uio.h>
@@ -34,7 +39,7 @@ static struct {
 	struct pipe *netcfg;
 	struct event *tap; /* NULL until the parent has sent the device */
 	struct event *deadline; /* pending during a round */
-	uint64_t name; /* the peer ID, which is the gateway's MAC address */
+	uint64_t peer_id; /* is also the gateway's MAC address */
 	/* Probe N of this round has the port own.port + N. */
 	struct health_end own;
 	struct imsg_health_result result;
@@ -73,6 +78,11 @@ send_packet(const struct health_packet *packet)
 		    &(struct iovec){frame, health_encode(packet, frame)}, 1);
 }
 
+/*
+ * Returns the packet of a probe. Each entry of the table has the protocol, the
+ * kind, the source, the destination and, for TCP, the sequence number. The
+ * first lent address is ours, and the engine answers at the second one.
+ */
 static struct health_packet
 make_probe(enum health_probe probe, const struct imsg_health_round *round)
 {
@@ -81,9 +91,9 @@ make_probe(enum health_probe probe, const struct imsg_health_round *round)
 	const struct health_end own = {health.own.mac, health.own.addr,
 	    (uint16_t)(health.own.port + probe)};
 	const struct health_end engine = {
-	    ctl_daemon_mac(health.name), engine_addr, CTL_PING_PORT};
+	    ctl_daemon_mac(health.peer_id), engine_addr, CTL_PING_PORT};
 	const struct health_end host = {
-	    health.name, round->gateway, DISCARD_PORT};
+	    health.peer_id, round->gateway, DISCARD_PORT};
 	const struct health_packet probes[HEALTH_PROBES] = {
 	    [PROBE_TCP] = {IPPROTO_TCP, TH_SYN, own, engine, own.port},
 	    [PROBE_TCP6] = {IPPROTO_TCP, TH_SYN, own, engine, own.port,
@@ -153,6 +163,11 @@ is_awaited_answer(const struct health_packet *got, unsigned probe)
 	return true;
 }
 
+/*
+ * Marks the probe that this packet answers as passed. PROBE_SOURCE comes back
+ * to our own MAC address; if its source address has been rewritten on the way,
+ * the probe stays lost, and the result has the new address.
+ */
 static void
 take_packet(const struct health_packet *got)
 {
@@ -160,7 +175,7 @@ take_packet(const struct health_packet *got)
 	    ? PROBE_ARP
 	    : (uint16_t)(got->to.port - health.own.port);
 	struct health_packet reset = {IPPROTO_TCP, TH_RST, health.own,
-	    {health.name, got->from.addr, got->from.port}, got->seq};
+	    {health.peer_id, got->from.addr, got->from.port}, got->seq};
 
 	if (!is_awaited_answer(got, probe))
 		return;
@@ -236,7 +251,7 @@ handle_pipe(void *arg, struct imsg *imsg)
 static void
 configure(const struct imsg_conf *conf)
 {
-	health.name = conf->name;
+	health.peer_id = conf->name;
 }
 
 void

@@ -1,3 +1,8 @@
+/*
+ * Encodes and decodes the frames of the health check: ARP, and ICMP, TCP or UDP
+ * over IPv4, and TCP over IPv6. Each get_ function reads one header into the
+ * packet, and returns false if that header is cut or is not supported.
+ */
 #include <sys/endian.h>
 
 #include <net/ethernet.h>
