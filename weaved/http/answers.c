@@ -1,3 +1,16 @@
+/*
+ * The life of a request for a page (a "view"):
+ *
+ *  1. answers_query() replies from the cache, or queues a struct waiter.
+ *  2. answers_ask_next() asks for the view's rows when the pipe is idle, and
+ *     sets state.asked.
+ *  3. control_row() collects the rows in state.report.
+ *  4. control_done() prints the page, or an error.
+ *  5. answers_complete() caches that text, sends it to the view's waiters,
+ *     clears state.asked, and goes on at step 2.
+ *
+ * answers_tick() fails the waiters that reach their deadline before step 5.
+ */
 #include <sys/queue.h>
 
 #include <event2/event.h>

@@ -2,6 +2,14 @@
  * The http process serves metrics, status and health probes to programs that
  * cannot use the control socket. It is given listening sockets, and a pipe to
  * the control process, on which it can only ask for status. It changes nothing.
+ *
+ * Each connection serves one request, and holds one slot of its endpoint:
+ *
+ *  1. http_accepted() takes the slot, and starts the request's time limits.
+ *  2. http_request() starts the reply's time limits, and replies or passes the
+ *     request to answers.c.
+ *  3. http_sweep() shuts the socket down at the deadline, or earlier if the
+ *     endpoint is full. It frees the slot when libevent has closed the socket.
  */
 #include <sys/socket.h>
 
@@ -52,7 +60,7 @@
 struct connection {
 	struct bufferevent *bev; /* NULL if the entry is free */
 	uint64_t deadline;
-	/* time from which the connection may be evicted */
+	/* when eviction becomes possible; UINT64_MAX after an eviction */
 	uint64_t evictable_at;
 };
 

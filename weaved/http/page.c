@@ -1,3 +1,12 @@
+/*
+ * Prints the status page; page_print(), at the end, has its outline. The draw_
+ * functions make the SVG picture, the list_ functions the tables, and the put_
+ * functions single texts.
+ *
+ * The data is a struct map (common/output/map.h). A "gap" in it is a pair of
+ * hosts without a direct connection. A "group" is the consecutive gaps of one
+ * host that have the same relay.
+ */
 #include <math.h>
 #include <sodium.h>
 #include <stdlib.h>

@@ -37,6 +37,7 @@ static int print_readyz(const struct report *, FILE *);
 /* The last fields of a view that shows the same text as weavectl. */
 #define LIKE_WEAVECTL(view) CACHE_MS, false, TEXT, output_text, (view), NULL
 
+/* path, parts, cache_ms, metrics, content_type, and how to print the page */
 const struct view views[VIEWS] = {
     {"/", MAP_PARTS, CACHE_MS, false, HTML, .print = page_print,
 	.refresh = "10"},
@@ -108,8 +109,9 @@ find_hanging(const struct report *report)
 }
 
 /*
- * The liveness probe. Fails if a process hangs. If the engine does not answer,
- * the request fails before this function is called.
+ * The liveness probe. Returns 503 once all probes for HANG_S seconds have found
+ * a process that hangs, and 200 otherwise. If the engine does not answer, the
+ * request fails before this function is called.
  */
 static int
 print_healthz(const struct report *report, FILE *out)
