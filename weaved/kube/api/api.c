@@ -1,3 +1,16 @@
+/*
+ * Runs libcurl's multi interface on libevent. libcurl asks for events through
+ * socket_cb() and timer_cb(), and api_action() passes each event back to it.
+ *
+ * The life of a call:
+ *
+ *  1. api_start() sets it up and hands it to libcurl.
+ *  2. write_cb() passes a 2xx body to ops->data(), and stores any other body as
+ *     the "refusal".
+ *  3. call_finish() frees the call, and then calls ops->done().
+ *
+ * api_cancel() ends a call early. It clears "ops", so that no callback follows.
+ */
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
@@ -47,7 +60,7 @@ struct api {
 	char *ca;
 	size_t ca_len;
 	char *auth_header; /* "Authorization: Bearer TOKEN" */
-	bool in_callback; /* libcurl is running one of our callbacks */
+	bool in_libcurl; /* libcurl is running, and may call us back */
 };
 
 struct api_call {
@@ -293,9 +306,9 @@ api_action(struct api *api, curl_socket_t fd, int what)
 {
 	int running;
 
-	api->in_callback = true;
+	api->in_libcurl = true;
 	api->curl.multi_socket_action(api->multi, fd, what, &running);
-	api->in_callback = false;
+	api->in_libcurl = false;
 	api_collect(api);
 }
 
@@ -317,6 +330,11 @@ api_collect(struct api *api)
 	}
 }
 
+/*
+ * Frees the call and reports its end, unless it was cancelled. A failed
+ * transfer has the status 0 and libcurl's message. A refusal has its HTTP
+ * status, the server's message and its Retry-After.
+ */
 static void
 call_finish(struct api_call *call, CURLcode result)
 {
@@ -532,6 +550,6 @@ void
 api_cancel(struct api *api, struct api_call *call)
 {
 	call->ops = NULL;
-	if (!api->in_callback)
+	if (!api->in_libcurl)
 		call_free(call);
 }

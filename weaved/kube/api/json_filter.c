@@ -18,6 +18,12 @@
  *
  * In the last two cases, "member_depth" is set until the member ends, and keys
  * inside it are not examined.
+ *
+ * json_filter_read() gives each byte to one of three functions:
+ *
+ *    json_filter_skip()    while "drop" is set, until the member ends
+ *    json_filter_quoted()  while "quoted" is set, until the string ends
+ *    json_filter_byte()    otherwise
  */
 #include <stdlib.h>
 #include <string.h>

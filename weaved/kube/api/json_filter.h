@@ -52,8 +52,8 @@ struct json_filter {
 	size_t item; /* where the present item begins */
 	size_t field; /* where a field such as spec.ingress begins, or 0 */
 	char path[128]; /* the keys that lead here, each followed by a dot */
-	size_t
-	    ends[JSON_FILTER_DEPTH_MAX]; /* length of the path at each depth */
+	/* length of the path at each depth */
+	size_t ends[JSON_FILTER_DEPTH_MAX];
 };
 
 /*

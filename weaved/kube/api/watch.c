@@ -16,6 +16,16 @@
  *   watcher_fail()    retry after a growing delay
  *   watcher_reject()  the same, but read the whole list again
  *   watcher_expire()  the same as watcher_reject(), with the shortest delay
+ *
+ * An optional kind is "absent" if the server answers 404, or 403 although it
+ * has never let us read the kind. watcher_handle_absent() then empties the list
+ * and sets "absent_status". If "kind_exists" is set, it does so only
+ * WATCH_ABSENT_MS after "absent_since".
+ *
+ * An object that cannot be stored is "omitted". A list collects such objects in
+ * "omitting", which replaces "omitted" after the last page. If an omitted
+ * object may fit later, the list is read again: at the end of the watch with
+ * "refill_due", or immediately by clearing "version".
  */
 #include <ctype.h>
 #include <stdlib.h>
@@ -86,7 +96,7 @@ struct watcher {
 	 * The kind is known to exist, because a request has succeeded or
 	 * watcher_expect() was called.
 	 */
-	bool expected;
+	bool kind_exists;
 	/* when the server first answered with such a status, or 0 */
 	uint64_t absent_since;
 	/* time of the next request; while watching, the idle timeout */
@@ -182,7 +192,7 @@ watcher_free(struct watcher *watcher)
 void
 watcher_expect(struct watcher *watcher)
 {
-	watcher->expected = true;
+	watcher->kind_exists = true;
 }
 
 void
@@ -602,7 +612,7 @@ list_take(
 	}
 	if (watcher->must_check_version)
 		return version_check(watcher, json);
-	if (watcher->kind->optional && !watcher->expected &&
+	if (watcher->kind->optional && !watcher->kind_exists &&
 	    json_is_object(json) && items == NULL)
 		return err_other_kind;
 	watcher->page_complete =
@@ -748,7 +758,7 @@ static bool
 watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
 {
 	const bool never_permitted = status == HTTP_FORBIDDEN &&
-	    (!watcher->synced || !watcher->expected);
+	    (!watcher->synced || !watcher->kind_exists);
 	const bool absent = watcher->kind->optional &&
 	    (status == HTTP_NOT_FOUND || never_permitted);
 
@@ -762,10 +772,11 @@ watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
 	if (watcher->absent_since == 0)
 		watcher->absent_since = now;
 	/* The server may only be starting, so do not believe it yet. */
-	if (watcher->expected && now - watcher->absent_since < WATCH_ABSENT_MS)
+	if (watcher->kind_exists &&
+	    now - watcher->absent_since < WATCH_ABSENT_MS)
 		return false;
 	watcher->absent_status = status;
-	watcher->expected = false;
+	watcher->kind_exists = false;
 	/* A list without objects deletes all stored ones. */
 	watcher->kind->begin(watcher->store);
 	watcher->kind->end(watcher->store);
@@ -845,7 +856,7 @@ watcher_done(
 	if (watcher_handle_absent(watcher, status, now))
 		return;
 	if (status == HTTP_OK && error == NULL) {
-		watcher->expected = true;
+		watcher->kind_exists = true;
 		if (listing)
 			list_done(watcher, now);
 		else
