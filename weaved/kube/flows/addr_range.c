@@ -22,6 +22,7 @@ addr_range_around(struct ipaddr addr, int length)
 	return addr_range;
 }
 
+/* Returns all addresses of the network, or an unset range for length 0. */
 static struct addr_range
 addr_range_of(struct ipnet net)
 {
@@ -40,7 +41,7 @@ void
 zones_init(
     struct zones *zones, struct subnet range, const struct ip6map *ip6map)
 {
-	static const char *const private[ZONE_NETWORKS - POD_NETWORKS] = {
+	static const char *const non_public[ZONE_NETWORKS - POD_NETWORKS] = {
 	    "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16",
 	    "172.16.0.0/12", "192.168.0.0/16", "224.0.0.0/3", "fc00::/7",
 	    "fe80::/10", "ff00::/8"};
@@ -50,10 +51,14 @@ zones_init(
 	    addr_range_of(ipnet_from_ipv4(range.addr, range.len));
 	zones->networks[1] = addr_range_of(ip6map_subnet(ip6map));
 	for (size_t i = POD_NETWORKS; i < ZONE_NETWORKS; i++)
-		if (ipnet_parse(private[i - POD_NETWORKS], &net))
+		if (ipnet_parse(non_public[i - POD_NETWORKS], &net))
 			zones->networks[i] = addr_range_of(net);
 }
 
+/*
+ * Returns ZONE_PODS for a pod's address, ZONE_PODS plus the index in
+ * zones->networks for another listed network, and otherwise ZONE_PUBLIC.
+ */
 uint8_t
 zone_of(const struct zones *zones, struct ipaddr addr)
 {

@@ -1,3 +1,15 @@
+/*
+ * dry_run_read() builds the changed cluster in three steps:
+ *
+ *  1. take_object() checks each policy of the file and enters it in "policies".
+ *     A NetworkPolicy also goes into an initially empty copy of its namespace.
+ *  2. add_present() fills those namespaces up with the real policies that the
+ *     file neither replaces nor deletes.
+ *  3. add_tiers() builds the list of ClusterNetworkPolicies from both sources.
+ *
+ * A key of "policies" has a slash only if it names a NetworkPolicy. Functions
+ * that return a string return NULL on success, and otherwise an error message.
+ */
 #include <stdlib.h>
 #include <string.h>
 

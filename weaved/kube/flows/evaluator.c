@@ -110,7 +110,8 @@ static enum sample_verdict evaluate_sample(const struct evaluator *,
     const struct sample *, enum policy_version, json_t *);
 
 /*
- * Appends a value at which a verdict may change to an array of the evaluator.
+ * Appends a "mark" to an array of the evaluator. A mark is a value at which a
+ * verdict may change.
  */
 #define MARK(evaluator, array, value)                                      \
 	do {                                                               \
@@ -231,7 +232,6 @@ mark_recorded_namespaces(struct evaluator *evaluator)
 	struct end *end;
 
 	RB_FOREACH(end, end_tree, &flows->ends) {
-		end->scratch = NULL; /* no end has a stand-in yet */
 		if (strcmp(end->namespace, last_namespace) == 0)
 			continue;
 		last_namespace = end->namespace;
@@ -248,7 +248,11 @@ bool
 evaluator_begin(
     struct evaluator *evaluator, struct flows *flows, struct dry_run *dry_run)
 {
+	struct end *end;
+
 	*evaluator = (struct evaluator){flows, dry_run};
+	RB_FOREACH(end, end_tree, &flows->ends)
+		end->scratch = NULL; /* no end has a stand-in yet */
 	if (!mark_recorded_namespaces(evaluator))
 		return false;
 	mark_tiers(evaluator, flows->cluster);
@@ -353,6 +357,12 @@ collect_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
 		intern_unref(interns, known[--n]);
 }
 
+/*
+ * Returns the end's stand-in, and makes it on the first call: parses the
+ * recorded pod, copies the namespace as it is now and as in the dry run, and
+ * collects the running pods. evaluator_end() also frees a stand-in that is
+ * incomplete.
+ */
 struct stand_in *
 evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 {
@@ -565,6 +575,7 @@ admin_egress_changes(
 	return false;
 }
 
+/* Evaluates a sample with both versions of the policies, and counts it. */
 static void
 try_sample(const struct evaluator *evaluator, const struct sample *sample,
     struct tally *tally)

@@ -2,6 +2,13 @@
  * The record names each end of a flow, such as a workload, but policies select
  * pods. So each end has a "stand-in" (evaluator.h), which holds the pods that
  * are evaluated in its place, and the end's description for the answer.
+ *
+ * The answer has one line of JSON for each listed flow, and then summary().
+ * visit_flow() serves two modes:
+ *
+ *    list     query->dry_run is NULL. list_flow() prints every flow.
+ *    dry run  try_flow() prints only the flows that the file would break. The
+ *             summary also names the workloads that each policy selects.
  */
 #include <sys/param.h>
 
@@ -58,7 +65,7 @@ static void count_passing(struct query *, const char *);
 static enum outcome dry_run_outcome(
     const struct query *, const struct flow *, json_t *);
 static void try_flow(struct query *, const struct flow *);
-static bool selects(const struct selection *, const struct pod *);
+static bool should_name(const struct selection *, const struct pod *);
 static void add_running_workloads(struct selection *, struct namespace *);
 static bool has_running_pod(const struct stand_in *);
 static json_t *workloads_of_policy(
@@ -260,7 +267,7 @@ try_flow(struct query *query, const struct flow *flow)
 
 /* Returns true if the policy selects the pod, and the list still has room. */
 static bool
-selects(const struct selection *selection, const struct pod *pod)
+should_name(const struct selection *selection, const struct pod *pod)
 {
 	if (json_object_size(selection->names) == NAMES_MAX)
 		return false;
@@ -286,7 +293,7 @@ add_running_workloads(struct selection *selection, struct namespace *namespace)
 	RB_FOREACH(pod, pod_tree, &namespace->pods) {
 		if (pod->host_network ||
 		    (last_owner != NULL && pod->owner == last_owner) ||
-		    !selects(selection, pod))
+		    !should_name(selection, pod))
 			continue;
 		last_owner = pod->owner;
 		shown = workload_describe(pod);
@@ -312,7 +319,7 @@ add_ended_workloads(const struct query *query, struct selection *selection)
 	    stand_in != NULL; stand_in = stand_in->next)
 		if (!has_running_pod(stand_in) &&
 		    json_object_get(stand_in->shown, "Namespace") != NULL &&
-		    selects(selection, &stand_in->last))
+		    should_name(selection, &stand_in->last))
 			json_object_set(selection->names,
 			    json_string_value(
 				json_object_get(stand_in->shown, "Name")),

@@ -22,6 +22,13 @@
  * text from OFFSET on. HEARD is when that node last sent a part of its text.
  * Our own NODE is empty. weaved 0.6 has no OFFSET; it reads only first records,
  * and stops at the first piece that extends a text.
+ *
+ * The reader has two modes. flows_load() reads our own file: the first record,
+ * and then the records in our own pieces. flows_adopt() merges another node's
+ * text into our record, and keeps our "id". load_record() reads one record: the
+ * header, the ends and the flows. Losses are applied last, because a later
+ * record replaces an earlier one's entry. Each load_ function returns false if
+ * its input is damaged.
  */
 #include <sys/param.h>
 
@@ -60,7 +67,7 @@ static bool has_delta(const struct flow *, enum flow_delta);
 static void save_record(struct flows *, enum flow_delta, json_t *, FILE *);
 static json_t *next_line(struct reader *);
 static bool is_adopting(const struct reader *);
-static bool take_time(const struct reader *, json_int_t *);
+static bool clamp_and_check_time(const struct reader *, json_int_t *);
 static bool load_losses(struct reader *, json_t *);
 static bool load_header(struct reader *, json_t *, json_int_t *);
 static bool load_end(struct reader *, json_t *);
@@ -229,11 +236,12 @@ is_adopting(const struct reader *reader)
 }
 
 /*
- * Clamps a timestamp from another node to the current time: its clock may be
- * ahead, but its flows must still expire.
+ * Returns false if the timestamp is out of range. First clamps one from another
+ * node to the current time: that node's clock may be ahead, but its flows must
+ * still expire.
  */
 static bool
-take_time(const struct reader *reader, json_int_t *time)
+clamp_and_check_time(const struct reader *reader, json_int_t *time)
 {
 	if (is_adopting(reader))
 		*time = MIN(*time, reader->now);
@@ -251,7 +259,7 @@ load_losses(struct reader *reader, json_t *losses)
 		if (json_unpack(loss, "{s:I, s:I, s:s, s:o}", "Lost", &lost,
 			"At", &at, "By", &by, "Namespaces",
 			&namespaces) == -1 ||
-		    lost < 0 || !take_time(reader, &at) ||
+		    lost < 0 || !clamp_and_check_time(reader, &at) ||
 		    strlen(by) > CULPRIT_LEN_MAX)
 			return false;
 		for (size_t i = 0; i < 2; i++) {
@@ -280,8 +288,8 @@ load_header(struct reader *reader, json_t *line, json_int_t *nends)
 		return false;
 	if (version != 1 || lost < 0 || *nends < 0 || *nends > ENDS_MAX)
 		return false;
-	if (!take_time(reader, &since) ||
-	    (lost > 0 && !take_time(reader, &lost_at)))
+	if (!clamp_and_check_time(reader, &since) ||
+	    (lost > 0 && !clamp_and_check_time(reader, &lost_at)))
 		return false;
 	if (is_adopting(reader)) {
 		flows->since = MIN(flows->since, since);
@@ -374,7 +382,8 @@ load_flow(struct reader *reader, json_t *line)
 		&further[INGRESS], &protocol, &port, &passed, &first, &last,
 		&addrs[EGRESS], &addrs[INGRESS], &end_port, &last_port,
 		&own_node, &bounds[0], &bounds[1]) == -1 ||
-	    !take_time(reader, &first) || !take_time(reader, &last))
+	    !clamp_and_check_time(reader, &first) ||
+	    !clamp_and_check_time(reader, &last))
 		return false;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		if ((size_t)end_index[i] >= reader->nends ||

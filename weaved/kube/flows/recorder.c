@@ -1,3 +1,20 @@
+/*
+ * Nothing runs until the enforcer exists and the parent has sent the saved
+ * file. From then on, tick() applies the setting, polls netcfg, and saves when
+ * due.
+ *
+ * A poll: poll_netcfg() sets "polling", take_log() records each batch of
+ * connections, and take_log_end() clears "polling" and answers the queries.
+ *
+ * A query: recorder_handle_request() queues it. The next poll that begins marks
+ * it as "polled", and the end of that poll answers it, so that the answer has
+ * the latest connections. The file of a dry run first arrives in parts, which
+ * take_part() collects in "upload"; the last part turns it into a query.
+ *
+ * A save: save() sets "saving", and on_file_saved() clears it. A save appends
+ * to the file while "may_append" is set. A new record or a failed save clears
+ * that flag, so that the next save replaces the file.
+ */
 #include <sys/param.h>
 
 #include <event2/buffer.h>
@@ -43,9 +60,9 @@ static struct {
 	/* the parent's file; NULL until it has come, and emptied after use */
 	struct evbuffer *loaded;
 	struct event *timer;
-	bool connected;
+	bool connected; /* netcfg is connected */
 	bool polling; /* netcfg's answer is pending */
-	bool stopped; /* netcfg knows that the setting is off */
+	bool stop_sent; /* this netcfg has been sent POLICY_FLOW_LOG_STOP */
 	bool saving; /* the parent has not confirmed the last write yet */
 	int64_t saved_at;
 	bool may_append; /* the file has all that we have sent */
@@ -67,7 +84,7 @@ static void start_record(struct cluster *);
 static void pod_ends(const struct pod *);
 static void node_ends(const struct bridge *);
 static void apply_setting(void);
-static bool knows_pods(void);
+static bool knows_all_pods(void);
 static void poll_netcfg(void);
 static void tick(evutil_socket_t, short, void *);
 static void answer(struct query *, const char *);
@@ -233,7 +250,7 @@ apply_setting(void)
 }
 
 static bool
-knows_pods(void)
+knows_all_pods(void)
 {
 	return enforcer_synced(recorder.enforcer) &&
 	    !enforcer_cluster(recorder.enforcer)->only_ours;
@@ -249,16 +266,16 @@ poll_netcfg(void)
 	if (!recorder.connected || recorder.polling)
 		return;
 	if (recorder.flows == NULL) {
-		if (!recorder.stopped)
+		if (!recorder.stop_sent)
 			netcfgpipe_send(POLICY_FLOW_LOG_STOP, NULL, 0);
-		recorder.stopped = true;
+		recorder.stop_sent = true;
 		return;
 	}
-	if (!knows_pods())
+	if (!knows_all_pods())
 		return;
 	netcfgpipe_send(POLICY_FLOW_LOG_REQUEST, NULL, 0);
 	recorder.polling = true;
-	recorder.stopped = false;
+	recorder.stop_sent = false;
 	for (size_t i = 0; i < recorder.nqueries; i++)
 		recorder.queries[i].polled = true;
 }
@@ -273,7 +290,7 @@ tick(evutil_socket_t fd, short what, void *arg)
 	apply_setting();
 	/* Begin to record as soon as the pods are known. */
 	event_after(recorder.timer,
-	    recorder.flows == NULL || knows_pods() ? READ_MS : STARTUP_MS);
+	    recorder.flows == NULL || knows_all_pods() ? READ_MS : STARTUP_MS);
 	poll_netcfg();
 	/* Drop an upload that its client has abandoned. */
 	if (recorder.upload_idle) {
@@ -290,7 +307,7 @@ void
 recorder_connected(bool connected)
 {
 	recorder.connected = connected;
-	recorder.polling = recorder.stopped = false;
+	recorder.polling = recorder.stop_sent = false;
 	if (connected)
 		event_after(recorder.timer, 0);
 	else
@@ -444,7 +461,8 @@ recorder_handle_request(void *arg, struct imsg *imsg)
 	if (recorder.enforcer == NULL || !child_settings()->flows)
 		error =
 		    "no flows are recorded; that needs the settings flows and expect-npc";
-	else if (recorder.flows == NULL || !recorder.connected || !knows_pods())
+	else if (recorder.flows == NULL || !recorder.connected ||
+	    !knows_all_pods())
 		error =
 		    "weaved is still reading the cluster's pods and policies; try again";
 	else if (recorder.nqueries == QUERIES_MAX)

@@ -103,7 +103,7 @@ struct replicas {
 	size_t snapshot_len; /* size of the snapshot in "ours" */
 	uint64_t ours_changes; /* flows->changes when "ours" last grew */
 	/* when "ours" was last compacted and refreshed */
-	int64_t compacted, refreshed;
+	int64_t compacted_at, refreshed_at;
 	struct replica_node replica_nodes[REPLICA_NODES];
 	struct copy list[REPLICAS_MAX];
 	size_t n;
@@ -475,7 +475,7 @@ send_part(
 static bool
 must_compact(const struct replicas *replicas, int64_t now)
 {
-	const int64_t age = llabs(now - replicas->compacted);
+	const int64_t age = llabs(now - replicas->compacted_at);
 	const size_t size = replicas->ours.size;
 	const bool has_doubled =
 	    size > 2 * replicas->snapshot_len + SLACK_BYTES;
@@ -521,12 +521,12 @@ static void
 update_ours(struct replicas *replicas, int64_t now)
 {
 	const bool refresh =
-	    llabs(now - replicas->refreshed) >= REFRESH_SECONDS;
+	    llabs(now - replicas->refreshed_at) >= REFRESH_SECONDS;
 	struct text *ours = &replicas->ours;
 
 	if (refresh) {
 		flows_expire(replicas->flows, now);
-		replicas->refreshed = now;
+		replicas->refreshed_at = now;
 	}
 	if (ours->bytes != NULL &&
 	    (refresh || replicas->ours_changes != replicas->flows->changes))
@@ -547,7 +547,7 @@ compact_ours(struct replicas *replicas, int64_t now)
 	ours->digest = fnv1a(0, ours->bytes, ours->size);
 	ours->saved = 0;
 	replicas->snapshot_len = ours->size;
-	replicas->compacted = now;
+	replicas->compacted_at = now;
 	for (size_t i = 0; i < REPLICA_NODES; i++) {
 		struct replica_node *replica_node = &replicas->replica_nodes[i];
 

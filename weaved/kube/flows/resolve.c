@@ -1,4 +1,15 @@
-/* Finds the workloads, nodes and addresses at the ends of a connection. */
+/*
+ * Finds the workloads, nodes and addresses at the ends of a connection.
+ *
+ * The kernel logs only addresses, and we read its log seconds later. So
+ * find_holder() looks for the holder at the time of the connection: among the
+ * listed pods, the nodes, and the rings of pods and nodes that have ended.
+ *
+ * If an address of the pods' range has no holder, the API server may yet list
+ * its pod. The connection then waits in flows->waiting, and flows_retry() tries
+ * it again. After FLOWS_WAIT_SECONDS it is recorded with the bare address. Only
+ * connections of our own node's pods are recorded.
+ */
 #include <sys/param.h>
 
 #include <stdlib.h>
@@ -36,7 +47,7 @@ static struct holder find_holder(const struct flows *, struct ipaddr, int64_t);
 static const char *namespace_of(const struct holder *);
 static struct end *holder_end(
     struct flows *, const struct holder *, struct ipaddr, enum direction);
-static bool resolve(struct flows *, const struct waiting *, bool);
+static bool try_record(struct flows *, const struct waiting *, bool);
 static void note_unlisted(struct flows *, struct ipaddr);
 static void flow_set_end(
     struct flows *, struct flow *, enum direction, const struct holder *);
@@ -107,7 +118,13 @@ find_node(const struct flows *flows, struct ipaddr addr, int64_t at)
 }
 
 /*
- * Finds who had the address at the time "at": a pod, a node, or nobody known.
+ * Returns who had the address at the time "at". The first case that applies
+ * decides:
+ *
+ *  1. A node, if no listed pod has the address.
+ *  2. A pod that has lost the address; see find_ended().
+ *  3. The listed pod that has the address now.
+ *  4. Nobody: all pointers of the result are NULL.
  */
 static struct holder
 find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
@@ -219,7 +236,7 @@ flow_set_end(struct flows *flows, struct flow *flow, enum direction side,
  * wait for the API server to list a pod.
  */
 static bool
-resolve(struct flows *flows, const struct waiting *logged, bool may_wait)
+try_record(struct flows *flows, const struct waiting *logged, bool may_wait)
 {
 	const struct policy_denied *connection = &logged->connection;
 	struct flow flow = {
@@ -259,14 +276,14 @@ flows_resolve(struct flows *flows, const struct policy_denied *connection,
 
 	if (ipaddr_equal(connection->client, connection->server))
 		return;
-	if (resolve(flows, &logged, connection->ago < FLOWS_WAIT_SECONDS))
+	if (try_record(flows, &logged, connection->ago < FLOWS_WAIT_SECONDS))
 		return;
 	/* Refused connections may fill only half of the queue. */
 	if ((waiting = ARRAY_APPEND(flows->waiting, flows->nwaiting,
 		 passed ? WAITING_MAX : WAITING_MAX / 2)) != NULL)
 		*waiting = logged;
 	else
-		resolve(flows, &logged, false);
+		try_record(flows, &logged, false);
 }
 
 void
@@ -299,7 +316,7 @@ flows_retry(struct flows *flows, int64_t now)
 	size_t n = 0;
 
 	for (size_t i = 0; i < flows->nwaiting; i++)
-		if (!resolve(flows, &flows->waiting[i],
+		if (!try_record(flows, &flows->waiting[i],
 			llabs(now - flows->waiting[i].at) < FLOWS_WAIT_SECONDS))
 			flows->waiting[n++] = flows->waiting[i];
 	flows->nwaiting = n;

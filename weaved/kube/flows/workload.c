@@ -164,6 +164,11 @@ has_owner(const struct pod *pod, const char *kind, const char *name)
 	return strncmp(owner, kind, len) == 0 && strcmp(owner + len, name) == 0;
 }
 
+/*
+ * A workload with an owner has that owner's pods. Any other workload has the
+ * pods that have all its labels, and only volatile ones besides. Those pods
+ * must have no owner, except in a record of weaved 0.3, which has no Kind.
+ */
 bool
 workload_has(const json_t *workload, const struct pod *pod)
 {
