@@ -1,3 +1,9 @@
+/*
+ * An announcement that counts is stored in pod->announced. If its pod is not
+ * listed yet, it waits in cluster->early until announced_catch_up() finds it.
+ * The two rules are those of announced.h: is_about() checks the first, and the
+ * comparison of "listed" with pod->addr is the second.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -71,6 +77,10 @@ early_add(struct cluster *cluster, const struct pod_address *announcement)
 	return true;
 }
 
+/*
+ * Sets the pod's announced address, or removes it with 0. Returns false if
+ * there is no memory.
+ */
 static bool
 assign(struct cluster *cluster, struct pod *pod, uint32_t addr)
 {
@@ -115,8 +125,9 @@ announced_take(struct cluster *cluster, const struct pod_address *announcement)
 		return true;
 	if (pod == NULL || !is_about(announcement, pod))
 		return early_add(cluster, announcement);
-	return announcement->listed != pod->addr ||
-	    assign(cluster, pod, announcement->addr);
+	if (announcement->listed != pod->addr)
+		return true; /* outdated; see rule 2 */
+	return assign(cluster, pod, announcement->addr);
 }
 
 void

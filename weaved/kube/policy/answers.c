@@ -30,7 +30,8 @@ bucket_of(struct ipaddr client, struct ipaddr addr)
 
 /*
  * Returns the entry to overwrite: one with the same client, address and name,
- * else a free or the oldest one. See OWN_MAX.
+ * else a free one, else the client's own oldest if it has OWN_MAX entries in
+ * the bucket, else the oldest of all. A free entry has "at" 0.
  */
 static struct dns_answer *
 slot_for(const struct learned *learned, struct ipaddr addr)

@@ -1,3 +1,15 @@
+/*
+ * Stores pods, namespaces and NetworkPolicies. Each kind has the functions of a
+ * struct watch_kind. Its _begin() starts a round, _put() stamps an object with
+ * that round, and _end() deletes the objects with an older stamp.
+ *
+ * A namespace's entry exists while anything needs it: the Namespace object, a
+ * pod or a policy. namespace_get() adds the entry on demand, without a
+ * reference count, and namespace_free_if_unused() follows each removal.
+ *
+ * A deleted pod leaves the tree at once. But while ports hold it (pod_ports.h),
+ * it stays allocated with "deleted" set, until the last pod_release().
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,7 +26,8 @@
  * Pods take about 5 KB, the largest up to 100 KB.
  */
 #define PAGE_PODS 250
-#define PAGE_POLICIES 250 /* also for namespaces */
+#define PAGE_NAMESPACES 250
+#define PAGE_POLICIES 250
 
 static int pod_compare(const struct pod *, const struct pod *);
 static int policy_compare(const struct policy *, const struct policy *);
@@ -22,7 +35,7 @@ static int namespace_compare(
     const struct namespace *, const struct namespace *);
 static void namespace_mark_dirty(struct cluster *, struct namespace *);
 static struct namespace *namespace_get(struct cluster *, const char *);
-static void namespace_release(struct cluster *, struct namespace *);
+static void namespace_free_if_unused(struct cluster *, struct namespace *);
 static void namespace_set_labels(
     struct cluster *, struct namespace *, struct intern *);
 static void pod_forget(struct cluster *, struct pod *);
@@ -77,7 +90,7 @@ const struct watch_kind namespaces_watch = {
     .left_out = "network policies may refuse connections that they should "
 		"allow",
     .max = NAMESPACES_MAX,
-    .page_size = PAGE_POLICIES,
+    .page_size = PAGE_NAMESPACES,
     .begin = namespaces_begin,
     .end = namespaces_end,
     .put = namespaces_put,
@@ -234,7 +247,7 @@ namespace_get(struct cluster *cluster, const char *name)
  * of it was left out, and no port holds one of its pods.
  */
 static void
-namespace_release(struct cluster *cluster, struct namespace *namespace)
+namespace_free_if_unused(struct cluster *cluster, struct namespace *namespace)
 {
 	if (namespace->labels != NULL || !RB_EMPTY(&namespace->pods) ||
 	    !RB_EMPTY(&namespace->policies) || namespace->incomplete ||
@@ -350,7 +363,7 @@ pod_release(struct cluster *cluster, struct pod *pod)
 		free(pod);
 	}
 	namespace->held--;
-	namespace_release(cluster, namespace);
+	namespace_free_if_unused(cluster, namespace);
 }
 
 /* Returns true if "parsed" is another pod that only has the same name. */
@@ -461,7 +474,7 @@ pods_end(void *store)
 		RB_FOREACH_SAFE(pod, pod_tree, &namespace->pods, next)
 			if (pod->round != cluster->pods_round)
 				pod_forget(cluster, pod);
-		namespace_release(cluster, namespace);
+		namespace_free_if_unused(cluster, namespace);
 	}
 }
 
@@ -480,7 +493,7 @@ pods_put(void *store, const json_t *object)
 	if (!pod_parse(cluster, object, &parsed) ||
 	    (pod = pod_get(cluster, namespace, name, &parsed)) == NULL) {
 		pod_clear(cluster->interns, &parsed);
-		namespace_release(cluster, namespace);
+		namespace_free_if_unused(cluster, namespace);
 		return WATCH_LEFT_OUT;
 	}
 	pod->round = cluster->pods_round;
@@ -506,7 +519,7 @@ pods_remove(void *store, const json_t *object)
 		return false;
 	namespace = pod->namespace;
 	pod_forget(cluster, pod);
-	namespace_release(cluster, namespace);
+	namespace_free_if_unused(cluster, namespace);
 	return true;
 }
 
@@ -541,7 +554,7 @@ namespaces_end(void *store)
 	RB_FOREACH_SAFE(namespace, namespace_tree, &cluster->namespaces, next)
 		if (namespace->round != cluster->namespaces_round) {
 			namespace_set_labels(cluster, namespace, NULL);
-			namespace_release(cluster, namespace);
+			namespace_free_if_unused(cluster, namespace);
 		}
 }
 
@@ -559,7 +572,7 @@ namespaces_put(void *store, const json_t *object)
 	labels = labels_parse(cluster->interns,
 	    json_object_get(json_object_get(object, "metadata"), "labels"));
 	if (labels == NULL) {
-		namespace_release(cluster, namespace);
+		namespace_free_if_unused(cluster, namespace);
 		return WATCH_LEFT_OUT;
 	}
 	same = labels == namespace->labels;
@@ -578,7 +591,7 @@ namespaces_remove(void *store, const json_t *object)
 	if (name == NULL || (namespace = namespace_find(cluster, name)) == NULL)
 		return false;
 	namespace_set_labels(cluster, namespace, NULL);
-	namespace_release(cluster, namespace);
+	namespace_free_if_unused(cluster, namespace);
 	return true;
 }
 
@@ -662,7 +675,7 @@ policies_end(void *store)
 			namespace->incomplete = false;
 			namespace_mark_dirty(cluster, namespace);
 		}
-		namespace_release(cluster, namespace);
+		namespace_free_if_unused(cluster, namespace);
 	}
 }
 
@@ -713,7 +726,7 @@ policies_remove(void *store, const json_t *object)
 	    (policy = policy_find(namespace, name)) == NULL)
 		return false;
 	policy_forget(cluster, policy);
-	namespace_release(cluster, namespace);
+	namespace_free_if_unused(cluster, namespace);
 	return true;
 }
 

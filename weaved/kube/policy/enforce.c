@@ -91,7 +91,7 @@ struct enforcer {
 	 */
 	uint64_t forbidden_since;
 	uint32_t serial; /* serial of the change that netcfg applies, or 0 */
-	uint64_t sent; /* when that change was sent, ms */
+	uint64_t sent_at; /* when that change was sent, ms */
 	/* that change takes too long, or netcfg has ended since the last one */
 	bool unconfirmed;
 	uint64_t due; /* when to send changes, ms, or UINT64_MAX if none */
@@ -101,7 +101,7 @@ struct enforcer {
 	uint64_t applied_at;
 	/* last contact with the API server, seconds since 1970; 0 if current */
 	uint64_t outdated_since;
-	uint64_t last_rx; /* outdated_since as a time of proc_now(), ms */
+	uint64_t outdated_since_ms; /* the same as a time of proc_now() */
 	struct log_problem kernel_refusal;
 	/* the namespaces whose rules do not fit; see compiler_refused() */
 	char no_room_names[CTL_TEXT_MAX];
@@ -115,7 +115,7 @@ static void report_api_forbidden(struct enforcer *, uint64_t);
 static bool lists_synced(const struct enforcer *);
 static void enforcer_watch_tiers(struct enforcer *);
 static void enforcer_send(void *, uint32_t, const void *, size_t);
-static void enforcer_clear_queue(struct enforcer *);
+static void enforcer_abandon_change(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
 static void wait_announce(const struct enforcer *, struct wait *);
 static void wait_end(struct enforcer *, struct wait *, bool);
@@ -170,7 +170,7 @@ enforcer_free(struct enforcer *enforcer)
 {
 	if (enforcer == NULL)
 		return;
-	enforcer_clear_queue(enforcer);
+	enforcer_abandon_change(enforcer);
 	while (!TAILQ_EMPTY(&enforcer->waits))
 		wait_end(enforcer, TAILQ_FIRST(&enforcer->waits), false);
 	compiler_free(enforcer->compiler);
@@ -347,7 +347,7 @@ enforcer_drained(struct enforcer *enforcer)
 
 /* Forgets the messages that have not been sent, and the change in flight. */
 static void
-enforcer_clear_queue(struct enforcer *enforcer)
+enforcer_abandon_change(struct enforcer *enforcer)
 {
 	struct message *message;
 
@@ -361,7 +361,7 @@ enforcer_clear_queue(struct enforcer *enforcer)
 void
 enforcer_connected(struct enforcer *enforcer, uint64_t now)
 {
-	enforcer_clear_queue(enforcer);
+	enforcer_abandon_change(enforcer);
 	compiler_restart(enforcer->compiler);
 	pod_ports_sweep(enforcer->cluster);
 	enforcer->connected = true;
@@ -373,7 +373,7 @@ enforcer_connected(struct enforcer *enforcer, uint64_t now)
 void
 enforcer_disconnected(struct enforcer *enforcer)
 {
-	enforcer_clear_queue(enforcer);
+	enforcer_abandon_change(enforcer);
 	compiler_restart(enforcer->compiler);
 	pod_ports_mark_stale(enforcer->cluster);
 	enforcer->connected = false;
@@ -481,7 +481,7 @@ enforcer_send_change(struct enforcer *enforcer, uint64_t now)
 	bool failed;
 
 	enforcer->due = UINT64_MAX;
-	enforcer->sent = now;
+	enforcer->sent_at = now;
 	enforcer->serial = compiler_run(enforcer->compiler, &failed);
 	if (failed)
 		enforcer->ops->no_memory(enforcer->arg);
@@ -618,10 +618,11 @@ enforcer_update_outdated(struct enforcer *enforcer, uint64_t now)
 		enforcer->outdated_since = 0;
 		return last_rx + ENFORCE_SILENT_MS;
 	}
-	if (enforcer->outdated_since == 0 || enforcer->last_rx != last_rx)
+	if (enforcer->outdated_since == 0 ||
+	    enforcer->outdated_since_ms != last_rx)
 		enforcer->outdated_since =
 		    (uint64_t)time(NULL) - (now - last_rx) / 1000;
-	enforcer->last_rx = last_rx;
+	enforcer->outdated_since_ms = last_rx;
 	return UINT64_MAX;
 }
 
@@ -645,7 +646,8 @@ waits_tick(struct enforcer *enforcer, uint64_t now)
 static uint64_t
 changes_tick(struct enforcer *enforcer, uint64_t now)
 {
-	if (enforcer->serial != 0 && now - enforcer->sent >= ENFORCE_CONFIRM_MS)
+	if (enforcer->serial != 0 &&
+	    now - enforcer->sent_at >= ENFORCE_CONFIRM_MS)
 		enforcer->unconfirmed = true;
 	/*
 	 * While no rules can be sent, forget which addresses have changed,
