@@ -17,6 +17,17 @@
  * With node-to-node, a node drops TCP that comes in clear to a port that it
  * does not exempt. So a third annotation has its exempt ports, and a port stays
  * outside the overlay only between two nodes that both list it.
+ *
+ * The list of covered addresses goes through these steps, each with its flags:
+ *
+ *  1. An event of the nodes sets "changed".
+ *  2. encryption_scope_send() clears that flag and rebuilds the list. If the
+ *     list differs, it clears "sent".
+ *  3. send_list() sets "sent" and "pending".
+ *  4. An answer clears "pending" and sets "answered"; success sets "ready".
+ *  5. own_node.c waits for "answered", and publishes our setting if "ready".
+ *
+ * A new netcfg process clears "answered" and "ready", and restarts at step 3.
  */
 #include <sys/param.h>
 
@@ -73,7 +84,7 @@ static uint32_t own_scope(void);
 static uint32_t pair_scope(const struct node_info *);
 static bool pair_covers_first(const struct node_info *);
 static size_t last_index(const struct node_info *, size_t);
-static void add_candidate(const struct node_info *, const char *, void *);
+static void add_candidates(const struct node_info *, const char *, void *);
 static int compare_candidates(const void *, const void *);
 static int compare_listed(const void *, const void *);
 static bool is_listed(const struct node_info *);
@@ -192,7 +203,7 @@ last_index(const struct node_info *node, size_t family)
  * own addresses.
  */
 static void
-add_candidate(const struct node_info *node, const char *detail, void *arg)
+add_candidates(const struct node_info *node, const char *detail, void *arg)
 {
 	const struct node_info *own = nodes_own(scope.nodes);
 	const bool first = pair_covers_first(node);
@@ -333,7 +344,7 @@ make_list(struct policy_node *list)
 
 	if (list == NULL || all.list == NULL)
 		fatalx("no memory for encryption-scope");
-	nodes_each(scope.nodes, add_candidate, &all);
+	nodes_each(scope.nodes, add_candidates, &all);
 	sort_array(all.list, all.n, sizeof(*all.list), compare_candidates);
 	for (size_t i = 0; i < all.n; i++) {
 		const struct candidate *candidate = &all.list[i];

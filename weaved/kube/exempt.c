@@ -1,3 +1,8 @@
+/*
+ * The watcher keeps exempt.list up to date through the list_ functions. After
+ * each event, exempt_reconcile() sends the list to netcfg if it is complete and
+ * differs from the one that netcfg has.
+ */
 #include <string.h>
 
 #include "common/ctl_policy.h"
@@ -10,6 +15,7 @@ static struct {
 	struct watcher *watcher; /* NULL until the guard is on */
 	struct policy_exempt list, last_sent;
 	bool listing; /* "list" is being read again, and is incomplete */
+	/* the present netcfg process has received "last_sent" */
 	bool has_sent;
 } exempt;
 
@@ -61,6 +67,10 @@ namespace_name(const json_t *object)
 	    : NULL;
 }
 
+/*
+ * Lists the namespace if its annotation turns the guard off, and unlists it
+ * otherwise.
+ */
 static enum watch_result
 list_put(void *store, const json_t *object)
 {
@@ -82,6 +92,7 @@ list_put(void *store, const json_t *object)
 	return WATCH_CHANGED;
 }
 
+/* Returns false if the name is invalid; an unlisted name is no error. */
 static bool
 list_remove(void *store, const json_t *object)
 {

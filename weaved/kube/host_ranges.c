@@ -1,3 +1,9 @@
+/*
+ * One save runs at a time. host_ranges_update() starts the timer, which runs
+ * save_if_changed(). When the parent answers, on_file_saved() starts the timer
+ * again: immediately, because the nodes may have changed during the save, or
+ * after RETRY_MS if the save has failed.
+ */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,16 +26,16 @@ static struct {
 	uint64_t name; /* our peer ID */
 	char *text; /* table last sent to the parent, unless saving it failed */
 	bool saving; /* a save is in progress */
-	bool delivered; /* the parent has answered at least one save */
-	struct reason unsaved;
+	bool parent_answered; /* at least one save has succeeded or failed */
+	struct reason unsaved; /* why the last save failed, or CAUSE_NONE */
 } table;
 
 static void on_file_loaded(struct evbuffer *);
-static void saved(const char *);
+static void on_file_saved(const char *);
 static const char *host_key_text(const struct node_info *);
 static bool parse_identity(const struct node_info *, uint64_t *);
 static void write_node(const struct node_info *, const char *, void *);
-static void write_table(evutil_socket_t, short, void *);
+static void save_if_changed(evutil_socket_t, short, void *);
 
 /* Ignores the saved table; only the engine needs it. */
 static void
@@ -38,10 +44,10 @@ on_file_loaded(struct evbuffer *file)
 }
 
 static void
-saved(const char *error)
+on_file_saved(const char *error)
 {
 	table.saving = false;
-	table.delivered = true;
+	table.parent_answered = true;
 	reason_set_detail(&table.unsaved,
 	    error == NULL ? CAUSE_NONE : CAUSE_RANGES_UNSAVED, "%s",
 	    error == NULL ? "" : error);
@@ -61,13 +67,13 @@ host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
 
 	table.nodes = nodes;
 	table.reconcile = reconcile;
-	table.timer = timer_new(child_base(), write_table, NULL);
+	table.timer = timer_new(child_base(), save_if_changed, NULL);
 	table.name = conf->name;
 	snprintf(table.identity, sizeof(table.identity), "%s %s",
 	    peername_format(conf->name, name),
 	    sodium_bin2base64(key, sizeof(key), conf->host_key,
 		CTL_HOST_KEY_LEN, sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
-	child_on_file(STATE_FILE_RANGES, on_file_loaded, saved);
+	child_on_file(STATE_FILE_RANGES, on_file_loaded, on_file_saved);
 }
 
 const char *
@@ -136,7 +142,7 @@ write_node(const struct node_info *node, const char *detail, void *out)
 }
 
 static void
-write_table(evutil_socket_t fd, short what, void *arg)
+save_if_changed(evutil_socket_t fd, short what, void *arg)
 {
 	char *text = NULL;
 	size_t len;
@@ -166,7 +172,7 @@ host_ranges_update(void)
 bool
 host_ranges_pending(void)
 {
-	return table.nodes != NULL && !table.delivered;
+	return table.nodes != NULL && !table.parent_answered;
 }
 
 void

@@ -1,3 +1,14 @@
+/*
+ * The store_ functions keep the list of pods that need a port. A "scan"
+ * compares that list with the bridge's ports:
+ *
+ *  1. local_pods_begin() sets "in_scan" and "port_missing" for each pod.
+ *  2. local_pods_port() clears "port_missing" for the pod at that port.
+ *  3. local_pods_end() sets "scanned", and raises or resets "misses".
+ *
+ * A pod that is added during a scan lacks "in_scan", so it waits for the next
+ * one. A pod with MISSES_TO_WARN misses causes the warning.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +29,7 @@ struct local_pod {
 	bool listed; /* the list that is being read has this pod */
 	bool port_missing; /* the current scan has not found its port yet */
 	bool scanned; /* it has been part of a complete scan */
-	bool in_scan; /* it is part of the current scan */
+	bool in_scan; /* it was known when the last scan began */
 	unsigned misses; /* consecutive scans without its port */
 };
 

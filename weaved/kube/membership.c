@@ -2,12 +2,12 @@
  * The work described in membership.h is done in "passes". A pass has four
  * steps, which wait for answers in these states (MEMBERSHIP_*):
  *
- *   1. read_map()    reads the ConfigMap: READING; CREATING if it is missing
- *   2. handle_map()  puts this host into the list: CLEARING, ADDING
- *   3. next_peer()   finds each listed peer that is gone: SNAPSHOTTING
- *      take_peer()   takes over its ranges: ANNOTATING, ASKING, TAKING
- *      handle_map()  removes it from the list: READING, REMOVING
- *   4. reconcile()   records outsiders and orphans: SNAPSHOTTING, ADDING
+ *   1. read_map()       reads the ConfigMap: READING; CREATING if missing
+ *   2. handle_map()     puts this host into the list: CLEARING, ADDING
+ *   3. next_peer()      finds each listed peer that is gone: SNAPSHOTTING
+ *      take_peer()      takes over its ranges: ANNOTATING, ASKING, TAKING
+ *      handle_map()     removes it from the list: READING, REMOVING
+ *   4. review_owners()  records outsiders and orphans: SNAPSHOTTING, ADDING
  *
  * The server answers each write with the new ConfigMap. After CREATING and
  * ADDING, the pass goes on at step 2. A pass ends in IDLE, by wait_until(); so
@@ -80,7 +80,11 @@ struct membership {
 	uint64_t not_before; /* the server allows no request before this time */
 	struct peers peers;
 	bool nodes_complete; /* no node is missing in the list of nodes */
-	bool cleared; /* the parent has answered MEMBERSHIP_CLEARING */
+	/*
+	 * the parent has answered MEMBERSHIP_CLEARING; reset when step 2 has
+	 * finished
+	 */
+	bool cleared;
 	/* this process has made sure that this host is in the list of peers */
 	bool joined;
 	bool snapshot_done; /* the engine has reported all peers in this pass */
@@ -91,7 +95,7 @@ struct membership {
 	 * cluster, or the peer was this host under a previous name
 	 */
 	bool node_is_gone;
-	/* a peer is gone, but its ranges cannot be taken yet */
+	/* this pass has skipped a peer whose ranges cannot be taken yet */
 	bool takeover_deferred;
 	/*
 	 * we have taken over the ranges of the peer in the field "taking", and
@@ -120,7 +124,7 @@ static bool is_outsider(const struct membership *, uint64_t);
 static bool update_outsiders(struct membership *);
 static uint64_t find_orphan(const struct membership *);
 static void add_orphan_to_list(struct membership *, uint64_t, uint64_t);
-static void reconcile(struct membership *, uint64_t);
+static void review_owners(struct membership *, uint64_t);
 static void next_peer(struct membership *, uint64_t);
 static void take_peer(struct membership *, uint64_t);
 static bool is_annotated(const struct peers *, uint64_t, uint64_t);
@@ -483,7 +487,7 @@ add_orphan_to_list(struct membership *membership, uint64_t orphan, uint64_t now)
 
 /* Ends a pass by comparing the owners of addresses with the list. */
 static void
-reconcile(struct membership *membership, uint64_t now)
+review_owners(struct membership *membership, uint64_t now)
 {
 	uint32_t period = membership->takeover_deferred ? AGAIN_MS : PERIOD_MS;
 	uint64_t orphan;
@@ -547,7 +551,7 @@ next_peer(struct membership *membership, uint64_t now)
 		take_peer(membership, now);
 		return;
 	}
-	reconcile(membership, now);
+	review_owners(membership, now);
 }
 
 /*

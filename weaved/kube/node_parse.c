@@ -22,14 +22,14 @@ static bool address_parse(const json_t *, struct ipaddr *);
 static bool entry_parse(const json_t *, const char *, struct ipaddr *);
 static struct first_last node_first_last(const json_t *, const char *, bool);
 static struct first_last node_preferred(const json_t *, bool);
-static void node_addresses(const json_t *, struct node_info *);
+static void read_addresses(const json_t *, struct node_info *);
 static const char *node_annotation(const json_t *, const char *);
 static void add_other_addresses(
     const json_t *, const char *, struct node_info *);
-static void node_families(const json_t *, struct node_info *);
+static void read_families(const json_t *, struct node_info *);
 static bool node_is_foreign(const json_t *);
 static bool blames_network_plugin(const char *);
-static void node_conditions(const json_t *, struct node_info *);
+static void read_conditions(const json_t *, struct node_info *);
 static bool is_name_char(unsigned char);
 
 static bool
@@ -101,6 +101,7 @@ entry_parse(const json_t *entry, const char *type, struct ipaddr *addr)
 	    !ipaddr_needs_zone(*addr);
 }
 
+/* Returns the first and the last usable address of this type and family. */
 static struct first_last
 node_first_last(const json_t *status, const char *type, bool ipv4)
 {
@@ -178,7 +179,7 @@ add_other_addresses(
 }
 
 static void
-node_addresses(const json_t *status, struct node_info *info)
+read_addresses(const json_t *status, struct node_info *info)
 {
 	const struct first_last ipv4 = node_preferred(status, true);
 	const struct first_last ipv6 = node_preferred(status, false);
@@ -196,7 +197,7 @@ node_addresses(const json_t *status, struct node_info *info)
  * has the families of its InternalIPs.
  */
 static void
-node_families(const json_t *object, struct node_info *info)
+read_families(const json_t *object, struct node_info *info)
 {
 	const json_t *list =
 	    json_object_get(json_object_get(object, "spec"), "podCIDRs");
@@ -254,7 +255,7 @@ blames_network_plugin(const char *message)
  * Sets "available" and "no_plugin". Both follow from a condition that is False.
  */
 static void
-node_conditions(const json_t *status, struct node_info *info)
+read_conditions(const json_t *status, struct node_info *info)
 {
 	const json_t *list = json_object_get(status, "conditions");
 
@@ -304,7 +305,7 @@ node_parse(const json_t *object, struct node_info *info)
 	if (name == NULL || !node_name_valid(name))
 		return false;
 	strlcpy(info->name, name, sizeof(info->name));
-	node_addresses(status, info);
+	read_addresses(status, info);
 	if (!ipv4_parse(
 		node_annotation(meta, NODE_BRIDGE_ANNOTATION), &info->bridge))
 		info->bridge = 0;
@@ -320,8 +321,8 @@ node_parse(const json_t *object, struct node_info *info)
 		strlcpy(info->host, host, sizeof(info->host));
 	strlcpy(info->created, created != NULL ? created : "",
 	    sizeof(info->created));
-	node_families(object, info);
-	node_conditions(status, info);
+	read_families(object, info);
+	read_conditions(status, info);
 	info->foreign = node_is_foreign(json_object_get(meta, "labels"));
 	return true;
 }

@@ -1,3 +1,16 @@
+/*
+ * The Node must be written while it differs from what we want to publish; each
+ * _is_due() function compares one part. An attempt has three steps:
+ *
+ *  1. own_node_begin() permits it, at most every WRITE_MS.
+ *  2. kube.c checks that the daemon has its TAP device.
+ *  3. own_node_write() sends one PATCH, with the condition and all annotations
+ *     that are due. patch_done() takes the answer.
+ *
+ * The watch shows our change only later. So that the bridge's address is not
+ * written twice meanwhile, it moves from "bridge" to "bridge_in_patch" to
+ * "bridge_written", which own_node_changed() clears.
+ */
 #include <sys/param.h>
 
 #include <stdio.h>
@@ -28,8 +41,8 @@ static struct {
 	uint64_t write_at; /* earliest time of the next attempt */
 	uint32_t bridge; /* the host's overlay address, or 0 */
 	/* bridge address that we have written, until the watch shows it */
-	uint32_t annotated;
-	uint32_t annotating; /* bridge address in the PATCH in progress */
+	uint32_t bridge_written;
+	uint32_t bridge_in_patch; /* that of the PATCH in progress */
 } own_node;
 
 static bool bridge_is_needed(void);
@@ -86,8 +99,8 @@ own_node_changed(void)
 {
 	const struct node_info *own = nodes_own(own_node.nodes);
 
-	if (own != NULL && own->bridge == own_node.annotated)
-		own_node.annotated = 0;
+	if (own != NULL && own->bridge == own_node.bridge_written)
+		own_node.bridge_written = 0;
 	/* Traffic is in clear if our scope gets lost, so repair that soon. */
 	if (own != NULL && own->scope != SCOPE_POD_TO_POD && !write_is_due())
 		own_node.write_at =
@@ -108,7 +121,8 @@ bridge_is_due(void)
 
 	return bridge_is_needed() && own != NULL &&
 	    own->bridge != own_node.bridge &&
-	    (own_node.bridge == 0 || own_node.annotated != own_node.bridge);
+	    (own_node.bridge == 0 ||
+		own_node.bridge_written != own_node.bridge);
 }
 
 /* Other nodes need our peer ID and host key for the setting host-ranges. */
@@ -196,7 +210,7 @@ own_node_write(uint64_t now)
 
 	text_time_utc(time(NULL), at);
 	snprintf(path, sizeof(path), "/api/v1/nodes/%s/status", own_node.name);
-	own_node.annotating = bridge_is_needed() ? own_node.bridge : 0;
+	own_node.bridge_in_patch = bridge_is_needed() ? own_node.bridge : 0;
 	add_due_annotations(list);
 	if (list[0] != '\0')
 		snprintf(metadata, sizeof(metadata),
@@ -230,7 +244,7 @@ patch_done(void *arg, unsigned status, unsigned wait, const char *error)
 	if (own_node.write_at < proc_now() + wait * UINT64_C(1000))
 		own_node.write_at = proc_now() + wait * UINT64_C(1000);
 	if (error == NULL) {
-		own_node.annotated = own_node.annotating;
+		own_node.bridge_written = own_node.bridge_in_patch;
 		log_info(
 		    "node %s: the condition NetworkUnavailable is now False",
 		    own_node.name);

@@ -54,6 +54,7 @@ struct request_ids {
 
 static struct {
 	const struct nodes *nodes;
+	/* the enforcer has not been given the latest nodes yet */
 	bool nodes_changed;
 	bool polling; /* netcfg is answering POLICY_DENIED_ASK */
 	uint64_t poll_at; /* when to send POLICY_DENIED_ASK again, ms */
@@ -77,6 +78,7 @@ static struct {
 	struct request_ids asked;
 	struct request_ids waiting; /* IDs of requests not sent to netcfg yet */
 	struct ctl_tiers tiers;
+	/* "tiers" is valid; see enforcer_describe_tiers() */
 	bool has_tiers;
 } policies;
 
@@ -85,7 +87,7 @@ static dispatch_handler handle_status, handle_explain, handle_pod,
     handle_pod_address;
 
 static void policies_reconcile(void);
-static void policies_update_findings(void);
+static void policies_refresh(void);
 static finding_take send_finding;
 static void policies_timer(evutil_socket_t, short, void *);
 static struct watcher *list_watch(
@@ -97,7 +99,7 @@ static bool node_has_address(const struct pod_address *);
 static void no_memory(void *);
 static void service_ended(void *, enum pipe_end);
 static void service_row(void *, uint32_t, const void *, size_t);
-static explain_row list_row;
+static explain_row service_row_if_room;
 static void service_end(uint32_t, const struct reason *);
 static void denied_ask(void);
 static void denied_row(const struct policy_denied *);
@@ -146,7 +148,7 @@ void
 policies_init(void (*warn)(struct reason *, struct reason *))
 {
 	policies.warn = warn;
-	child_at_ping(policies_update_findings);
+	child_at_ping(policies_refresh);
 	policies.timer = timer_new(child_base(), policies_timer, NULL);
 	netcfgpipe_init(&netcfgpipe_ops);
 	recorder_init(&policies.service, policies_reconcile);
@@ -339,7 +341,7 @@ service_has_room(void)
 
 /* Like service_row(), but cuts a list that would overflow the pipe. */
 static void
-list_row(void *arg, uint32_t type, const void *row, size_t len)
+service_row_if_room(void *arg, uint32_t type, const void *row, size_t len)
 {
 	if (service_has_room())
 		service_row(arg, type, row, len);
@@ -367,7 +369,7 @@ handle_status(void *arg, struct imsg *imsg)
 	policies_reconcile();
 	if (policies.enforcer != NULL)
 		enforcer_describe(policies.enforcer, netcfg, &status.policies);
-	policies_update_findings();
+	policies_refresh();
 	status.has_tiers = policies.has_tiers;
 	status.tiers = policies.tiers;
 	refusals_get_counters(status.refused);
@@ -513,8 +515,8 @@ denied_end(const struct reason *why)
 {
 	for (size_t i = 0; i < policies.asked.n; i++) {
 		if (why->cause == CAUSE_NONE && policies.service != NULL)
-			refusals_list(
-			    proc_now(), list_row, &policies.asked.ids[i]);
+			refusals_list(proc_now(), service_row_if_room,
+			    &policies.asked.ids[i]);
 		service_end(policies.asked.ids[i], why);
 	}
 	policies.asked.n = 0;
@@ -538,7 +540,8 @@ handle_answers(void *arg, struct imsg *imsg)
 	else if (policies.enforcer == NULL)
 		service_end(imsg->hdr.id, REASON(NO_KUBE));
 	else if (explain_answers(enforcer_cluster(policies.enforcer),
-		     question->pattern, proc_now(), list_row, &imsg->hdr.id))
+		     question->pattern, proc_now(), service_row_if_room,
+		     &imsg->hdr.id))
 		service_end(imsg->hdr.id, REASON(NONE));
 	else
 		service_end(imsg->hdr.id, REASON(NO_PATTERN));
@@ -635,9 +638,12 @@ warn_of_limits(struct finding_slot *slot)
 		finding_add(slot, REASON(REFUSALS_FULL));
 }
 
-/* Updates the findings. Runs at each ping of the parent. */
+/*
+ * Updates the findings, ages the recorded refusals, and polls for new ones if
+ * that is due. Runs at each ping of the parent, and for each status request.
+ */
 static void
-policies_update_findings(void)
+policies_refresh(void)
 {
 	static struct finding_slot slot;
 	struct reason forbidden = {0}, unsupported = {0};

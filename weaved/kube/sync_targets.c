@@ -1,3 +1,11 @@
+/*
+ * Compares two sorted sets: "wanted", which comes from the nodes, and
+ * "applied", which mirrors the daemon's targets. The caller repeats
+ * sync_targets_next() and sync_targets_applied() until they are equal.
+ *
+ * The flags in "stuck" last for one listing of the connections:
+ * sync_targets_row() sets them, and sync_targets_choose() uses and clears them.
+ */
 #include <string.h>
 
 #include "weaved/kube/sync_targets.h"

@@ -1,3 +1,10 @@
+/*
+ * Probes run in rounds, without the event loop. tcp_probe() starts a
+ * non-blocking connect(2) in the round "running". The next tcp_probe_round()
+ * reads each socket's result, and moves the round to "ended", where tcp_probe()
+ * finds the result. A connection that is still pending then is
+ * TCP_PROBE_SILENT.
+ */
 #include "weaved/kube/tcp_probe.h"
 
 #include <sys/socket.h>
@@ -22,6 +29,7 @@ static struct round {
 
 static void finish(struct probe *, int);
 
+/* Closes the probe. "error" is the errno of connect(2), or 0. */
 static void
 finish(struct probe *probe, int error)
 {

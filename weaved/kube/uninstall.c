@@ -21,6 +21,7 @@
 #define LEAVING_MS 60000
 
 static struct {
+	/* a list is being read, whose objects existed already */
 	bool listing;
 	struct event *timer;
 	void (*reconcile)(void);
