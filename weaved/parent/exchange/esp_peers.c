@@ -1,3 +1,19 @@
+/*
+ * Keeps one struct esp_peer for each connection. Unless the peer is trusted,
+ * two keys are set up independently of each other; esp_peers.h draws the
+ * messages.
+ *
+ *     inbound    make_offer()            chooses nonce and SPI, for netcfg
+ *                esp_peers_installed()   then sends both to the peer
+ *     outbound   esp_peers_message()     keeps the peer's nonce and SPI
+ *                accept_theirs()         gives netcfg the key made from them
+ *                esp_peers_installed()   then reports ESP_READY to the engine
+ *
+ * With protocol version 3, the keys derive from the session. Each
+ * re-authentication repeats the steps, and the previous inbound key stays valid
+ * for packets in flight. Version 2 has no session: the keys derive from
+ * peer->key, and are never replaced.
+ */
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -29,7 +45,8 @@ struct esp_peer {
 	 * until we can use them. The SPI is 0 if none are kept.
 	 */
 	struct esp_message theirs;
-	uint32_t in[2]; /* SPIs of the keys for receiving, the newest first */
+	uint32_t in; /* SPI of the newest key for receiving, or 0 */
+	uint32_t previous_in; /* SPI of the key before that one, or 0 */
 	uint32_t out; /* SPI of the key for sending, or 0 */
 	uint8_t key[ESP_SESSION_KEY_LEN]; /* only with protocol version 2 */
 };
@@ -50,7 +67,7 @@ static void install_key(
 static void make_offer(struct esp_peers *, struct esp_peer *);
 static void accept_theirs(struct esp_peers *, struct esp_peer *);
 static void begin_peer(struct esp_peers *, struct esp_peer *);
-static bool is_shared(const struct esp_peers *, const struct esp_peer *);
+static bool shares_addresses(const struct esp_peers *, const struct esp_peer *);
 static void end_peer(struct esp_peers *, struct esp_peer *);
 static bool matches_session(struct esp_peers *, const struct imsg_esp_start *);
 
@@ -100,7 +117,7 @@ install_key(struct esp_peers *peers, struct esp_peer *peer, bool inbound,
 	struct imsg_esp_key key = {.peer = imsg_peer_of(peers, peer),
 	    .inbound = inbound,
 	    .spi = message->spi,
-	    .old_spi = inbound ? peer->in[1] : peer->out,
+	    .old_spi = inbound ? peer->previous_in : peer->out,
 	    .life = session == NULL ? 0 : KEY_LIFE};
 	struct esp_key derived;
 
@@ -127,8 +144,8 @@ make_offer(struct esp_peers *peers, struct esp_peer *peer)
 		peer->offer.spi = randombytes_random();
 	while (peer->offer.spi < ESP_SPI_MIN);
 	install_key(peers, peer, true, &peer->offer);
-	peer->in[1] = peer->in[0];
-	peer->in[0] = peer->offer.spi;
+	peer->previous_in = peer->in;
+	peer->in = peer->offer.spi;
 }
 
 /* Returns true unless the request names a session that is not this peer's. */
@@ -192,7 +209,7 @@ begin_peer(struct esp_peers *peers, struct esp_peer *peer)
 		peers->ops->engine(IMSG_ESP_READY, &ready, sizeof(ready));
 		return;
 	}
-	if (peer->in[0] == 0)
+	if (peer->in == 0)
 		make_offer(peers, peer);
 	if (peer->theirs.spi != 0)
 		accept_theirs(peers, peer);
@@ -262,12 +279,12 @@ esp_peers_installed(
 	 * connection has got the same number.
 	 */
 	if (!peer->used ||
-	    installed->spi != (installed->inbound ? peer->in[0] : peer->out))
+	    installed->spi != (installed->inbound ? peer->in : peer->out))
 		return;
 	/* That SPI is taken, so undo the offer and make another. */
 	if (installed->inbound && installed->error == EEXIST) {
-		peer->in[0] = peer->in[1];
-		peer->in[1] = 0;
+		peer->in = peer->previous_in;
+		peer->previous_in = 0;
 		make_offer(peers, peer);
 	} else if (installed->error != 0) {
 		log_warn("cannot encrypt the fast path to %s: %s",
@@ -294,7 +311,7 @@ esp_peers_renew(struct esp_peers *peers, const struct session *session)
  * connects again, the old connection may still exist.
  */
 static bool
-is_shared(const struct esp_peers *peers, const struct esp_peer *peer)
+shares_addresses(const struct esp_peers *peers, const struct esp_peer *peer)
 {
 	for (size_t i = 0; i < SESSIONS_MAX; i++) {
 		const struct esp_peer *other = &peers->peers[i];
@@ -312,8 +329,8 @@ end_peer(struct esp_peers *peers, struct esp_peer *peer)
 {
 	const struct imsg_esp_remove remove = {
 	    .peer = imsg_peer_of(peers, peer),
-	    .shared = is_shared(peers, peer),
-	    .in = {peer->in[0], peer->in[1]},
+	    .shared = shares_addresses(peers, peer),
+	    .in = {peer->in, peer->previous_in},
 	    .out = peer->out};
 
 	peers->ops->netcfg(IMSG_ESP_REMOVE, &remove, sizeof(remove));

@@ -1,3 +1,9 @@
+/*
+ * The slots form one array, whose three parts are for unknown sources that dial
+ * us, known ones that dial us, and peers that we dial, in this order. There is
+ * no timer: handles_start() and handles_find() first wipe all expired
+ * exchanges.
+ */
 #include <sodium.h>
 
 #include "weaved/parent/exchange/handles.h"
@@ -134,7 +140,7 @@ handles_start(struct handles *handles, const struct kx_remote *remote,
 	    : wanted.addr;
 	handles_expire(handles, now);
 	*refused = PENALTY_ALL;
-	if (!penalty_may_start(&handles->penalty, wanted.unknown_src, now))
+	if (!penalty_take_start(&handles->penalty, wanted.unknown_src, now))
 		return NULL;
 	if (!wanted.outbound &&
 	    handles_unfinished(handles, wanted.source) >= HANDLES_SOURCE_MAX)

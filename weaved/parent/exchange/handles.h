@@ -40,7 +40,7 @@ struct handle {
 	struct ipaddr addr;
 	struct ipaddr source; /* address to which the limits charge it */
 	bool outbound;
-	bool unknown_src;
+	bool unknown_src; /* penalty_is_unknown_src() at the start */
 	bool charged; /* the exchange counts as failed until it succeeds */
 	uint64_t started; /* ms */
 };

@@ -1,4 +1,15 @@
-/* Re-authenticates a live session of version 3, which gives it new keys. */
+/*
+ * Re-authenticates a live session of version 3, which gives it new keys. The
+ * frames are those of a handshake (kx3.c), and each side keeps its role:
+ *
+ *     step                   we dialled                the peer dialled
+ *     kx3_reauth_start()     chooses the number,       checks the number,
+ *                            makes our share           makes our answer
+ *     kx3_reauth_finish()    checks the answer, and    checks the confirmation,
+ *                            stores the new keys       and uses the new keys
+ *     kx3_reauth_verdict()   uses them if the peer     not needed
+ *                            reports success
+ */
 #include <string.h>
 
 #include "weaved/shared/keylabel.h"
@@ -83,7 +94,7 @@ kx3_reauth_start(struct kx3 *kx3, const struct imsg_reauth_start *start,
 		count = session->last_attempt + 1;
 	else if (count <= session->last_attempt)
 		return;
-	if (!session_may_reauth(session, now)) {
+	if (!session_take_reauth_token(session, now)) {
 		started->result = KX3_BUSY;
 		return;
 	}

@@ -15,7 +15,7 @@
 #define BURST_UNKNOWN (BURST / 2)
 #define BURST_UNKNOWN_FAILING (BURST / 4)
 
-static struct penalty_source *source_bucket(
+static struct penalty_source *source_cache_set(
     struct penalty *, struct ipaddr, bool);
 static struct penalty_source *source_find(
     struct penalty *, struct ipaddr, bool);
@@ -43,7 +43,7 @@ source_last_used(const struct penalty_source *source)
 
 /* Returns the cache set (PENALTY_WAYS entries) to which this address hashes. */
 static struct penalty_source *
-source_bucket(struct penalty *penalty, struct ipaddr addr, bool outbound)
+source_cache_set(struct penalty *penalty, struct ipaddr addr, bool outbound)
 {
 	uint32_t hash = ipaddr_hash(addr, penalty->seed) + (outbound ? 1 : 0);
 
@@ -54,7 +54,7 @@ source_bucket(struct penalty *penalty, struct ipaddr addr, bool outbound)
 static struct penalty_source *
 source_find(struct penalty *penalty, struct ipaddr addr, bool outbound)
 {
-	struct penalty_source *set = source_bucket(penalty, addr, outbound);
+	struct penalty_source *set = source_cache_set(penalty, addr, outbound);
 
 	for (size_t i = 0; i < PENALTY_WAYS; i++)
 		if (ipaddr_equal(set[i].addr, addr) &&
@@ -94,7 +94,7 @@ source_get(
     struct penalty *penalty, struct ipaddr addr, bool outbound, uint64_t now)
 {
 	struct penalty_source *source = source_find(penalty, addr, outbound);
-	struct penalty_source *set = source_bucket(penalty, addr, outbound);
+	struct penalty_source *set = source_cache_set(penalty, addr, outbound);
 
 	if (source != NULL)
 		return source;
@@ -119,10 +119,10 @@ penalty_is_unknown_src(struct penalty *penalty, struct ipaddr addr,
 }
 
 bool
-penalty_may_start(struct penalty *penalty, bool unknown_src, uint64_t now)
+penalty_take_start(struct penalty *penalty, bool unknown_src, uint64_t now)
 {
-	if (now - penalty->window >= 1000) {
-		penalty->window = now;
+	if (now - penalty->window_start >= 1000) {
+		penalty->window_start = now;
 		penalty->starts = penalty->unknown_src_starts = 0;
 	}
 	if (penalty->starts >= PENALTY_STARTS ||
@@ -178,7 +178,7 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 		return PENALTY_ALL;
 	}
 	penalty->busy_until += INTERVAL;
-	source->before = source->failed_at;
+	source->previous_failed_at = source->failed_at;
 	source->failed_at = now;
 	if (source->failures < UINT32_MAX)
 		source->failures++;
@@ -196,7 +196,7 @@ penalty_refund(struct penalty *penalty, struct ipaddr charged,
 
 	source->failures =
 	    keep_earlier && source->failures > 0 ? source->failures - 1 : 0;
-	source->failed_at = source->before;
+	source->failed_at = source->previous_failed_at;
 	source_get(penalty, addr, outbound, now)->succeeded_at = now;
 	if (penalty->busy_until >= INTERVAL)
 		penalty->busy_until -= INTERVAL;

@@ -74,10 +74,10 @@ struct penalty {
 	uint64_t busy_until;
 	/*
 	 * "starts" is the number of key exchanges that have begun since the
-	 * time "window". "unknown_src_starts" is how many of them were with
-	 * unknown sources. Both are reset after a second.
+	 * time "window_start". "unknown_src_starts" is how many of them were
+	 * with unknown sources. Both are reset after a second.
 	 */
-	uint64_t window;
+	uint64_t window_start;
 	uint32_t starts;
 	uint32_t unknown_src_starts;
 	/*
@@ -91,7 +91,7 @@ struct penalty {
 		bool outbound;
 		uint32_t failures;
 		uint64_t failed_at; /* time of the last failure */
-		uint64_t before; /* previous value of failed_at */
+		uint64_t previous_failed_at; /* restored by a refund */
 		uint64_t succeeded_at; /* time of the last success, or 0 */
 	} sources[PENALTY_SETS][PENALTY_WAYS];
 };
@@ -115,7 +115,8 @@ bool penalty_is_unknown_src(struct penalty *penalty, struct ipaddr addr,
  * Returns true if one more key exchange may begin, and counts it. Returns false
  * if too many have begun in this second.
  */
-bool penalty_may_start(struct penalty *penalty, bool unknown_src, uint64_t now);
+bool penalty_take_start(
+    struct penalty *penalty, bool unknown_src, uint64_t now);
 /*
  * If the address need not wait, returns PENALTY_NONE. From then on, the key
  * exchange with this address counts as failed until it succeeds. An unknown

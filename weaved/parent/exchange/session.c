@@ -1,3 +1,15 @@
+/*
+ * The table of sessions, and the sealed messages between two parents. A session
+ * has up to three sets of keys, each numbered by the re-authentication that
+ * made it:
+ *
+ *     next       only if we dialled: from session_propose() until the verdict
+ *     keys       in use; session_renew() replaces them
+ *     previous   the receiving key that session_renew() replaced, until the
+ *                first message arrives under the new one
+ *
+ * Under each key, messages have a rising counter, which prevents replays.
+ */
 #include <sodium.h>
 #include <string.h>
 
@@ -266,14 +278,14 @@ session_seal(struct session *session, const struct session_body *body,
 static void
 advance_rate_window(struct session *session, uint64_t now)
 {
-	if (now - session->window < 1000)
+	if (now - session->window_start < 1000)
 		return;
-	session->window = now;
+	session->window_start = now;
 	session->rx_count = session->reauths = 0;
 }
 
 bool
-session_may_receive(struct session *session, uint64_t now)
+session_take_rx_token(struct session *session, uint64_t now)
 {
 	advance_rate_window(session, now);
 	if (session->rx_count == SESSION_RATE)
@@ -283,7 +295,7 @@ session_may_receive(struct session *session, uint64_t now)
 }
 
 bool
-session_may_reauth(struct session *session, uint64_t now)
+session_take_reauth_token(struct session *session, uint64_t now)
 {
 	advance_rate_window(session, now);
 	if (session->reauths == SESSION_REAUTHS)

@@ -78,7 +78,7 @@ struct session {
 	uint64_t sent; /* number of messages sent under the current keys */
 	uint64_t expected; /* lowest counter that the next message may have */
 	/* start of the one-second period that "rx_count" and "reauths" cover */
-	uint64_t window;
+	uint64_t window_start;
 	uint32_t rx_count; /* number of messages received in this second */
 	/* number of re-authentications begun in this second */
 	uint32_t reauths;
@@ -154,13 +154,13 @@ bool session_seal(struct session *session, const struct session_body *body,
  * false if there were too many in this second. Messages are limited because
  * each can make us write to disk and to the log.
  */
-bool session_may_receive(struct session *session, uint64_t now);
+bool session_take_rx_token(struct session *session, uint64_t now);
 /*
  * Counts one more re-authentication. Returns false if too many have begun in
  * this second. Without this limit for each session, one peer could use up the
  * limit on key exchanges that all peers share.
  */
-bool session_may_reauth(struct session *session, uint64_t now);
+bool session_take_reauth_token(struct session *session, uint64_t now);
 /*
  * Decrypts a message from the parent process of the peer's daemon. Returns
  * false, and wipes body, if the message is forged, repeated or malformed.

@@ -1,6 +1,13 @@
 /*
  * Answers the engine's requests for key exchanges of both protocol versions,
- * and follows the sessions of version 3.
+ * and follows the sessions of version 3. For one connection, the handlers run
+ * in this order:
+ *
+ *     kx2_start, kx3_start     begin the exchange; *_cancel abandons it
+ *     kx2_finish, kx3_finish   give the engine its keys; version 2 ends here
+ *     session_up               the engine uses the connection
+ *     reauth_*, message        any number of times: new keys, sealed messages
+ *     session_end              the connection has ended
  */
 #include <sodium.h>
 
@@ -256,7 +263,7 @@ parent_handle_message(void *arg, struct imsg *imsg)
 	}
 	session = sessions_find(parent.sessions, message->session);
 	if (session == NULL || !session->up ||
-	    !session_may_receive(session, proc_now()) ||
+	    !session_take_rx_token(session, proc_now()) ||
 	    !session_open(session, message->bytes, message->len, &body))
 		return;
 	rotation_driver_receive(session, &body);
