@@ -155,7 +155,7 @@ check_password(const struct password *password,
 
 	if (password == NULL || warning->cause == CAUSE_PASSWORD_PUBLIC)
 		return;
-	if ((advice = password_is_placeholder(password)) != NULL)
+	if ((advice = password_placeholder_advice(password)) != NULL)
 		reason_set_detail(warning, CAUSE_PASSWORD_PUBLIC, "%.80s\t%s",
 		    source->path, advice);
 	else if (password_has_stray_text(password, source, text))
@@ -170,10 +170,10 @@ static bool
 refuse_placeholder(const struct passwords_read *read, size_t kind,
     const struct password *previous, struct reason *warning)
 {
-	const char *advice = password_is_placeholder(read->password[kind]);
+	const char *advice = password_placeholder_advice(read->password[kind]);
 
 	if (advice == NULL || previous == NULL ||
-	    password_is_placeholder(previous) != NULL)
+	    password_placeholder_advice(previous) != NULL)
 		return false;
 	reason_set_detail(warning, CAUSE_PASSWORD_KEPT, "%.80s\t%s",
 	    read->source[kind].path, advice);
@@ -661,7 +661,7 @@ passwords_change(enum password_kind kind, enum ctl_rotate_action action,
 	bool done;
 
 	if (action == CTL_ROTATE_STAGE &&
-	    password_is_placeholder(password) != NULL) {
+	    password_placeholder_advice(password) != NULL) {
 		reason_set(why, CAUSE_ROTATION_PUBLIC);
 		return false;
 	}

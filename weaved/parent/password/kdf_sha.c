@@ -1,3 +1,9 @@
+/*
+ * One round of PBKDF2 is one HMAC, which here is two blocks of SHA-256
+ * (hash_last_block()). x86-64 and arm64 each define the same four primitives:
+ * arrange(), restore(), four_rounds() and schedule(). The code after them is
+ * shared. Other CPUs get stubs.
+ */
 #include <string.h>
 
 #include "common/vector.h"
@@ -150,7 +156,7 @@ schedule(words a, words b, words c, words d)
  * SHA-256 after the block with the key.
  */
 INLINE void
-finish(struct state state, words hash[2])
+hash_last_block(struct state state, words hash[2])
 {
 	/*
 	 * The padding: one bit, and the length of both blocks' 96 bytes in
@@ -182,7 +188,7 @@ state_load(const crypto_hash_sha256_state *from)
 
 /* Converts bytes to words or back. */
 static void
-swap(words hash[2])
+swap_bytes(words hash[2])
 {
 	for (int i = 0; i < 8; i++)
 		hash[i / 4][i % 4] = __builtin_bswap32(hash[i / 4][i % 4]);
@@ -196,8 +202,8 @@ run(const crypto_auth_hmacsha256_state *keyed, words last[2], words sum[2],
 	struct state outer = state_load(&keyed->octx);
 
 	while (rounds-- > 0) {
-		finish(inner, last);
-		finish(outer, last);
+		hash_last_block(inner, last);
+		hash_last_block(outer, last);
 		sum[0] ^= last[0];
 		sum[1] ^= last[1];
 	}
@@ -207,18 +213,19 @@ void
 kdf_sha_run(const crypto_auth_hmacsha256_state *keyed, uint8_t last[32],
     uint8_t sum[32], uint32_t rounds)
 {
-	words values[2][2];
+	words last_words[2], sum_words[2];
 
-	memcpy(values[0], last, sizeof(values[0]));
-	memcpy(values[1], sum, sizeof(values[1]));
-	swap(values[0]);
-	swap(values[1]);
-	run(keyed, values[0], values[1], rounds);
-	swap(values[0]);
-	swap(values[1]);
-	memcpy(last, values[0], sizeof(values[0]));
-	memcpy(sum, values[1], sizeof(values[1]));
-	sodium_memzero(values, sizeof(values));
+	memcpy(last_words, last, sizeof(last_words));
+	memcpy(sum_words, sum, sizeof(sum_words));
+	swap_bytes(last_words);
+	swap_bytes(sum_words);
+	run(keyed, last_words, sum_words, rounds);
+	swap_bytes(last_words);
+	swap_bytes(sum_words);
+	memcpy(last, last_words, sizeof(last_words));
+	memcpy(sum, sum_words, sizeof(sum_words));
+	sodium_memzero(last_words, sizeof(last_words));
+	sodium_memzero(sum_words, sizeof(sum_words));
 	sodium_stackzero(STACK);
 }
 

@@ -1,3 +1,19 @@
+/*
+ * keyring.h draws the steps. Each step checks that it is allowed, changes the
+ * password files by its *_files() function, and then changes the two slots in
+ * memory: PRIMARY to dial with, and SECONDARY, which is also accepted. Two
+ * flags select variants:
+ *
+ *     in_memory    the files are skipped, because the source is read-only or
+ *                  "from_start" is set. Before finishing, the source must hold
+ *                  the new password (source_holds_new()).
+ *     from_start   the daemon was started with the new password, and inherited
+ *                  the old one. The rotation begins as "committed", and cannot
+ *                  be aborted.
+ *
+ * A revoked password leaves its slot, and its serial waits in "drops" until
+ * keyring_expire() reports that its sessions must end.
+ */
 #include <sodium.h>
 
 #include <stdio.h>
@@ -384,7 +400,7 @@ keyring_commit(struct keyring *keyring, struct reason *why)
 	if (!change_files(
 		keyring, commit_files, keyring->password[SECONDARY], why))
 		return false;
-	swap(keyring);
+	swap_slots(keyring);
 	keyring->step = CTL_ROTATION_COMMITTED;
 	log_info("password changed: the new one is in use, the old one is "
 		 "still accepted");
@@ -436,7 +452,7 @@ keyring_abort(struct keyring *keyring, uint64_t now, struct reason *why)
 		if (!change_files(keyring, uncommit_files,
 			keyring->password[SECONDARY], why))
 			return false;
-		swap(keyring);
+		swap_slots(keyring);
 		keyring->step = CTL_ROTATION_STAGED;
 		log_info("password changed back to the old one; the new one is "
 			 "still accepted");

@@ -74,7 +74,7 @@ fail(struct reason *why, enum cause cause, const char *path)
 }
 
 static inline void
-swap(struct keyring *keyring)
+swap_slots(struct keyring *keyring)
 {
 	struct password *password = keyring->password[PRIMARY];
 	uint32_t serial = keyring->serial[PRIMARY];

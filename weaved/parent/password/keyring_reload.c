@@ -1,4 +1,17 @@
-/* Follows a password's source when the configuration is read again. */
+/*
+ * Follows a password's source when the configuration is read again. What
+ * happens depends on the password that the source now has:
+ *
+ *     the staged one     the rotation becomes "committed"
+ *     another of ours    we adopt the step that the files show; a read-only
+ *                        source changes nothing
+ *     an unknown one     it replaces ours, if may_replace() allows that
+ *
+ * With "automatic" (password-reload: rotate), a replaced password is still
+ * accepted, as after a commit. Otherwise it is revoked immediately. Two cases
+ * come first: end_start_rotation(), and files that show a rotation while we are
+ * in none, which we adopt.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,9 +22,9 @@ static void end_start_rotation(
     struct keyring *, const struct password *, bool, uint64_t);
 static bool is_ours(const struct keyring *, const struct password *);
 static bool reload_files(struct keyring *, bool, uint64_t, struct reason *);
-static bool was_installed(
+static bool was_committed_by_hand(
     const struct keyring *, const struct password_files *);
-static bool commit_installed(
+static bool complete_commit(
     struct keyring *, struct password_files *, struct reason *);
 static bool reload_read_only(
     struct keyring *, const struct password *, bool, uint64_t, struct reason *);
@@ -41,7 +54,7 @@ end_start_rotation(struct keyring *keyring, const struct password *password,
 	bool back = password_equal(password, keyring->password[SECONDARY]);
 
 	if (back)
-		swap(keyring);
+		swap_slots(keyring);
 	if (back && automatic)
 		keyring->from_start = false;
 	else
@@ -115,8 +128,8 @@ reload_files(
 		return false;
 	found = keyring_files_state(&files);
 	if (keyring->step == CTL_ROTATION_STAGED &&
-	    was_installed(keyring, &files))
-		done = commit_installed(keyring, &files, why);
+	    was_committed_by_hand(keyring, &files))
+		done = complete_commit(keyring, &files, why);
 	else if (may_adopt(keyring, &found))
 		done = adopt_files(keyring, &found, now, why);
 	else if (!may_replace(keyring, automatic, why))
@@ -137,7 +150,8 @@ reload_files(
  * is the other way round.
  */
 static bool
-was_installed(const struct keyring *keyring, const struct password_files *files)
+was_committed_by_hand(
+    const struct keyring *keyring, const struct password_files *files)
 {
 	return files->file[PASSWORD_PREV] == NULL &&
 	    password_equal(
@@ -148,14 +162,14 @@ was_installed(const struct keyring *keyring, const struct password_files *files)
 
 /* Completes the operator's commit: makes FILE.prev and removes FILE.next. */
 static bool
-commit_installed(
+complete_commit(
     struct keyring *keyring, struct password_files *files, struct reason *why)
 {
 	if (!password_files_write(
 		files, PASSWORD_PREV, keyring->password[PRIMARY], why) ||
 	    !password_files_remove(files, PASSWORD_NEXT, why))
 		return false;
-	swap(keyring);
+	swap_slots(keyring);
 	keyring->step = CTL_ROTATION_COMMITTED;
 	return true;
 }
@@ -171,7 +185,7 @@ reload_read_only(struct keyring *keyring, const struct password *password,
 {
 	if (keyring->step == CTL_ROTATION_STAGED &&
 	    password_equal(password, keyring->password[SECONDARY])) {
-		swap(keyring);
+		swap_slots(keyring);
 		keyring->step = CTL_ROTATION_COMMITTED;
 		return true;
 	}
@@ -208,7 +222,7 @@ replace_at_once(struct keyring *keyring, const struct password *password,
 {
 	if (!keyring_set_second(keyring, password, why))
 		return false;
-	swap(keyring);
+	swap_slots(keyring);
 	keyring_revoke(keyring, SECONDARY, now);
 	return true;
 }
@@ -230,7 +244,7 @@ replace_gracefully(struct keyring *keyring, const struct password *password,
 		keyring_revoke(keyring, SECONDARY, now);
 	keyring->password[SECONDARY] = copy;
 	keyring->serial[SECONDARY] = keyring_assign_serial(keyring, copy);
-	swap(keyring);
+	swap_slots(keyring);
 	keyring->step = CTL_ROTATION_COMMITTED;
 	return true;
 }

@@ -42,7 +42,7 @@ static unsigned int bits_per_character(unsigned int);
 
 #define GENERATED_LEN 32 /* random bytes in a generated password */
 #define DISTINCT_MIN 5 /* see password_bits() */
-#define WHITESPACE_REMOVE                                               \
+#define WHITESPACE_REMOVE_COMMAND                                       \
 	"sed -i 's/^\\xef\\xbb\\xbf//; s/^[ \\t]*//; s/[ \\t\\r]*$//; " \
 	"/^$/d' "
 
@@ -358,7 +358,8 @@ password_has_stray_text(const struct password *password,
 	    "password; to correct this on every host: ",
 	    source->path, where);
 	if (source->origin == PASSWORD_FILE) {
-		strlcat(warning, WHITESPACE_REMOVE, PASSWORD_WARNING_MAX);
+		strlcat(
+		    warning, WHITESPACE_REMOVE_COMMAND, PASSWORD_WARNING_MAX);
 		strlcat(warning, source->path, PASSWORD_WARNING_MAX);
 	} else
 		strlcat(

@@ -29,7 +29,7 @@ static const char *const suffixes[PASSWORD_FILES] = {
 static bool files_fail(
     const struct password_files *, const char *, struct reason *);
 static bool files_split(struct password_files *, const char *);
-static bool files_is_current(const struct password_files *);
+static bool files_lock_is_current(const struct password_files *);
 static int files_open_password(const struct password_files *);
 static bool files_try_lock(struct password_files *);
 static bool files_lock(struct password_files *, struct reason *);
@@ -43,6 +43,7 @@ static void tidy_pair(const struct password_files *);
 static bool is_forbidden(const char *);
 static bool files_write_bytes(int, const struct password *);
 
+/* Sets *why from errno and the name of the file. Always returns false. */
 static bool
 files_fail(
     const struct password_files *files, const char *suffix, struct reason *why)
@@ -72,7 +73,7 @@ files_split(struct password_files *files, const char *path)
  * may just have replaced it.
  */
 static bool
-files_is_current(const struct password_files *files)
+files_lock_is_current(const struct password_files *files)
 {
 	struct stat locked, now;
 
@@ -105,7 +106,7 @@ files_try_lock(struct password_files *files)
 	if (files->lock == -1)
 		return false;
 	if (flock(files->lock, LOCK_EX | LOCK_NB) == 0) {
-		if (files_is_current(files))
+		if (files_lock_is_current(files))
 			return true;
 		errno = EWOULDBLOCK;
 	}

@@ -29,15 +29,15 @@ static const struct {
 };
 
 /* Longer passwords are not checked, because pattern matching is slow. */
-#define PUBLIC_MAX 200
+#define CHECKED_LEN_MAX 200
 
 const char *
-password_is_placeholder(const struct password *password)
+password_placeholder_advice(const struct password *password)
 {
 	const char *advice = NULL;
 	struct password *text; /* NUL-terminated copy */
 
-	if (password->len > PUBLIC_MAX ||
+	if (password->len > CHECKED_LEN_MAX ||
 	    (text = password_of(password->bytes, password->len)) == NULL)
 		return NULL;
 	for (size_t i = 0;

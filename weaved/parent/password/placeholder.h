@@ -12,6 +12,6 @@
  * Returns advice for the operator, or NULL if the password is not such a
  * string.
  */
-const char *password_is_placeholder(const struct password *password);
+const char *password_placeholder_advice(const struct password *password);
 
 #endif

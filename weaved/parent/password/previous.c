@@ -165,6 +165,7 @@ prev_password_now(void)
 }
 
 /*
+ * Returns true if "entry" should replace "best", the choice so far or NULL.
  * Prefers the older of the two saved passwords. Perhaps some hosts never got
  * the newer one, because it was soon replaced. They know only the older one,
  * and all other hosts still accept it, too.

@@ -255,7 +255,7 @@ is_public(const char *text)
 	bool is;
 
 	password->bytes[password->len] = '\n'; /* as read from a file */
-	is = password_is_placeholder(password) != NULL;
+	is = password_placeholder_advice(password) != NULL;
 	password_free(password);
 	return is;
 }
