@@ -116,7 +116,7 @@ parent_handle_neighbour(void *arg, struct imsg *imsg)
 	size_t i;
 
 	if (message->up)
-		left_end();
+		left_clear_mark();
 	for (i = 0; i < parent.nneighbours; i++)
 		if (endpoint_equal(list[i], at))
 			break;

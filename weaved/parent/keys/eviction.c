@@ -464,6 +464,7 @@ note_confirmation(const struct session *from, const struct session_body *body)
 		chosen->done = true;
 }
 
+/* Checks the conditions of rule 3 at the top of this file. */
 static bool
 may_obey(const struct session *from, const struct session_body *body)
 {
@@ -472,6 +473,7 @@ may_obey(const struct session *from, const struct session_body *body)
 	    known_hosts_accept_any(marks_of(body));
 }
 
+/* Follows rule 4 at the top of this file. */
 static void
 yield_and_confirm(struct session *leader, const struct session_body *body)
 {

@@ -220,6 +220,7 @@ static void
 follow_clock(void)
 {
 	time_t now = time(NULL);
+	/* prev_password_now() is the time since the boot, ms. */
 	time_t booted = now - (time_t)(prev_password_now() / 1000);
 	time_t step = booted - hosts.booted;
 
@@ -437,10 +438,10 @@ load_own_key(bool *lost)
 void
 known_hosts_retry_key(void)
 {
-	bool reported_at_start;
+	bool lost; /* known_hosts_start() has reported a loss already */
 
 	if (!hosts.has_own_key)
-		load_own_key(&reported_at_start);
+		load_own_key(&lost);
 }
 
 void

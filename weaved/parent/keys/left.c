@@ -10,11 +10,16 @@
 #include "weaved/parent/parent_internal.h"
 
 static struct finding_slot slot;
+/* the mark existed at the start, and the next neighbour is to remove it */
 static bool marked;
 
 static bool has_lost_state(const struct passwords_read *);
 
-/* After "init" or "join", only the state directory says where the mesh is. */
+/*
+ * Returns true if this host was set up by "init" or "join", as the password's
+ * history shows, but has neither a saved peer ID nor configured peers. After
+ * these commands, only the state directory says where the mesh is.
+ */
 static bool
 has_lost_state(const struct passwords_read *read)
 {
@@ -40,7 +45,10 @@ left_start(const struct passwords_read *read)
 		finding_set(&slot, REASON(LEFT_MESH));
 }
 
-/* A node of Kubernetes finds its peers again by the API server. */
+/*
+ * Sets the mark if this host has or had peers. A node of Kubernetes needs no
+ * mark, because it finds its peers again by the API server.
+ */
 void
 left_record(void)
 {
@@ -54,7 +62,7 @@ left_record(void)
 }
 
 void
-left_end(void)
+left_clear_mark(void)
 {
 	if (!marked)
 		return;

@@ -1,3 +1,18 @@
+/*
+ * Merges what three sources say about each peer into one struct known:
+ *
+ *     sessions       members_peer_up() sets "up" and "last_peer_time"
+ *     the engine     members_handle_part() for each part of its list, and then
+ *                    members_end_list(), set "listed" and "is_weave_net"
+ *     other hosts    members_recv() advances "last_peer_time"
+ *
+ * A peer is a member if it is up, listed, or was connected recently
+ * (is_remembered()). Only the times are saved for the next daemon.
+ *
+ * A peer that leaves permanently (members_left()) may stay in the engine's list
+ * for a while, and in other hosts' reports for a day. "left" makes us ignore
+ * the list, and "left_until_return" the reports.
+ */
 #include <sys/endian.h>
 
 #include <string.h>
@@ -67,7 +82,7 @@ static struct {
 	size_t nknown;
 	struct event *save_timer; /* timer for saving the list */
 	/* the timer is set to SAVE_SOON_MS, not to SAVE_EVERY_MS */
-	bool save_soon;
+	bool save_is_soon;
 } members;
 
 static bool known_matters_less(const struct known *, const struct known *);
@@ -170,17 +185,17 @@ save_known(bool trust_clock)
 static void
 on_save_timer(evutil_socket_t fd, short what, void *arg)
 {
-	save_known(!members.save_soon);
-	members.save_soon = false;
+	save_known(!members.save_is_soon);
+	members.save_is_soon = false;
 	event_after(members.save_timer, SAVE_EVERY_MS);
 }
 
 static void
 save_soon(void)
 {
-	if (!members.save_soon)
+	if (!members.save_is_soon)
 		event_after(members.save_timer, SAVE_SOON_MS);
-	members.save_soon = true;
+	members.save_is_soon = true;
 }
 
 void

@@ -1,3 +1,14 @@
+/*
+ * A struct notice joins the two reports of one removal, which come in any
+ * order:
+ *
+ *     verify_and_flood()   our operator's request, or a sealed REMOVED
+ *     removal_handle()     the engine's report, repeated until we answer
+ *
+ * The engine's report waits up to SEALED_WAIT for the verification. Then obey()
+ * removes what it may, which is less for an unverified notice. The result is
+ * kept for repeated reports; a late verification makes obey() run again.
+ */
 #include "weaved/parent/keys/removal.h"
 
 #include <sys/endian.h>
@@ -31,16 +42,16 @@ struct wire {
 static struct notice {
 	uint64_t peer;
 	uint32_t id; /* as in struct ctl_removal */
-	uint64_t since;
+	uint64_t since; /* time of the first report, ms */
 	bool verified; /* confirmed by a sealed notice or by our operator */
-	bool done;
-	uint32_t left; /* if done: CTL_REMOVAL_ bits for what was not removed */
+	bool done; /* obey() has run; verify_and_flood() resets this */
+	uint32_t kept; /* if done: CTL_REMOVAL_ bits for what was not removed */
 } notices[NOTICES_MAX];
 
 static struct notice *find_or_add(uint64_t, uint32_t);
-static void mark_verified(uint64_t, uint32_t);
+static void verify_and_flood(uint64_t, uint32_t);
 static uint32_t stop_dialling(struct target *, bool);
-static bool is_plain(void);
+static bool is_unencrypted(void);
 static uint32_t obey(const struct imsg_removal *, bool);
 
 /* Returns NULL if the rate limit allows no new notice. */
@@ -68,7 +79,7 @@ find_or_add(uint64_t peer, uint32_t id)
  * flood ends.
  */
 static void
-mark_verified(uint64_t peer, uint32_t id)
+verify_and_flood(uint64_t peer, uint32_t id)
 {
 	struct session_body body = {
 	    .kind = ROTATE_MESH_REMOVED, .len = sizeof(struct wire)};
@@ -91,7 +102,7 @@ removal_handle_request(void *arg, struct imsg *imsg)
 {
 	const struct ctl_removal *request = imsg->data;
 
-	mark_verified(request->peer, request->id);
+	verify_and_flood(request->peer, request->id);
 }
 
 void
@@ -100,7 +111,7 @@ removal_receive(const struct session *from, const struct session_body *body)
 	const struct wire *wire = (const struct wire *)body->password;
 
 	if (body->len == sizeof(*wire) && known_hosts_proved(from))
-		mark_verified(peername_get(wire->peer), be32dec(wire->id));
+		verify_and_flood(peername_get(wire->peer), be32dec(wire->id));
 }
 
 /* Returns what is left to do, as in struct ctl_removal_host. */
@@ -128,7 +139,7 @@ stop_dialling(struct target *target, bool verified)
  * the engine one. So the engine's report then suffices to remove targets.
  */
 static bool
-is_plain(void)
+is_unencrypted(void)
 {
 	return parent.conf->set.encryption == CONF_ENCRYPTION_NONE;
 }
@@ -141,7 +152,7 @@ obey(const struct imsg_removal *message, bool verified)
 	for (size_t i = 0; i < REMOVAL_TARGETS_MAX; i++)
 		left |= stop_dialling(
 		    targets_find_id(&parent.targets, message->targets[i]),
-		    verified || is_plain());
+		    verified || is_unencrypted());
 	return left;
 }
 
@@ -155,13 +166,13 @@ removal_handle(void *arg, struct imsg *imsg)
 
 	if (notice == NULL)
 		return;
-	needs_seal = !notice->verified && !is_plain();
+	needs_seal = !notice->verified && !is_unencrypted();
 	if (needs_seal && proc_now() < notice->since + SEALED_WAIT)
 		return;
 	if (!notice->done)
-		notice->left = obey(message, notice->verified);
+		notice->kept = obey(message, notice->verified);
 	notice->done = true;
-	message->left = notice->left;
+	message->left = notice->kept;
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_REMOVAL_DONE, 0, -1, message,
 	    sizeof(*message));
 }

@@ -1,3 +1,9 @@
+/*
+ * stretch_passwords() fills the two slots. For each password, key_for_slot()
+ * reuses a key if it can: from the previous slots, from the key file, or from
+ * stretch_ahead(). run_slice() computes the other keys between events, and then
+ * take_results() puts both slots into use.
+ */
 #include <string.h>
 
 #include <sodium.h>
@@ -39,7 +45,7 @@ static struct {
 static struct kdf_input input_of(
     const struct password *, const char *, uint8_t[SALT_MAX]);
 static void forget_ahead(void);
-static struct stretched stretch(
+static struct stretched key_for_slot(
     const struct password_slot *, const struct stretched *);
 static void stretched_free(struct stretched *);
 static struct kdf *next_unfinished(void);
@@ -114,7 +120,7 @@ stretch_ahead(const struct password *password, const struct settings *set)
  * the password.
  */
 static struct stretched
-stretch(const struct password_slot *slot, const struct stretched *before)
+key_for_slot(const struct password_slot *slot, const struct stretched *before)
 {
 	struct stretched stretched = {.serial = slot->serial};
 	const char *mesh = parent.conf->set.mesh;
@@ -151,7 +157,7 @@ stretch_passwords(
 
 	memcpy(before, stretcher.stretched, sizeof(before));
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
-		stretcher.stretched[i] = stretch(&slots[i], before);
+		stretcher.stretched[i] = key_for_slot(&slots[i], before);
 	forget_ahead();
 	/* Free the keys that no slot has taken over. */
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
