@@ -35,6 +35,7 @@ bind_group(uint16_t group)
 	mnl_attr_put_u8(hdr, NFULA_CFG_CMD, NFULNL_CFG_CMD_BIND);
 	mnl_attr_put(hdr, NFULA_CFG_MODE, sizeof(mode), &mode);
 	mnl_attr_put_u32(hdr, NFULA_CFG_QTHRESH, htonl(1));
+	/* The kernel answers only a failure, and before send(2) returns. */
 	return send(answers_fd, hdr, hdr->nlmsg_len, 0) != -1 &&
 	    (recv(answers_fd, hdr, sizeof(*hdr), MSG_PEEK) == -1 ||
 		hdr->nlmsg_type != NLMSG_ERROR);
@@ -77,6 +78,10 @@ learner_send_socket(struct spawn *child)
 	spawn_send(child, IMSG_LEARN_SOCKET, 0, dup(answers_fd), NULL, 0);
 }
 
+/*
+ * Handles netcfg's message that says whether the learner is needed. While it
+ * is, both netcfg and the learner get the socket.
+ */
 void
 learner_handle(void *arg, struct imsg *imsg)
 {

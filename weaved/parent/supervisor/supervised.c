@@ -1,4 +1,13 @@
-/* The parent process's side of the supervisor protocol; see supervisor.h. */
+/*
+ * The parent process's side of the supervisor protocol; see supervisor.h. It
+ * has two phases. Before the start, supervised_await_start() echoes each
+ * SUPERVISOR_PREPARE when the setup is done. Afterwards, each byte from the
+ * supervisor is a health check, and the answer is:
+ *
+ *     SUPERVISOR_WORKS      healthy, and most neighbours are back
+ *     SUPERVISOR_CONNECTS   healthy, and has reached a peer, but too few
+ *     none                  unhealthy, or has reached no peer
+ */
 #include <sys/socket.h>
 
 #include <unistd.h>
@@ -10,7 +19,7 @@
 
 #define API_MS 60000 /* time for a new daemon to read the API server */
 
-static uint64_t started;
+static uint64_t started; /* time of supervised_watch(), ms */
 
 static bool is_healthy(void);
 static bool has_most_neighbours(void);
@@ -31,13 +40,17 @@ supervised_await_start(int supervisor, bool (*prepare)(void))
 	return false;
 }
 
+/*
+ * Returns true if the daemon has started, no child has a fault, and IPAM has
+ * not been waiting for the API server for longer than API_MS.
+ */
 static bool
 is_healthy(void)
 {
 	for (int i = PROC_ENGINE; i < PROC_MAX; i++)
 		if (spawn_fault(parent.procs[i]) != CAUSE_NONE)
 			return false;
-	if (kubernetes_awaits(parent.conf) &&
+	if (kubernetes_awaits_membership(parent.conf) &&
 	    parent.conf->set.ipalloc_range.len != 0 &&
 	    proc_now() - started > API_MS)
 		return false;
@@ -73,11 +86,15 @@ answer_health_check(evutil_socket_t supervisor, short what, void *arg)
 		parent_stop();
 		return;
 	}
-	byte = has_most_neighbours() ? SUPERVISOR_WORKS : SUPERVISOR_CONNECTS;
-	if (is_healthy() &&
-	    (byte == SUPERVISOR_WORKS || parent.had_session ||
-		parent.nneighbours > 0))
-		send(supervisor, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+	if (!is_healthy())
+		return;
+	if (has_most_neighbours())
+		byte = SUPERVISOR_WORKS;
+	else if (parent.had_session || parent.nneighbours > 0)
+		byte = SUPERVISOR_CONNECTS;
+	else
+		return;
+	send(supervisor, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void

@@ -60,7 +60,7 @@ enum role {
 
 struct supervised {
 	pid_t pid; /* 0 if there is no such parent */
-	int fd;
+	int fd; /* our socket to the parent, or -1 */
 	int status; /* exit status of the parent */
 };
 
@@ -96,10 +96,10 @@ static bool send_byte(int, enum supervisor_message);
 static int recv_byte(int);
 static void set_role(enum role);
 static enum role open_record(const char *);
-static void record_exit(struct supervised *, pid_t, int);
+static void note_exit(struct supervised *, pid_t, int);
 static void reap(void);
 static void stop(struct supervised *);
-static void leave(int) __attribute__((noreturn));
+static void stop_and_exit(int) __attribute__((noreturn));
 static void handle_signal(void);
 static int await(int, int, int);
 static void fork_backup(void);
@@ -168,7 +168,7 @@ open_record(const char *path)
 }
 
 static void
-record_exit(struct supervised *supervised, pid_t pid, int status)
+note_exit(struct supervised *supervised, pid_t pid, int status)
 {
 	if (pid != supervised->pid)
 		return;
@@ -191,8 +191,8 @@ reap(void)
 	pid_t pid;
 
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-		record_exit(&supervisor.running, pid, status);
-		record_exit(&supervisor.backup, pid, status);
+		note_exit(&supervisor.running, pid, status);
+		note_exit(&supervisor.backup, pid, status);
 	}
 }
 
@@ -216,7 +216,7 @@ stop(struct supervised *supervised)
 
 /* Stops the parent processes and exits, which releases the lock. */
 static void
-leave(int status)
+stop_and_exit(int status)
 {
 	if (supervisor.role == ROLE_ACTIVE)
 		set_role(ROLE_FAILED);
@@ -238,7 +238,7 @@ handle_signal(void)
 	if (info.ssi_signo == SIGCHLD)
 		reap();
 	else if (info.ssi_signo != SIGHUP)
-		leave(0);
+		stop_and_exit(0);
 	else if (supervisor.running.pid != 0)
 		kill(supervisor.running.pid, SIGHUP);
 }
@@ -258,7 +258,7 @@ await(int a, int b, int ms)
 	    {supervisor.signals, POLLIN}, {a, POLLIN}, {b, POLLIN}};
 
 	if (needed->pid == 0)
-		leave(needed->status);
+		stop_and_exit(needed->status);
 	poll(fds, 3, ms);
 	if (fds[0].revents != 0)
 		handle_signal();
@@ -455,7 +455,7 @@ check_health(struct probation *probation)
 	if (now - probation->last_healthy > PROBATION_MS) {
 		log_error("this weaved does not work, so it gives the "
 			  "host back to the one that ran before");
-		leave(1);
+		stop_and_exit(1);
 	}
 	send_byte(supervisor.running.fd, SUPERVISOR_WORKS);
 }
