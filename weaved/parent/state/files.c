@@ -66,7 +66,7 @@ static struct {
 	uint64_t ratelimit;
 } save_limit;
 
-static bool ipam_quarantined; /* IPAM's file was quarantined as damaged */
+static bool ipam_damage_reported; /* by the current engine */
 
 /* The text of host-ranges that is in force, for each new engine. */
 static struct {
@@ -237,7 +237,7 @@ quarantine_ipam(void)
 {
 	const char *directory = parent.conf->state_directory;
 
-	ipam_quarantined = true;
+	ipam_damage_reported = true;
 	if (state_quarantine_ipam(parent.state) == -1)
 		log_warn_errno(
 		    "IPAM: cannot rename the damaged file %s/ipam", directory);
@@ -253,7 +253,7 @@ files_setup_engine(struct spawn *engine)
 {
 	const struct settings *set = &parent.conf->set;
 
-	ipam_quarantined = false;
+	ipam_damage_reported = false;
 	if (set->ipalloc_range.len != 0) {
 		in_use_send(engine);
 		if (!settings_have_ranges(set) &&
@@ -286,7 +286,7 @@ files_handle_had_peers(void *engine, struct imsg *imsg)
 void
 files_handle_damaged(void *engine, struct imsg *imsg)
 {
-	if (ipam_quarantined)
+	if (ipam_damage_reported)
 		spawn_protocol_error(engine);
 	else
 		quarantine_ipam();

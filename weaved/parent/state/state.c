@@ -19,7 +19,7 @@ static const char *const child_files[STATE_FILES] = {
     STATE_IPAM, STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK};
 
 static int state_make_directory(const char *);
-static bool state_is_private(int);
+static bool only_root_can_write(int);
 static int state_open_lock(int);
 static bool file_is_copy(const struct statx *);
 static bool file_predates_boot(const struct statx *);
@@ -55,7 +55,7 @@ state_make_directory(const char *directory)
  * change our targets and our name.
  */
 static bool
-state_is_private(int dir)
+only_root_can_write(int dir)
 {
 	struct stat st;
 
@@ -101,7 +101,7 @@ state_open_unlocked(const char *directory, char error[CONF_ERROR_MAX])
 		free(state);
 		return NULL;
 	}
-	if (!state_is_private(state->dir)) {
+	if (!only_root_can_write(state->dir)) {
 		snprintf(error, CONF_ERROR_MAX,
 		    "state-directory %s: must belong to root and be writable "
 		    "by nobody else",

@@ -14,7 +14,7 @@
 struct job {
 	struct writer_job job;
 	struct state_write write;
-	int error;
+	int error; /* ECANCELED until the job has run; then 0 or an errno */
 	state_written *written; /* may be NULL */
 	void *arg;
 	uint8_t data[];
