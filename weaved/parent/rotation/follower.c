@@ -57,7 +57,7 @@ static bool change(struct rotation *, enum ctl_rotate_action);
 static void raise_finished_generation(struct rotation_saved *);
 static bool grant_lease(struct rotation *, uint64_t, bool, uint64_t);
 static bool keeps_lead(const struct rotation *, uint64_t);
-static void name_leader(const struct rotation *, uint64_t,
+static void add_leader_to_refusal(const struct rotation *, uint64_t,
     const struct session_body *, struct session_body *);
 static bool began_by_hand(const struct rotation *);
 static bool try_join(struct rotation *, const struct session_body *);
@@ -272,7 +272,7 @@ keeps_lead(const struct rotation *rotation, uint64_t peer)
  * a lease that we hold ourselves is reported as 0, which names nobody.
  */
 static void
-name_leader(const struct rotation *rotation, uint64_t peer,
+add_leader_to_refusal(const struct rotation *rotation, uint64_t peer,
     const struct session_body *body, struct session_body *out)
 {
 	uint64_t leader =
@@ -514,7 +514,7 @@ rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
 		return false;
 	make_answer(rotation, body, refusal, out);
 	if (asks && refusal == ROTATE_MESH_LED)
-		name_leader(rotation, peer, body, out);
+		add_leader_to_refusal(rotation, peer, body, out);
 	return true;
 }
 
