@@ -27,7 +27,11 @@ static struct {
 	struct imsg_conf conf;
 	void (*at_conf)(const struct imsg_conf *);
 	struct child_file {
-		struct evbuffer *parts; /* NULL once the file is loaded */
+		/*
+		 * collects the file while it is loaded; then NULL, unless
+		 * "saved" is NULL, because such a file may come again
+		 */
+		struct evbuffer *parts;
 		void (*loaded)(struct evbuffer *);
 		void (*saved)(const char *);
 	} files[STATE_FILES];
@@ -184,13 +188,13 @@ child_handle_file(void *arg, struct imsg *imsg)
 {
 	const struct imsg_file_saved *answer = imsg->data;
 	struct child_file *file = &child.files[imsg->hdr.id % STATE_FILES];
-	const bool is_saved = imsg->hdr.type == IMSG_FILE_SAVED;
+	const bool is_save_result = imsg->hdr.type == IMSG_FILE_SAVED;
 	const bool is_loaded = file->parts == NULL;
 
 	/* IMSG_FILE_SAVED must come after loading, and the others before. */
-	if (file->loaded == NULL || is_saved != is_loaded)
+	if (file->loaded == NULL || is_save_result != is_loaded)
 		fatal_bug("the parent process sent an unexpected file");
-	if (is_saved)
+	if (is_save_result)
 		file->saved(
 		    answer->error == 0 ? NULL : strerror((int)answer->error));
 	else if (imsg->hdr.type == IMSG_FILE_END) {

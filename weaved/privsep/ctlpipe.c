@@ -1,3 +1,14 @@
+/*
+ * The client is in one of four states:
+ *
+ *     disconnected   "pipe" is NULL, until ctlpipe_connect()
+ *     greeting       our CTL_HELLO is sent, but not answered
+ *     idle           "greeted" is set, and "awaited_id" is 0
+ *     waiting        from ctlpipe_query() until the CTL_END with "awaited_id"
+ *
+ * An asynchronous request leaves the client idle, and ops->async() gets its
+ * answer. Any invalid message disconnects the client.
+ */
 #include <string.h>
 
 #include "common/log.h"
@@ -9,12 +20,12 @@ static struct {
 	struct dispatch_entry table[CTL_TYPE_MAX];
 	size_t entries;
 	struct pipe *pipe; /* pipe to the control process, or NULL */
-	bool hello; /* the control process has answered our CTL_HELLO */
+	bool greeted; /* the control process has answered our CTL_HELLO */
 	/*
 	 * id of the request whose answer is not complete, or 0 if there is none
 	 */
-	uint32_t id;
-	uint32_t last_id;
+	uint32_t awaited_id;
+	uint32_t last_id; /* id of the latest request of either kind */
 } client;
 
 static void ctlpipe_ended(void *, enum pipe_end);
@@ -55,8 +66,8 @@ ctlpipe_ended(void *arg, enum pipe_end end)
 {
 	pipe_free(client.pipe);
 	client.pipe = NULL;
-	client.hello = false;
-	client.id = 0;
+	client.greeted = false;
+	client.awaited_id = 0;
 	client.ops->gone(end);
 }
 
@@ -66,13 +77,14 @@ ctlpipe_handle(void *arg, struct imsg *imsg)
 	bool hello = imsg->hdr.type == CTL_HELLO;
 
 	/* Treat a second hello, or an answer without request, as malformed. */
-	if ((hello && client.hello) ||
+	if ((hello && client.greeted) ||
 	    !ctl_valid(imsg->hdr.type, imsg->data, imsg->len))
 		ctlpipe_ended(NULL, PIPE_BROKEN);
 	else if (hello) {
-		client.hello = true;
+		client.greeted = true;
 		client.ops->ready();
-	} else if (client.id == 0 || imsg->hdr.id != client.id) {
+	} else if (client.awaited_id == 0 ||
+	    imsg->hdr.id != client.awaited_id) {
 		if (client.ops->async == NULL ||
 		    !client.ops->async(
 			imsg->hdr.id, imsg->hdr.type, imsg->data))
@@ -80,7 +92,7 @@ ctlpipe_handle(void *arg, struct imsg *imsg)
 	} else if (imsg->hdr.type == CTL_END) {
 		const struct ctl_end *end = imsg->data;
 
-		client.id = 0;
+		client.awaited_id = 0;
 		client.ops->done(end->status == 0 ? NULL : end->text);
 	} else
 		client.ops->row(imsg->hdr.type, imsg->data, imsg->len);
@@ -89,7 +101,7 @@ ctlpipe_handle(void *arg, struct imsg *imsg)
 bool
 ctlpipe_idle(void)
 {
-	return client.hello && client.id == 0;
+	return client.greeted && client.awaited_id == 0;
 }
 
 void
@@ -97,14 +109,14 @@ ctlpipe_query(uint32_t type, const void *data, size_t len)
 {
 	if (++client.last_id == 0)
 		client.last_id = 1;
-	client.id = client.last_id;
-	pipe_send(client.pipe, type, client.id, -1, data, len);
+	client.awaited_id = client.last_id;
+	pipe_send(client.pipe, type, client.awaited_id, -1, data, len);
 }
 
 uint32_t
 ctlpipe_query_async(uint32_t type, const void *data, size_t len)
 {
 	ctlpipe_query(type, data, len);
-	client.id = 0;
+	client.awaited_id = 0;
 	return client.last_id;
 }

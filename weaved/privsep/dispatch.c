@@ -1,3 +1,14 @@
+/*
+ * Reading: pipe_readable() passes each complete message to its handler.
+ * Writing: pipe_send() only queues, and pipe_wake() has the event loop call
+ * pipe_writable().
+ *
+ * A pipe goes away in two steps. pipe_end() stops its events and notifies the
+ * owner, who then calls pipe_free(). The owner may also call pipe_free() first,
+ * even from a handler. Inside a handler or ended(), the memory is still in use
+ * ("dispatching"), so pipe_free() only sets "freed", and pipe_destroy() follows
+ * when the callback has returned.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

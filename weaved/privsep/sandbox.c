@@ -1,3 +1,12 @@
+/*
+ * First come the tables: the system calls of each child, and its profile.
+ * sandbox_enter() applies a profile in this order: empty root, uid and
+ * capabilities, resource limits, Landlock, seccomp. It tries every measure and
+ * records the result; the policy then decides whether a missing one is fatal.
+ *
+ * An entry in a list of calls is the name of a system call. A word after the
+ * name selects a special rule in sandbox_add_call().
+ */
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
