@@ -27,7 +27,10 @@ enum address_rank {
 enum address_rank address_rank(
     enum address_source source, bool encrypted, bool other_network);
 bool address_is_private(struct ipaddr addr);
-/* Returns true for two addresses of one /24 or /64, which suggests one LAN. */
+/*
+ * Returns true for two different addresses of one /24 or /64, which suggests
+ * one LAN.
+ */
 bool address_is_near(struct ipaddr a, struct ipaddr b);
 
 #endif

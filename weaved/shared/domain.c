@@ -60,6 +60,7 @@ domain_parse_pattern(const char *text, struct domain_pattern *pattern)
 	*pattern = (struct domain_pattern){0};
 	if (!domain_parse(text, &pattern->id))
 		return false;
+	/* ids[0] is the pattern itself, and the widest wildcard comes last. */
 	n = domain_patterns(text, ids);
 	for (size_t i = 0; i < DOMAIN_WIDER_MAX && n > 1; i++)
 		pattern->wider[i] = ids[--n];

@@ -1,3 +1,9 @@
+/*
+ * ranges_parse() adds each line to the list, sorts the list, and then drops
+ * duplicates, overlapping ranges and ranges without an owner. A faulty line
+ * does not stop it: only the first line number of each kind of fault is
+ * recorded.
+ */
 #include "weaved/shared/ranges.h"
 
 #include <sys/param.h>
@@ -17,12 +23,12 @@
 static void record_fault(uint32_t *, uint32_t);
 static uint32_t last_address(struct subnet);
 static bool parse_owner(const char *, const char *, struct range *);
-static bool has_range(const char *, size_t);
+static bool comment_has_range(const char *, size_t);
 static size_t line_length(const char *, size_t);
 static bool add_line(struct ranges *, const char *, size_t, uint32_t);
 static int compare(const void *, const void *);
 static void drop_duplicates(struct ranges *);
-static void drop_overlapping(struct ranges *);
+static void drop_unusable(struct ranges *);
 static bool is_duplicate(const struct range *, const struct range *);
 
 /* Keeps the lowest line number with a fault in *first. */
@@ -57,7 +63,7 @@ parse_owner(const char *name, const char *key, struct range *range)
  * line was appended to a file without a final newline.
  */
 static bool
-has_range(const char *comment, size_t len)
+comment_has_range(const char *comment, size_t len)
 {
 	char text[512], name[32], key[64];
 	struct range range;
@@ -109,7 +115,8 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 	}
 	if (fields < 1)
 		return true;
-	if (comment != NULL && has_range(comment, (size_t)(end - comment)))
+	if (comment != NULL &&
+	    comment_has_range(comment, (size_t)(end - comment)))
 		record_fault(&ranges->malformed, number);
 	/*
 	 * Reject address 0, which stands for IPv6 addresses without an IPv4
@@ -164,7 +171,7 @@ drop_duplicates(struct ranges *ranges)
  * must be sorted.
  */
 static void
-drop_overlapping(struct ranges *ranges)
+drop_unusable(struct ranges *ranges)
 {
 	uint32_t highest = 0; /* the highest address of the ranges so far */
 	size_t kept = 0;
@@ -209,7 +216,7 @@ ranges_parse(struct ranges *ranges, const char *text, size_t len)
 		    ranges->list, ranges->n, sizeof(*ranges->list), compare);
 		drop_duplicates(ranges);
 	}
-	drop_overlapping(ranges);
+	drop_unusable(ranges);
 	return true;
 }
 
