@@ -111,7 +111,7 @@ struct flows {
 	size_t next_ended;
 	/* nodes that have gone, whose last connections may still be unread */
 	struct deleted_node {
-		struct bridge node;
+		struct node_addresses node;
 		int64_t at;
 	} deleted[FLOWS_DELETED_MAX];
 	size_t next_deleted;
@@ -183,7 +183,7 @@ const char *flows_waiting_namespace(
 void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
 /* Call this when a node has gone. */
 void flows_node_ends(
-    struct flows *flows, const struct bridge *node, int64_t now);
+    struct flows *flows, const struct node_addresses *node, int64_t now);
 
 /*
  * flows_file.c: writes the flows that have at least this delta as a record, in

@@ -82,7 +82,7 @@ static void save(int64_t);
 static replicas_send send_copy;
 static void start_record(struct cluster *);
 static void pod_ends(const struct pod *);
-static void node_ends(const struct bridge *);
+static void node_ends(const struct node_addresses *);
 static void apply_setting(void);
 static bool knows_all_pods(void);
 static void poll_netcfg(void);
@@ -165,7 +165,7 @@ pod_ends(const struct pod *pod)
 }
 
 static void
-node_ends(const struct bridge *node)
+node_ends(const struct node_addresses *node)
 {
 	flows_node_ends(recorder.flows, node, time(NULL));
 }

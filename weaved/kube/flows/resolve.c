@@ -33,7 +33,7 @@
 struct holder {
 	struct end *ended; /* a pod that has lost the address since */
 	const struct pod *pod;
-	const struct bridge *node;
+	const struct node_addresses *node;
 	bool ours; /* it is a pod of our node */
 	bool further; /* the address is not the pod's primary one */
 	/* the API server may yet list a pod with this address */
@@ -41,7 +41,7 @@ struct holder {
 };
 
 static size_t find_ended(const struct flows *, uint32_t, int64_t);
-static const struct bridge *find_node(
+static const struct node_addresses *find_node(
     const struct flows *, struct ipaddr, int64_t);
 static struct holder find_holder(const struct flows *, struct ipaddr, int64_t);
 static const char *namespace_of(const struct holder *);
@@ -68,7 +68,8 @@ flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now)
 }
 
 void
-flows_node_ends(struct flows *flows, const struct bridge *node, int64_t now)
+flows_node_ends(
+    struct flows *flows, const struct node_addresses *node, int64_t now)
 {
 	struct deleted_node *slot =
 	    &flows->deleted[flows->next_deleted++ % FLOWS_DELETED_MAX];
@@ -99,15 +100,15 @@ find_ended(const struct flows *flows, uint32_t addr, int64_t after)
 }
 
 /* Returns the node that had this address, perhaps on its bridge, or NULL. */
-static const struct bridge *
+static const struct node_addresses *
 find_node(const struct flows *flows, struct ipaddr addr, int64_t at)
 {
 	const struct cluster *cluster = flows->cluster;
-	const struct bridge *node = node_addresses_find(cluster, addr);
+	const struct node_addresses *node = node_addresses_find(cluster, addr);
 
-	for (size_t i = 0; node == NULL && i < cluster->nbridges; i++)
-		if (ipaddr_equal(cluster->bridges[i].bridge, addr))
-			node = &cluster->bridges[i];
+	for (size_t i = 0; node == NULL && i < cluster->nnode_addrs; i++)
+		if (ipaddr_equal(cluster->node_addrs[i].bridge, addr))
+			node = &cluster->node_addrs[i];
 	for (size_t i = 0;
 	    node == NULL && i < MIN(flows->next_deleted, FLOWS_DELETED_MAX);
 	    i++)
@@ -173,7 +174,7 @@ static struct end *
 holder_end(struct flows *flows, const struct holder *holder, struct ipaddr addr,
     enum direction side)
 {
-	const struct bridge *node = holder->node;
+	const struct node_addresses *node = holder->node;
 	char text[IPADDR_STRLEN];
 
 	if (holder->ended != NULL) {

@@ -150,7 +150,7 @@ struct binding {
 };
 
 /* A node's addresses in one family; see node_addresses.h. */
-struct bridge {
+struct node_addresses {
 	struct ipaddr addr; /* the node's own address */
 	struct ipaddr bridge; /* unset if the node has not published it */
 	struct intern *node; /* the node's name */
@@ -175,8 +175,8 @@ struct cluster {
 	 * family.
 	 */
 	struct intern *for_pods[2];
-	struct bridge *bridges; /* sorted by the node's address */
-	size_t nbridges;
+	struct node_addresses *node_addrs; /* sorted by the node's address */
+	size_t nnode_addrs;
 	uint32_t node_addresses_version; /* counts their changes */
 	struct namespace_tree namespaces;
 	struct address_tree addresses;
@@ -205,7 +205,7 @@ struct cluster {
 	/* called when a pod loses its address, unless NULL */
 	void (*on_unclaim)(const struct pod *);
 	/* if not NULL, is called for each address of a node that has gone */
-	void (*on_node_gone)(const struct bridge *);
+	void (*on_node_gone)(const struct node_addresses *);
 	size_t nnamespaces;
 	size_t npolicies;
 	/*

@@ -117,7 +117,7 @@ pod_of_node(
 struct conn_end
 explain_conn_end(const struct cluster *cluster, struct ipaddr addr)
 {
-	const struct bridge *node = node_addresses_find(cluster, addr);
+	const struct node_addresses *node = node_addresses_find(cluster, addr);
 	struct conn_end conn_end = {.addr = ipaddr_ipv4(addr)};
 	struct ipnet net = {AF_INET6, 128};
 
@@ -139,7 +139,7 @@ conn_end_from_address(const struct cluster *cluster, const char *text,
     bool ipv6, struct conn_end *conn_end, struct reason *why)
 {
 	const bool cluster_has_ipv6 = cluster->ip6map.prefix.family != 0;
-	const struct bridge *node;
+	const struct node_addresses *node;
 	struct ipaddr addr;
 
 	if (!ipaddr_parse(text, &addr) || ipaddr_is_ipv4(addr) == ipv6 ||
@@ -167,7 +167,7 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
 {
 	const char *slash = strchr(text, '/');
 	char namespace[CTL_OBJECT_MAX];
-	const struct bridge *node;
+	const struct node_addresses *node;
 	const struct pod *pod;
 
 	if (slash == NULL)

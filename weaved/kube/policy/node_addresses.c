@@ -5,32 +5,34 @@
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/networks.h"
 
-/* The new contents of cluster->bridges, while they are being collected. */
+/* The new contents of cluster->node_addrs, while they are being collected. */
 struct node_table {
 	struct cluster *cluster;
-	struct bridge *list;
+	struct node_addresses *list;
 	size_t n;
 	struct builder taken_ipv4, taken_ipv6; /* the nodes' addresses */
 	bool failed;
 };
 
 static void add_node(const struct node_info *, const char *, void *);
-static int compare_bridges(const void *, const void *);
-static void free_list(struct cluster *, struct bridge *, size_t);
+static int compare_by_addr(const void *, const void *);
+static void free_list(struct cluster *, struct node_addresses *, size_t);
 static bool set_for_pods(struct cluster *, struct builder *, bool, bool);
-static bool is_missing(const struct bridge *, const struct intern *);
-static void add_taken(struct builder *, const struct bridge *);
-static void add_entry(struct node_table *, struct bridge *, const char *);
+static bool is_missing(const struct node_addresses *, const struct intern *);
+static void add_taken(struct builder *, const struct node_addresses *);
+static void add_entry(
+    struct node_table *, struct node_addresses *, const char *);
 
 static void
-add_taken(struct builder *taken, const struct bridge *entry)
+add_taken(struct builder *taken, const struct node_addresses *entry)
 {
 	networks_add(taken, entry->addr, entry->addr);
 	networks_add(taken, entry->bridge, entry->bridge);
 }
 
 static void
-add_entry(struct node_table *node_table, struct bridge *entry, const char *name)
+add_entry(struct node_table *node_table, struct node_addresses *entry,
+    const char *name)
 {
 	entry->node = intern_text(node_table->cluster->interns, name);
 	node_table->failed |= entry->node == NULL;
@@ -45,8 +47,9 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 	struct cluster *cluster = node_table->cluster;
 	const struct ipnet addr6 =
 	    ip6_embed(&cluster->ip6map, info->bridge, 32);
-	struct bridge ipv4 = {info->addr, ipaddr_from_ipv4(info->bridge)};
-	struct bridge ipv6 = {info->addr6};
+	struct node_addresses ipv4 = {
+	    info->addr, ipaddr_from_ipv4(info->bridge)};
+	struct node_addresses ipv6 = {info->addr6};
 
 	memcpy(ipv6.bridge.bytes, addr6.bytes, sizeof(addr6.bytes));
 	add_taken(&node_table->taken_ipv4, &ipv4);
@@ -58,15 +61,15 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 }
 
 static int
-compare_bridges(const void *left, const void *right)
+compare_by_addr(const void *left, const void *right)
 {
-	const struct bridge *a = left, *b = right;
+	const struct node_addresses *a = left, *b = right;
 
 	return ipaddr_compare(a->addr, b->addr);
 }
 
 static void
-free_list(struct cluster *cluster, struct bridge *list, size_t n)
+free_list(struct cluster *cluster, struct node_addresses *list, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
 		intern_unref(cluster->interns, list[i].node);
@@ -104,25 +107,25 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 {
 	struct node_table new = {cluster, .taken_ipv4 = {cluster->interns},
 	    .taken_ipv6 = {cluster->interns}};
-	struct bridge *old = cluster->bridges;
-	const size_t nold = cluster->nbridges;
+	struct node_addresses *old = cluster->node_addrs;
+	const size_t nold = cluster->nnode_addrs;
 
 	if (nodes != NULL && nodes_count(nodes) > 0) {
 		new.list = calloc(2 * nodes_count(nodes), sizeof(*new.list));
 		if (new.list == NULL)
 			return false;
 		nodes_each(nodes, add_node, &new);
-		sort_array(new.list, new.n, sizeof(*new.list), compare_bridges);
+		sort_array(new.list, new.n, sizeof(*new.list), compare_by_addr);
 	}
-	if (new.n != cluster->nbridges ||
+	if (new.n != cluster->nnode_addrs ||
 	    (new.n > 0 &&
-		memcmp(new.list, cluster->bridges, new.n * sizeof(*new.list)) !=
-		    0)) {
+		memcmp(new.list, cluster->node_addrs,
+		    new.n * sizeof(*new.list)) != 0)) {
 		cluster->node_addresses_version++;
 		cluster_mark_ours_dirty(cluster);
 	}
-	cluster->bridges = new.list;
-	cluster->nbridges = new.n;
+	cluster->node_addrs = new.list;
+	cluster->nnode_addrs = new.n;
 	for (size_t i = 0; cluster->on_node_gone != NULL && i < nold; i++)
 		if (node_addresses_find(cluster, old[i].addr) == NULL)
 			cluster->on_node_gone(&old[i]);
@@ -134,30 +137,30 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 	return !new.failed;
 }
 
-const struct bridge *
+const struct node_addresses *
 node_addresses_find(const struct cluster *cluster, struct ipaddr addr)
 {
-	const struct bridge key = {addr};
+	const struct node_addresses key = {addr};
 
-	return cluster->nbridges == 0
+	return cluster->nnode_addrs == 0
 	    ? NULL
-	    : bsearch(&key, cluster->bridges, cluster->nbridges, sizeof(key),
-		  compare_bridges);
+	    : bsearch(&key, cluster->node_addrs, cluster->nnode_addrs,
+		  sizeof(key), compare_by_addr);
 }
 
-const struct bridge *
+const struct node_addresses *
 node_addresses_find_node(
     const struct cluster *cluster, const struct intern *node, bool ipv6)
 {
-	for (size_t i = 0; i < cluster->nbridges; i++)
-		if (cluster->bridges[i].node == node &&
-		    ipaddr_is_ipv6(cluster->bridges[i].addr) == ipv6)
-			return &cluster->bridges[i];
+	for (size_t i = 0; i < cluster->nnode_addrs; i++)
+		if (cluster->node_addrs[i].node == node &&
+		    ipaddr_is_ipv6(cluster->node_addrs[i].addr) == ipv6)
+			return &cluster->node_addrs[i];
 	return NULL;
 }
 
 static bool
-is_missing(const struct bridge *entry, const struct intern *networks)
+is_missing(const struct node_addresses *entry, const struct intern *networks)
 {
 	return networks_have(networks, entry->addr) &&
 	    ipaddr_is_set(entry->bridge) &&
@@ -168,7 +171,7 @@ bool
 node_addresses_lack_bridge(
     const struct cluster *cluster, const struct intern *networks)
 {
-	size_t n, low = 0, high = cluster->nbridges;
+	size_t n, low = 0, high = cluster->nnode_addrs;
 	const struct policy_range *ranges = networks_ranges(networks, &n);
 
 	/* Skip the nodes before the first network and after the last. */
@@ -176,15 +179,16 @@ node_addresses_lack_bridge(
 		size_t middle = low + (high - low) / 2;
 
 		if (ipaddr_compare(
-			cluster->bridges[middle].addr, ranges[0].first) < 0)
+			cluster->node_addrs[middle].addr, ranges[0].first) < 0)
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	for (; low < cluster->nbridges &&
-	    ipaddr_compare(cluster->bridges[low].addr, ranges[n - 1].last) <= 0;
+	for (; low < cluster->nnode_addrs &&
+	    ipaddr_compare(cluster->node_addrs[low].addr, ranges[n - 1].last) <=
+		0;
 	    low++)
-		if (is_missing(&cluster->bridges[low], networks))
+		if (is_missing(&cluster->node_addrs[low], networks))
 			return true;
 	return false;
 }
@@ -195,8 +199,8 @@ node_addresses_missing_bridges(
 {
 	struct builder builder = {cluster->interns};
 
-	for (size_t i = 0; i < cluster->nbridges; i++) {
-		const struct bridge *entry = &cluster->bridges[i];
+	for (size_t i = 0; i < cluster->nnode_addrs; i++) {
+		const struct node_addresses *entry = &cluster->node_addrs[i];
 
 		if (is_missing(entry, networks))
 			networks_add(&builder, entry->bridge, entry->bridge);

@@ -14,10 +14,10 @@
  */
 bool node_addresses_set(struct cluster *cluster, const struct nodes *nodes);
 /* Returns the node that has this address, or NULL. */
-const struct bridge *node_addresses_find(
+const struct node_addresses *node_addresses_find(
     const struct cluster *cluster, struct ipaddr addr);
 /* Returns the node with this name in one family, or NULL. */
-const struct bridge *node_addresses_find_node(
+const struct node_addresses *node_addresses_find_node(
     const struct cluster *cluster, const struct intern *node, bool ipv6);
 /* Returns true if these networks have a node, but not its bridge. */
 bool node_addresses_lack_bridge(

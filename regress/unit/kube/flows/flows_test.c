@@ -67,7 +67,7 @@ pod_ends(const struct pod *pod)
 }
 
 static void
-node_ends(const struct bridge *node)
+node_ends(const struct node_addresses *node)
 {
 	flows_node_ends(flows, node, NOW);
 }
