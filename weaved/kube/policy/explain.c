@@ -217,7 +217,7 @@ conn_end_from_domain(const char *text, bool ipv6, struct conn_end *conn_end)
 /*
  * Sends the rule whose domainNames may allow the connection. For a server that
  * is given by its address, does so only if the connection is refused, and marks
- * the rule as uncertain. parts[2] is the rule's name.
+ * the rule as uncertain.
  */
 static void
 send_domain_rule(const struct connection *connection, const struct side *side,
@@ -234,8 +234,8 @@ send_domain_rule(const struct connection *connection, const struct side *side,
 	decider.uncertain = connection->server.name == NULL;
 	strlcpy(
 	    decider.policy, side->named.policy->name, sizeof(decider.policy));
-	strlcpy(
-	    decider.name, intern_string(rule->parts[2]), sizeof(decider.name));
+	strlcpy(decider.name, intern_string(rule->parts[RULE_NAME]),
+	    sizeof(decider.name));
 	row(arg, CTL_DOMAIN_RULE, &decider, sizeof(decider));
 }
 
@@ -275,7 +275,7 @@ send_deciders(
 		decider.action = action_for_ctl(tier_rule(rule)->row.action);
 		strlcpy(decider.policy, side->tiers[i].policy->name,
 		    sizeof(decider.policy));
-		strlcpy(decider.name, intern_string(rule->parts[2]),
+		strlcpy(decider.name, intern_string(rule->parts[RULE_NAME]),
 		    sizeof(decider.name));
 		/*
 		 * A Deny that replaces an unsupported rule does not apply to

@@ -25,7 +25,7 @@ static int address_compare(const struct address *, const struct address *);
 static bool slot_take(struct cluster *, struct address *);
 static struct binding *binding_find(
     struct cluster *, const char *, const char *);
-static uint32_t addr_to_claim(struct cluster *, struct pod *);
+static uint32_t choose_claim(struct cluster *, struct pod *);
 static bool claim_is_better(const struct pod *, const struct pod *);
 
 #define LOCAL static __attribute__((unused))
@@ -212,7 +212,7 @@ cluster_unlisted_pod(const struct cluster *cluster)
  *  3. That of the API server, unless the binding says that the pod has lost it.
  */
 static uint32_t
-addr_to_claim(struct cluster *cluster, struct pod *pod)
+choose_claim(struct cluster *cluster, struct pod *pod)
 {
 	struct binding *binding = NULL;
 
@@ -235,7 +235,7 @@ addr_to_claim(struct cluster *cluster, struct pod *pod)
 bool
 pod_claim(struct cluster *cluster, struct pod *pod)
 {
-	uint32_t addr = addr_to_claim(cluster, pod);
+	uint32_t addr = choose_claim(cluster, pod);
 
 	if (addr == 0 || POLICY_IS_PORT(addr) || pod->host_network || pod->done)
 		return true;

@@ -1,9 +1,23 @@
+/*
+ * Parses and matches labels and selectors, as these interned values:
+ *
+ *   INTERN_LABELS    any number of INTERN_LABEL, each with a key and a value
+ *   INTERN_SELECTOR  any number of INTERN_REQUIREMENT, all of which must hold;
+ *                    an entry of "matchLabels" becomes "In" with one value
+ *   INTERN_UNKNOWN   stands for either of them if it could not be read
+ */
 #include <string.h>
 
 #include "weaved/kube/policy/labels.h"
 
 #define LABELS_MAX 512 /* labels of an object, or conditions of a selector */
 #define TEXT_MAX 320 /* size of a label's key or value with NUL, bytes */
+
+/* The parts of an INTERN_LABEL, and of an INTERN_REQUIREMENT. */
+#define LABEL_KEY 0
+#define LABEL_VALUE 1
+#define REQUIREMENT_KEY 0
+#define REQUIREMENT_VALUES 1
 
 /*
  * The operators in the requirements of a label selector, such as "In". A
@@ -160,14 +174,15 @@ selector_parse(struct interns *interns, json_t *json)
 static bool
 requirement_holds(const struct intern *requirement, const struct intern *labels)
 {
-	const struct intern *key = requirement->parts[0];
-	const struct intern *values = requirement->parts[1], *value = NULL;
+	const struct intern *key = requirement->parts[REQUIREMENT_KEY];
+	const struct intern *values = requirement->parts[REQUIREMENT_VALUES],
+			    *value = NULL;
 	uint8_t relation = *(const uint8_t *)intern_data(requirement);
 	bool listed = false;
 
 	for (uint32_t i = 0; i < labels->nparts && value == NULL; i++)
-		if (labels->parts[i]->parts[0] == key)
-			value = labels->parts[i]->parts[1];
+		if (labels->parts[i]->parts[LABEL_KEY] == key)
+			value = labels->parts[i]->parts[LABEL_VALUE];
 	for (uint32_t i = 0; i < values->nparts && value != NULL; i++)
 		listed |= values->parts[i] == value;
 	switch (relation) {

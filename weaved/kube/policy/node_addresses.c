@@ -1,3 +1,14 @@
+/*
+ * Keeps two things that follow from the nodes' addresses. node_addresses_set()
+ * rebuilds both:
+ *
+ *   cluster->node_addrs  an entry for each node and family, sorted by address
+ *   cluster->for_pods    the pods' range without the "taken" addresses: those
+ *                        of the nodes and of their bridges
+ *
+ * A bridge is "missing" from networks that contain its node's own address, but
+ * not the address of the bridge.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -76,19 +87,24 @@ free_list(struct cluster *cluster, struct node_addresses *list, size_t n)
 	free(list);
 }
 
-/* Sets cluster->for_pods for one family, and empties "taken". */
+/*
+ * Sets cluster->for_pods for one family, and empties "taken". The value is NULL
+ * if the nodes are unknown, or if pods have no range of this family. Returns
+ * false if there is no memory.
+ */
 static bool
 set_for_pods(
-    struct cluster *cluster, struct builder *taken, bool ipv6, bool wanted)
+    struct cluster *cluster, struct builder *taken, bool ipv6, bool nodes_known)
 {
 	const struct ipnet net = ipv6
 	    ? ip6map_subnet(&cluster->ip6map)
 	    : ipnet_from_ipv4(cluster->range.addr, cluster->range.len);
 	struct builder rest = {cluster->interns};
+	const bool has_family = ipv6 ? net.family != 0 : !cluster->ip6map.only;
+	const bool wanted =
+	    nodes_known && cluster->range.len != 0 && has_family;
 	struct intern *intern = NULL;
 
-	wanted &= cluster->range.len != 0 &&
-	    (ipv6 ? net.family != 0 : !cluster->ip6map.only);
 	if (wanted) {
 		networks_add_except(&rest, &net, taken);
 		intern = networks_finish(

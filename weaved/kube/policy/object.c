@@ -37,8 +37,9 @@ object_name(const json_t *object, const char *field)
 }
 
 /*
- * Converts a time such as "2026-12-23T19:15:00Z" to a number. A later time
- * gives a larger number.
+ * Converts a time such as "2026-12-23T19:15:00Z" to a number that serves only
+ * for comparisons: a later time gives a larger one. Returns 0 if the text is
+ * missing or invalid.
  */
 static uint32_t
 time_parse(const char *text)
@@ -152,10 +153,19 @@ length_without_hash(const char *name, const json_t *meta, const char *label)
 }
 
 /*
- * The name of a ReplicaSet or Job shows which Deployment or CronJob has made
- * it, so we need not read these objects. A single Job does not count as an
- * owner, because each run may have another name. Pods without a controller
- * belong together if they have the same generateName.
+ * Returns the pod's workload as "KIND/NAME", or NULL if it has none or there is
+ * no memory:
+ *
+ *   controller   result
+ *   ReplicaSet   its Deployment or Rollout, if the name ends in the pod's hash
+ *   Job          its CronJob if the name ends in a time; otherwise NULL, because
+ *                each run may have another name
+ *   Node         NULL
+ *   none         "Pod/" and the generateName, if there is one
+ *   other cases  the controller itself
+ *
+ * The names show which Deployment or CronJob has made the controller, so we
+ * need not read these objects.
  */
 static struct intern *
 owner_parse(struct interns *interns, const json_t *meta)

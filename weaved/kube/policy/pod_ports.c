@@ -5,7 +5,7 @@
  * address late, and an ended pod's for too long. So the node's own knowledge
  * has priority.
  *
- * Which address does a pod claim? See addr_to_claim().
+ * Which address does a pod claim? See choose_claim().
  *
  *  1. None if the pod has finished or uses the host's network.
  *  2. The one that the plugin bound to it by cluster_bind(). But the API

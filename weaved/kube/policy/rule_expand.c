@@ -1,3 +1,13 @@
+/*
+ * Expands a rule into rows: one for each pair of a peer and an item of its
+ * ports. A row has the action of its rule. Some peers need more than one row:
+ *
+ *   networks      on ingress, another for the bridges of the nodes that they
+ *                 contain (node_addresses.h)
+ *   unknown pods  one for each family: the pods' range, except the known pods
+ *   domainNames   one for each pattern and family: the addresses outside the
+ *                 cluster, if DNS has given them for that pattern
+ */
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/rule_expand.h"
 #include "weaved/shared/policy.h"
@@ -51,19 +61,19 @@ list_peers(const struct cluster *cluster, const struct intern *list,
 }
 
 /*
- * Adds one row. "except" is NULL, the known pods to exclude, or the
+ * Adds one row. "extra" is NULL, the known pods to exclude, or the
  * INTERN_DOMAIN that the server must match; see struct chain.
  */
 static void
 add_row(const struct intern *rule, struct intern *peers, struct intern *ports,
-    struct intern *except, struct builder *rows)
+    struct intern *extra, struct builder *rows)
 {
 	struct builder row = {rows->interns};
 
 	builder_add(&row, intern_ref(peers));
 	builder_add(&row, intern_ref(ports));
-	if (except != NULL)
-		builder_add(&row, intern_ref(except));
+	if (extra != NULL)
+		builder_add(&row, intern_ref(extra));
 	if (rule->len > 0)
 		builder_add_data(
 		    &row, intern_data(rule), sizeof(struct row_action));
@@ -101,26 +111,22 @@ add_domains(const struct cluster *cluster, const struct intern *rule,
 
 	if (ports != NULL && ports->kind == INTERN_NAMED_PORT)
 		return;
-	/*
-	 * Parts 0 and 1 are the outside IPv4 and IPv6 networks; the patterns
-	 * follow.
-	 */
-	for (uint32_t i = 2; i < domains->nparts; i++)
+	for (uint32_t i = DOMAINS_FIRST_PATTERN; i < domains->nparts; i++)
 		for (int j = 0; j < families; j++)
-			add_row(rule, domains->parts[j], ports,
-			    domains->parts[i], rows);
+			add_row(rule, domains->parts[DOMAINS_OUTSIDE_IPV4 + j],
+			    ports, domains->parts[i], rows);
 }
 
 bool
 rows_add(const struct cluster *cluster, const struct pod *pod,
     const struct intern *rule, enum direction direction, struct builder *rows)
 {
-	const struct intern *ports = rule->parts[1];
+	const struct intern *ports = rule->parts[RULE_PORT_LIST];
 	struct interns *interns = cluster->interns;
 	struct builder peers = {interns};
 	uint32_t i;
 
-	list_peers(cluster, rule->parts[0], direction, &peers);
+	list_peers(cluster, rule->parts[RULE_PEER_LIST], direction, &peers);
 	for (i = 0; i < ports->nparts && rows->nparts <= ROWS_MAX; i++) {
 		struct intern *part = intern_ref(ports->parts[i]);
 
@@ -146,5 +152,6 @@ rows_add(const struct cluster *cluster, const struct pod *pod,
 	}
 	rows->failed |= peers.failed;
 	builder_discard(&peers);
+	/* The loop ends early only if there are too many rows. */
 	return i == ports->nparts;
 }

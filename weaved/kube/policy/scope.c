@@ -6,6 +6,8 @@
 
 static bool needs_all(const struct cluster *);
 static bool may_isolate_our_pods(struct cluster *);
+static const char *describe_change(
+    const struct scope *, const struct cluster *);
 
 /* Returns true if rules can depend on the pods of other nodes. */
 static bool
@@ -26,17 +28,35 @@ may_isolate_our_pods(struct cluster *cluster)
 	return !TAILQ_EMPTY(&cluster->tiers);
 }
 
+static const char *
+describe_change(const struct scope *scope, const struct cluster *cluster)
+{
+	if (cluster->wants_all)
+		return "flows are recorded; reading the pods of all nodes";
+	if (scope->all)
+		return "there are network policies; reading the pods of all nodes";
+	return "there is no network policy any more; reading only "
+	       "the pods of this node";
+}
+
 bool
 scope_is_incomplete(const struct cluster *cluster)
 {
 	return cluster->only_ours && needs_all(cluster);
 }
 
+/*
+ * If what the watcher reads differs from what is needed, plans a change for
+ * scope->change_at: to our node's pods after SCOPE_LINGER_MS, or to all pods
+ * after a random delay. The plan is dropped if the difference ends before then.
+ */
 uint64_t
 scope_tick(struct scope *scope, struct cluster *cluster, struct watcher *pods,
     size_t nodes, uint64_t now)
 {
-	if ((needs_all(cluster) || cluster->wants_all) == scope->all)
+	const bool should_read_all = needs_all(cluster) || cluster->wants_all;
+
+	if (should_read_all == scope->all)
 		scope->change_at = 0;
 	else if (scope->change_at == 0 && scope->all)
 		scope->change_at = now + SCOPE_LINGER_MS;
@@ -48,13 +68,7 @@ scope_tick(struct scope *scope, struct cluster *cluster, struct watcher *pods,
 	if (scope->change_at != 0 && scope->change_at <= now) {
 		scope->change_at = 0;
 		scope->all = !scope->all;
-		log_info("%s",
-		    cluster->wants_all
-			? "flows are recorded; reading the pods of all nodes"
-			: scope->all
-			? "there are network policies; reading the pods of all nodes"
-			: "there is no network policy any more; reading only "
-			  "the pods of this node");
+		log_info("%s", describe_change(scope, cluster));
 	}
 	watcher_select(pods, scope->all ? NULL : intern_string(cluster->node));
 	cluster->only_ours = watcher_has_one_node(pods);

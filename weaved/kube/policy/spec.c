@@ -1,3 +1,12 @@
+/*
+ * Parses a NetworkPolicy into the values that spec.h lists. spec_parse() reads
+ * the rules of each direction; spec_peers() and spec_ports() read the two lists
+ * of a rule. An item that is not understood is left out, so it admits nobody.
+ * Lack of memory sets a builder's "failed", and the result is then NULL.
+ *
+ * The data of an INTERN_PORTS is an array of struct range. Its first element is
+ * not a range of ports, but holds the protocol.
+ */
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -125,7 +134,8 @@ peer_parse(struct interns *interns, struct intern *namespace,
 	builder_add(&builder, selector_parse(interns, pods));
 	peer = builder_finish(&builder, INTERN_PEER);
 	if (peer != NULL &&
-	    (labels_unknown(peer->parts[0]) || labels_unknown(peer->parts[1])))
+	    (labels_unknown(peer->parts[PEER_NAMESPACES]) ||
+		labels_unknown(peer->parts[PEER_PODS])))
 		intern_unref(interns, peer);
 	else
 		builder_add(peers, peer);
@@ -168,7 +178,7 @@ group_peers(struct builder *peers, struct builder *all)
 		struct intern *peer = peers->parts[i];
 		struct builder alone = {peers->interns};
 
-		if (many || peer->parts[0]->kind == INTERN_TEXT) {
+		if (many || peer->parts[PEER_NAMESPACES]->kind == INTERN_TEXT) {
 			builder_add(&rest, intern_ref(peer));
 			continue;
 		}

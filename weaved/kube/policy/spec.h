@@ -8,14 +8,13 @@
  *      INTERN_EVERYBODY
  *      INTERN_PEERS: any number of INTERN_PEER, each with two parts: first the
  *        name of a namespace (INTERN_TEXT) or a selector of namespaces, then a
- *        selector of pods; if it has data, unknown labels match
+ *        selector of pods. If the INTERN_PEERS has data, unknown labels match.
  *      INTERN_NETWORKS, INTERN_NETWORKS6: see networks.h
  *      INTERN_UNKNOWN_PODS: the addresses of the pods' range that no known pod
  *        or node has; its only part is an INTERN_PEERS of all pods
  *      INTERN_DOMAINS: an INTERN_NETWORKS and an INTERN_NETWORKS6 with the
- *      addresses
- *        outside the cluster, then an INTERN_DOMAIN for each pattern, whose
- *        data is a struct domain_pattern
+ *        addresses outside the cluster, then an INTERN_DOMAIN for each pattern,
+ *        whose data is a struct domain_pattern
  *    INTERN_PORT_LIST, which has any number of these parts:
  *      INTERN_ANY_PORT: all ports of all protocols, and protocols without ports
  *      INTERN_PORTS: data is the protocol as a struct range with two equal
@@ -32,6 +31,18 @@
 #include <jansson.h>
 
 #include "weaved/kube/policy/intern.h"
+
+/* The parts of an INTERN_RULE. Only a cluster policy's rule has a name. */
+#define RULE_PEER_LIST 0
+#define RULE_PORT_LIST 1
+#define RULE_NAME 2
+/* The parts of an INTERN_PEER. */
+#define PEER_NAMESPACES 0
+#define PEER_PODS 1
+/* The parts of an INTERN_DOMAINS. */
+#define DOMAINS_OUTSIDE_IPV4 0
+#define DOMAINS_OUTSIDE_IPV6 1
+#define DOMAINS_FIRST_PATTERN 2
 
 /* Numbers from first to last, inclusive. */
 struct range {

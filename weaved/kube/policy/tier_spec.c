@@ -140,8 +140,8 @@ pods_parse(const json_t *item, struct peers *peers)
 	builder_add(&builder, pod_selector);
 	peer = builder_finish(&builder, INTERN_PEER);
 	if (peer != NULL &&
-	    (labels_unknown(peer->parts[0]) ||
-		labels_unknown(peer->parts[1]))) {
+	    (labels_unknown(peer->parts[PEER_NAMESPACES]) ||
+		labels_unknown(peer->parts[PEER_PODS]))) {
 		intern_unref(interns, peer);
 		return false;
 	}

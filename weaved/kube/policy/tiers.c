@@ -1,3 +1,11 @@
+/*
+ * Stores the ClusterNetworkPolicies for a watcher, in the order of evaluation.
+ *
+ * A full list is a mark and sweep: tiers_begin() starts a round, tiers_put()
+ * stamps each policy with it, and tiers_end() forgets the others. A policy that
+ * depends on the nodes' addresses keeps its JSON, so that tiers_set_nodes() can
+ * parse it again.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -181,6 +189,11 @@ tiers_unsupported(const struct cluster *cluster)
 	return NULL;
 }
 
+/*
+ * Resumes at rule walk->next of walk->policy. Skips policies that cannot select
+ * the pod. If a policy only may select it, because labels are unknown, returns
+ * only the rules that deny (fail_closed).
+ */
 const struct intern *
 tiers_next(struct tier_walk *walk)
 {

@@ -1,12 +1,31 @@
+/*
+ * verdict_side() decides for one end of a connection. The first step that gives
+ * a verdict wins:
+ *
+ *  1. evaluate_tier() for Admin: the first matching rule, unless it is a Pass.
+ *  2. evaluate_namespace(): if NetworkPolicies isolate the pod, the connection
+ *     is admitted if one of their rules matches, and otherwise refused.
+ *  3. evaluate_tier() for Baseline. If no rule decides, all is allowed.
+ *
+ * A "refusal" spares the pod itself and its node. It comes from step 2, or from
+ * the POLICY_REFUSE that replaces an unsupported ingress rule. A POLICY_DENY
+ * spares nobody.
+ *
+ * A rule matches if its peer list has the other end, and its port list has the
+ * server's port (rule_matches()). Three facts may be unknown:
+ *
+ *   labels   They could not be read. The pod is then isolated, but counts as a
+ *            peer only where the parser has asked for that; see may_match().
+ *   the pod  No known pod has this address of the pods' range. The address
+ *            then also matches an INTERN_UNKNOWN_PODS; see has_unknown_pod().
+ *   DNS      The client may have got the server's address for an allowed name.
+ *            may_match_by_dns() only notes such a rule in side->named, for
+ *            explain.c. It never changes the verdict.
+ */
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
-
-/* An INTERN_DOMAINS has the outside IPv4 and IPv6 addresses, then patterns. */
-#define DOMAINS_OUTSIDE_IPV4 0
-#define DOMAINS_OUTSIDE_IPV6 1
-#define DOMAINS_FIRST_PATTERN 2
 
 static bool may_match(const struct intern *, const struct intern *, bool);
 static bool peer_selects(const struct intern *, const struct namespace *, bool);
@@ -25,6 +44,7 @@ static enum policy_action evaluate_tier(
     const struct connection *, enum direction, bool, struct side *);
 static void evaluate_namespace(
     const struct connection *, enum direction, struct side *);
+static bool covers_all_ports(const struct intern *);
 static bool matches_unknown_labels(const struct intern *);
 static bool peer_item_has(
     const struct intern *, const struct conn_end *, enum direction);
@@ -58,11 +78,12 @@ may_match(
 	    : selector_matches(selector, labels);
 }
 
+/* Returns true if an INTERN_PEER covers the namespace; see may_match(). */
 static bool
 peer_selects(
     const struct intern *peer, const struct namespace *namespace, bool maybe)
 {
-	const struct intern *namespaces = peer->parts[0];
+	const struct intern *namespaces = peer->parts[PEER_NAMESPACES];
 
 	if (namespaces->kind == INTERN_TEXT)
 		return namespaces == namespace->name;
@@ -90,7 +111,7 @@ static bool
 peer_has_pod(const struct intern *peer, const struct pod *pod, bool maybe)
 {
 	return peer_selects(peer, pod->namespace, maybe) &&
-	    may_match(peer->parts[1], pod->labels, maybe);
+	    may_match(peer->parts[PEER_PODS], pod->labels, maybe);
 }
 
 bool
@@ -110,6 +131,7 @@ conn_end_address(const struct conn_end *conn_end)
 					     : ipaddr_from_ipv4(conn_end->addr);
 }
 
+/* Returns true if a pattern of an INTERN_DOMAINS matches the name. */
 static bool
 domains_have(const struct intern *domains, const char *name)
 {
@@ -141,9 +163,10 @@ peer_item_has(const struct intern *item, const struct conn_end *conn_end,
 		return conn_end->pod != NULL &&
 		    conn_end->pod->address != NULL &&
 		    peers_have(item, conn_end->pod);
-	default:
+	default: /* INTERN_NETWORKS or INTERN_NETWORKS6 */
 		if (networks_have(item, conn_end_address(conn_end)))
 			return true;
+		/* A node reaches pods from the address of its bridge. */
 		return direction == INGRESS &&
 		    ipaddr_is_set(conn_end->bridge) &&
 		    networks_have(item, conn_end->bridge);
@@ -223,21 +246,21 @@ port_matches(const struct intern *ports, const struct connection *connection,
 	    ranges_have(ranges, n, connection->port);
 }
 
+/* Returns true if the rule has both the other end and the server's port. */
 static bool
 rule_matches(const struct intern *rule, const struct connection *connection,
     enum direction direction)
 {
-	const struct intern *ports = rule->parts[1];
-	bool unknown_pod =
-	    has_unknown_pod(rule->parts[0], connection, direction);
+	const struct intern *peers = rule->parts[RULE_PEER_LIST];
+	const struct intern *ports = rule->parts[RULE_PORT_LIST];
+	const bool unknown_pod = has_unknown_pod(peers, connection, direction);
+	const bool unknown_server = unknown_pod && direction == EGRESS;
 
 	if (!unknown_pod &&
-	    !peer_list_has(
-		rule->parts[0], other_end(connection, direction), direction))
+	    !peer_list_has(peers, other_end(connection, direction), direction))
 		return false;
 	for (uint32_t i = 0; i < ports->nparts; i++)
-		if (port_matches(ports->parts[i], connection,
-			unknown_pod && direction == EGRESS))
+		if (port_matches(ports->parts[i], connection, unknown_server))
 			return true;
 	return false;
 }
@@ -246,7 +269,8 @@ rule_matches(const struct intern *rule, const struct connection *connection,
 static bool
 may_match_by_dns(const struct intern *rule, const struct connection *connection)
 {
-	const struct intern *peers = rule->parts[0], *ports = rule->parts[1];
+	const struct intern *peers = rule->parts[RULE_PEER_LIST];
+	const struct intern *ports = rule->parts[RULE_PORT_LIST];
 	const struct ipaddr addr = conn_end_address(&connection->server);
 	const size_t outside =
 	    ipaddr_is_ipv4(addr) ? DOMAINS_OUTSIDE_IPV4 : DOMAINS_OUTSIDE_IPV6;
@@ -265,7 +289,20 @@ may_match_by_dns(const struct intern *rule, const struct connection *connection)
 	return false;
 }
 
-/* Returns the action of the tier's first matching rule, or POLICY_PASS. */
+/* An INTERN_ANY_PORT is always the only item of its list. */
+static bool
+covers_all_ports(const struct intern *rule)
+{
+	const struct intern *ports = rule->parts[RULE_PORT_LIST];
+
+	return ports->parts[0]->kind == INTERN_ANY_PORT;
+}
+
+/*
+ * Returns the action of the tier's first matching rule, or POLICY_PASS if none
+ * matches. Records that rule in side->tiers, and may set side->named and
+ * side->needs_port.
+ */
 static enum policy_action
 evaluate_tier(const struct connection *connection, enum direction direction,
     bool baseline, struct side *side)
@@ -286,14 +323,18 @@ evaluate_tier(const struct connection *connection, enum direction direction,
 		 * Without a port, it is unknown whether this rule would match.
 		 */
 		side->needs_port |= connection->port == 0 &&
-		    rule->parts[1]->parts[0]->kind != INTERN_ANY_PORT &&
+		    !covers_all_ports(rule) &&
 		    tier_rule(rule)->row.action != POLICY_ACCEPT;
 		return tier_rule(rule)->row.action;
 	}
 	return POLICY_PASS;
 }
 
-/* Evaluates the NetworkPolicies of the pod's namespace. */
+/*
+ * Sets side->verdict by the NetworkPolicies of the pod's namespace, or leaves
+ * it if none isolates the pod. A namespace whose policies are not all known
+ * isolates all its pods.
+ */
 static void
 evaluate_namespace(const struct connection *connection,
     enum direction direction, struct side *side)
@@ -321,11 +362,7 @@ evaluate_namespace(const struct connection *connection,
 	}
 }
 
-/*
- * The first verdict wins, in this order: the tier Admin, NetworkPolicies, the
- * tier Baseline. Only a cluster policy's Deny can refuse the pod itself or its
- * node.
- */
+/* Takes the steps at the top of this file. */
 struct side
 verdict_side(const struct connection *connection, enum direction direction)
 {
@@ -335,6 +372,7 @@ verdict_side(const struct connection *connection, enum direction direction)
 	struct side side = {VERDICT_NO_POLICY};
 	enum policy_action action;
 
+	/* A running pod has an address, a port, or its node's network. */
 	if (pod == NULL ||
 	    (pod->address == NULL && pod->held == 0 && !pod->host_network))
 		return (struct side){VERDICT_NO_POD};

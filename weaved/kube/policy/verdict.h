@@ -67,7 +67,7 @@ struct side {
 	 * one; 0 if none does
 	 */
 	uint32_t rule;
-	/* the rules that match in the tiers Admin and Baseline */
+	/* the rules that match in the tiers Admin [0] and Baseline [1] */
 	struct decider tiers[2];
 	/* the connection has no port, but these rules need one */
 	bool needs_port;
@@ -104,6 +104,7 @@ struct ipaddr conn_end_address(const struct conn_end *conn_end);
  */
 struct side verdict_side(
     const struct connection *connection, enum direction direction);
+/* Returns true if neither end refuses the connection. */
 bool verdict_passes(const struct connection *connection);
 /* Returns the rule of a cluster policy that has decided, or NULL. */
 const struct decider *verdict_decider(const struct side *side);

@@ -56,7 +56,7 @@ static const uint32_t capacity[TABLES] = {
 static void begin_change(struct compiler *);
 static void emit_number(struct compiler *, uint32_t, uint32_t);
 static bool must_stop(const struct compiler *);
-static bool is_set(const struct intern *);
+static bool needs_set(const struct intern *);
 static void add_rule(struct compiler *, const struct pod *,
     const struct intern *, enum direction, struct builder *);
 static void add_default_row(struct builder *, enum policy_action, bool);
@@ -209,8 +209,9 @@ must_stop(const struct compiler *compiler)
 	    (compiler->charged != NULL && compiler->charged->refused);
 }
 
+/* Returns true if netcfg gets this part of a row as a set. */
 static bool
-is_set(const struct intern *intern)
+needs_set(const struct intern *intern)
 {
 	return intern->kind == INTERN_PEERS ||
 	    intern->kind == INTERN_NAMED_PORT ||
@@ -380,7 +381,7 @@ row_send(struct compiler *compiler, const struct intern *row)
 	const struct set *set;
 	size_t n = 0;
 
-	if (is_set(peers)) {
+	if (needs_set(peers)) {
 		set = peers->made;
 		rule.peers = set->number;
 	}
@@ -393,7 +394,7 @@ row_send(struct compiler *compiler, const struct intern *row)
 	}
 	if (ports->kind != INTERN_ANY_PORT)
 		rule.protocol = ports_protocol(ports);
-	if (is_set(ports)) {
+	if (needs_set(ports)) {
 		set = ports->made;
 		rule.servers = set->number;
 	}
@@ -433,7 +434,7 @@ chain_ref_sets(struct compiler *compiler, const struct intern *chain)
 		for (uint32_t j = 0; j < chain->parts[i]->nparts; j++) {
 			struct intern *part = chain->parts[i]->parts[j];
 
-			if (!is_set(part))
+			if (!needs_set(part))
 				continue;
 			if (part->made == NULL && must_stop(compiler))
 				continue;
@@ -516,7 +517,7 @@ chain_free(struct compiler *compiler, struct chain *chain)
 
 	for (uint32_t i = 0; i < intern->nparts; i++)
 		for (uint32_t j = 0; j < intern->parts[i]->nparts; j++)
-			if (is_set(intern->parts[i]->parts[j]) &&
+			if (needs_set(intern->parts[i]->parts[j]) &&
 			    (set = intern->parts[i]->parts[j]->made) != NULL)
 				set->refs--;
 	TAILQ_REMOVE(&compiler->chains, chain, entry);

@@ -1,4 +1,17 @@
-/* Keeps the address sets in netcfg equal to what the policies select. */
+/*
+ * Keeps the address sets in netcfg equal to what the policies select.
+ * compiler_set_get() sends a set when a chain first uses it. There are three
+ * kinds:
+ *
+ *   networks  The members are sent once. Other networks make another set.
+ *   domain    Only the pattern is sent; netcfg fills the set from DNS answers.
+ *   pods      The members follow the pods, by compiler_set_update().
+ *
+ * For a set of pods we record a "value" for each address: 0 if it is not a
+ * member, otherwise its port for an INTERN_NAMED_PORT, or 1 for an
+ * INTERN_PEERS. Changes collect in compiler->added and ->removed until these
+ * are flushed.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,9 +24,9 @@
 
 static void members_add(
     struct compiler *, struct policy_members *, uint32_t, uint32_t, uint16_t);
-static uint16_t set_want(const struct set *, const struct address *);
-static uint16_t set_has(const struct set *, uint32_t);
-static void set_record(struct set *, uint32_t, uint16_t);
+static uint16_t wanted_value(const struct set *, const struct address *);
+static uint16_t recorded_value(const struct set *, uint32_t);
+static void record_value(struct set *, uint32_t, uint16_t);
 static void send_networks(
     struct compiler *, struct set *, const struct intern *);
 static void set_add_pods(struct compiler *, struct set *);
@@ -71,7 +84,7 @@ compiler_set_grow(struct set *set, uint32_t slots)
  * the address, otherwise 0.
  */
 static uint16_t
-set_want(const struct set *set, const struct address *address)
+wanted_value(const struct set *set, const struct address *address)
 {
 	const struct pod *pod = address_owner(address);
 
@@ -83,7 +96,7 @@ set_want(const struct set *set, const struct address *address)
 }
 
 static uint16_t
-set_has(const struct set *set, uint32_t slot)
+recorded_value(const struct set *set, uint32_t slot)
 {
 	return set->intern->kind == INTERN_NAMED_PORT
 	    ? set->ports[slot]
@@ -91,7 +104,7 @@ set_has(const struct set *set, uint32_t slot)
 }
 
 static void
-set_record(struct set *set, uint32_t slot, uint16_t value)
+record_value(struct set *set, uint32_t slot, uint16_t value)
 {
 	uint8_t bit = (uint8_t)(1u << slot % 8);
 
@@ -109,8 +122,8 @@ compiler_set_update(
     struct compiler *compiler, struct set *set, const struct address *address)
 {
 	bool named = set->intern->kind == INTERN_NAMED_PORT;
-	uint16_t want = set_want(set, address);
-	uint16_t has = set_has(set, address->slot);
+	uint16_t want = wanted_value(set, address);
+	uint16_t has = recorded_value(set, address->slot);
 
 	if (want == has)
 		return;
@@ -126,7 +139,7 @@ compiler_set_update(
 		compiler_use(compiler, TABLE_MEMBERS, 1);
 		set->n++;
 	}
-	set_record(set, address->slot, want);
+	record_value(set, address->slot, want);
 }
 
 /* Sends the ranges in as many messages as they need. */
