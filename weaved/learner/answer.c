@@ -1,3 +1,13 @@
+/*
+ * Reads a DNS answer in two passes. read_message() first checks that all
+ * records are well-formed. It then follows the "chain": the question's name,
+ * the target of its CNAME, and so on.
+ *
+ * For each name of the chain, follow() adds the patterns that match it, and
+ * searches the answer section. A CNAME continues the chain. Addresses end it,
+ * and report() passes them on with all patterns found so far. The work is
+ * charged to the client's budget afterwards.
+ */
 #include <sys/endian.h>
 #include <sys/param.h>
 
@@ -30,10 +40,10 @@ struct record {
 
 struct chain {
 	struct cursor first; /* start of the answer section */
-	size_t records;
+	size_t records; /* how many records of that section count */
 	char name[DOMAIN_SIZE]; /* last name of the chain so far */
-	struct matches matches;
-	struct learned found;
+	struct matches matches; /* patterns that match a name of the chain */
+	struct learned found; /* addresses that are not reported yet */
 	const struct reader *reader;
 	size_t work; /* see budget.h */
 };
@@ -48,8 +58,12 @@ static bool is_successful_answer(const HEADER *);
 static size_t read_message(struct cursor, struct chain *);
 
 /*
- * Reads a possibly compressed name. Replaces dots and NULs within labels by
- * "?", so that they match no pattern.
+ * Reads a possibly compressed name, and moves the cursor past it. Returns false
+ * if the name is malformed. Each label ends in a dot. Dots and NULs within
+ * labels become "?", so that they match no pattern.
+ *
+ * A length byte of NS_CMPRSFLGS or more begins a two-byte pointer to the rest
+ * of the name. "at" follows such pointers, but the cursor does not.
  */
 static bool
 read_name(struct cursor *in, char name[DOMAIN_SIZE])

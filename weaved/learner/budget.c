@@ -1,3 +1,12 @@
+/*
+ * A token bucket for each client, stored as the time at which it will be full
+ * again. Time is counted in units of work, BUDGET_RATE to a millisecond, so a
+ * charge simply moves that time forward. The budget is spent if the time is
+ * more than BUDGET_BURST_MS ahead.
+ *
+ * The accounts are in a hash table of fixed size. Any lookup, also that of
+ * budget_is_spent(), opens an account for a new client.
+ */
 #include <sys/endian.h>
 #include <sys/param.h>
 

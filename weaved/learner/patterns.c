@@ -1,3 +1,12 @@
+/*
+ * Keeps two tables, in which names and patterns are hashes (struct domain_id):
+ *
+ *   wanted   The patterns in force. netcfg sends the list in parts, and it is
+ *            sorted after the last one.
+ *   aliases  The targets of CNAMEs that matched a wanted pattern. A target
+ *            matches that pattern, too, until the first CNAME on the way to it
+ *            expires. This is a cache, with buckets by the target's hash.
+ */
 #include <sys/endian.h>
 #include <sys/param.h>
 
@@ -45,6 +54,7 @@ patterns_take(const struct domain_list *part)
 	return true;
 }
 
+/* Adds a pattern if it is in force. A duplicate keeps the later expiry. */
 static void
 add_if_wanted(
     struct matches *matches, const struct domain_id *id, uint64_t until)
@@ -74,6 +84,7 @@ patterns_match(const char *name, uint64_t now, struct matches *matches)
 		return 0;
 	for (size_t i = 0; i < n; i++)
 		add_if_wanted(matches, &ids[i], UINT64_MAX);
+	/* ids[0] stands for the name itself, the others for wildcards. */
 	bucket = aliases[be16dec(ids[0].bytes) % BUCKETS];
 	for (const struct alias *it = bucket; it < bucket + BUCKET_SIZE; it++)
 		if (it->until > now && compare(&it->target, &ids[0]) == 0)
@@ -81,7 +92,11 @@ patterns_match(const char *name, uint64_t now, struct matches *matches)
 	return n;
 }
 
-/* In a full bucket, a client replaces an alias of its own if it has one. */
+/*
+ * Stores an alias, or extends it if it is known. Takes an expired slot if there
+ * is one. In a full bucket, a client replaces an alias of its own if it has
+ * one, and otherwise the alias that expires first.
+ */
 static void
 remember(const struct alias *alias, uint64_t now)
 {
@@ -106,6 +121,10 @@ remember(const struct alias *alias, uint64_t now)
 		*oldest = *alias;
 }
 
+/*
+ * Limits each match so far to "until", and stores the target as an alias of its
+ * pattern. A target that looks like a wildcard is not stored.
+ */
 void
 patterns_follow(const char *target, struct ipaddr client, uint64_t now,
     uint64_t until, struct matches *matches)

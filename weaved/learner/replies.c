@@ -1,3 +1,13 @@
+/*
+ * Passes each DNS message in a name server's packet to answer_read(). UDP needs
+ * no state. For TCP, the server's side of each connection is reassembled:
+ *
+ *  1. A SYN opens a stream, and may evict the least recently used one.
+ *  2. stream_add() stores each segment at its offset in the stream's buffer.
+ *  3. stream_read() parses the complete messages at the start of the buffer,
+ *     and removes them.
+ *  4. A RST closes the stream. So does a FIN, if all before it has been parsed.
+ */
 #include <sys/endian.h>
 
 #include <netinet/in.h>
@@ -87,11 +97,13 @@ grow(uint8_t **bytes, size_t had, size_t len)
 
 /*
  * Stores a segment. Segments may be duplicated, overlap, or arrive out of
- * order.
+ * order. Returns false if the segment is empty, was parsed already, or ends
+ * beyond WINDOW, or if there is no memory.
  */
 static bool
 stream_add(struct stream *stream, uint32_t seq, const uint8_t *data, size_t len)
 {
+	/* where the segment ends in the buffer; an old one wraps around */
 	const size_t end = (uint32_t)(seq + len - stream->seq);
 
 	if (len == 0 || end == 0 || end > WINDOW)
