@@ -1,3 +1,11 @@
+/*
+ * IMSG_ENDPOINT asks for one of four jobs, by the fields that it sets:
+ *
+ *   tag and addr  replace_pair() makes the pair, replacing any old one
+ *   tag, no addr  replace_pair() removes the pair
+ *   only owner    remove_unused() removes the pair if its container has ended
+ *   none          report_ended() lists the pairs of all ended containers
+ */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

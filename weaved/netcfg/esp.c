@@ -7,8 +7,8 @@
 #include "weaved/netcfg/esp.h"
 
 static struct xfrm_peer xfrm_peer_of(const struct imsg_esp_peer *, bool);
-static void remove_keys(
-    const struct xfrm_peer *, const uint32_t *, size_t, bool);
+static void remove_keys(const struct xfrm_peer *, const uint32_t *, size_t);
+static void remove_policy(const struct xfrm_peer *);
 
 static struct xfrm_peer
 xfrm_peer_of(const struct imsg_esp_peer *peer, bool inbound)
@@ -39,24 +39,29 @@ esp_handle_key(void *arg, struct imsg *imsg)
 	if (xfrm_add(&sa) == -1)
 		answer.error = (uint32_t)errno;
 	explicit_bzero(sa.key, sizeof(sa.key));
-	remove_keys(&sa.peer, &key->old_spi, 1, false);
+	remove_keys(&sa.peer, &key->old_spi, 1);
 	child_send(IMSG_ESP_INSTALLED, 0, &answer, sizeof(answer));
 }
 
 /*
- * It is no error if a key is missing, because the kernel itself removes old
- * keys.
+ * Removes the keys whose SPI is not 0. A missing key is no error, because the
+ * kernel itself removes old keys.
  */
 static void
-remove_keys(
-    const struct xfrm_peer *peer, const uint32_t *spis, size_t n, bool block)
+remove_keys(const struct xfrm_peer *peer, const uint32_t *spis, size_t n)
 {
-	if (block && xfrm_block(peer) == -1 && errno != ENOENT)
-		log_warn_errno("cannot remove an IPsec policy");
 	for (size_t i = 0; i < n; i++)
 		if (spis[i] != 0 && xfrm_delete(peer, spis[i]) == -1 &&
 		    errno != ESRCH)
 			log_warn_errno("cannot remove an ESP key");
+}
+
+/* Blocks the packets of this peer and direction again. */
+static void
+remove_policy(const struct xfrm_peer *peer)
+{
+	if (xfrm_block(peer) == -1 && errno != ENOENT)
+		log_warn_errno("cannot remove an IPsec policy");
 }
 
 /* Allows cleartext with this peer, in both directions. */
@@ -78,6 +83,11 @@ esp_handle_remove(void *arg, struct imsg *imsg)
 	const struct xfrm_peer in = xfrm_peer_of(&remove->peer, true);
 	const struct xfrm_peer out = xfrm_peer_of(&remove->peer, false);
 
-	remove_keys(&in, remove->in, 2, remove->shared == 0);
-	remove_keys(&out, &remove->out, 1, remove->shared == 0);
+	/* The policies stay if another connection has the same addresses. */
+	if (!remove->shared)
+		remove_policy(&in);
+	remove_keys(&in, remove->in, 2);
+	if (!remove->shared)
+		remove_policy(&out);
+	remove_keys(&out, &remove->out, 1);
 }

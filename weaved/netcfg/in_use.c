@@ -1,3 +1,16 @@
+/*
+ * in_use_list() takes these steps:
+ *
+ *  1. collect_port() lists the ports.
+ *  2. report_pod_addresses() reads the addresses at the other end of each veth.
+ *     A port for which that is impossible is "hidden".
+ *  3. report_learned_addresses() finds the addresses behind hidden ports.
+ *  4. report_empty_ports() reports the ports that still have no address.
+ *  5. report_bridge_addresses() adds the bridge's own addresses.
+ *
+ * Steps 2 to 5 set scan->port and scan->id to the owner of the addresses, which
+ * add_row() then puts into each row.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

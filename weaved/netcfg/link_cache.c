@@ -1,3 +1,14 @@
+/*
+ * link_cache_list() first reads the kernel's notifications, and then updates
+ * the list in one of two ways:
+ *
+ *   complete      A notification has marked its link as stale, or has added a
+ *                 stale entry for a new link. read_stale() reads only those.
+ *   not complete  read_all() reads all links. This happens at the start, after
+ *                 a lost notification or lack of memory, and on request.
+ *
+ * A label is read on first use, and forgotten when its link is read again.
+ */
 #include <sys/socket.h>
 
 #include <errno.h>

@@ -1,6 +1,19 @@
 /*
- * The tables for multicast, and the events after which a report may have been
- * lost; see multicast.h.
+ * Two jobs share this file's tables; see multicast.h.
+ *
+ * Hairpin: the set "hairpin" has the pods' ports in that mode, and a rule drops
+ * multicast that would leave by the port on which it came in.
+ *
+ * Lost reports: with snooping, request_probe() has the engine query all
+ * listeners again if an IGMP or MLD report may have been lost:
+ *
+ *   multicast_update()  a port has begun to forward, or its carrier was down;
+ *                       but a "fresh" pod cannot have sent anything before
+ *   poll_counters()     the TAP, the guard or a firewall has dropped frames
+ *   write_tables()      the tables were made again, so drops went uncounted
+ *
+ * To notice a firewall's drops, rules count queries and reports before the
+ * firewall in the set "sent", and after it in the set "passed".
  */
 #include <net/if.h>
 #include <netinet/in.h>
@@ -77,7 +90,7 @@ static void write_hairpin_changes(
 static void write_input_hook(struct nft_batch *, const char *, int);
 static bool commit_input_table(struct reason *);
 static bool tables_exist(void);
-static void write_table(const struct links *);
+static void write_tables(const struct links *);
 static bool record_new_drops(uint8_t, int64_t *);
 static bool poll_firewall_drops(void);
 static void poll_counters(evutil_socket_t, short, void *);
@@ -272,9 +285,12 @@ tables_exist(void)
 		nft_has_chain(NFPROTO_INET, multicast.table, "passed"));
 }
 
-/* Writes only the differences from multicast.links, if the table is there. */
+/*
+ * Updates the set "hairpin" from multicast.links to "links". If that fails, or
+ * the tables are missing or outdated, makes both tables again.
+ */
 static void
-write_table(const struct links *links)
+write_tables(const struct links *links)
 {
 	char text[CAUSE_TEXT_MAX];
 	struct nft_batch batch;
@@ -323,7 +339,7 @@ multicast_update(void)
 		missed |= may_have_missed_reports(&links.list[i]);
 	if (missed)
 		request_probe();
-	write_table(&links);
+	write_tables(&links);
 	free(multicast.links.list);
 	multicast.links = links;
 }

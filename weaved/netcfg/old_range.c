@@ -45,7 +45,7 @@ static struct {
 } search;
 
 static void match_old_pod(const struct imsg_in_use *);
-static bool has_pods(struct in_use, struct subnet);
+static bool may_have_pods(struct in_use, struct subnet);
 static struct ip6map ip6map_around(const struct ipnet *, uint8_t);
 static bool same_host_bits(uint32_t, uint32_t, unsigned);
 static void match_old_ip6(void *, const struct ipnet *);
@@ -65,7 +65,7 @@ match_old_pod(const struct imsg_in_use *address)
 
 /* Returns true if the range has pods, or if the pods cannot be listed. */
 static bool
-has_pods(struct in_use bridge, struct subnet range)
+may_have_pods(struct in_use bridge, struct subnet range)
 {
 	bridge.range = range;
 	bridge.quiet = true;
@@ -136,7 +136,7 @@ retire_ip6(
 	ipnet_format(&old.found, text);
 	old_range = ip6map_around(&old.found, ipv4->len);
 	bridge.ip6map = &old_range;
-	if (has_pods(bridge, (struct subnet){0, ipv4->len}))
+	if (may_have_pods(bridge, (struct subnet){0, ipv4->len}))
 		reason_set_detail(warning, CAUSE_OLD_RANGE, "%s", text);
 	else if (netlink_delete_address(
 		     bridge.netlink, bridge.bridge, &old.found) == 0)
@@ -165,7 +165,7 @@ old_range_retire(struct reason *warning)
 		ipnet_format(&net, text);
 		ipnet_clear_host_bits(&net);
 		if (!set_up ||
-		    has_pods(
+		    may_have_pods(
 			bridge, (struct subnet){ipnet_ipv4(&net), net.len}))
 			reason_set_detail(warning, CAUSE_OLD_RANGE, "%s", text);
 	}

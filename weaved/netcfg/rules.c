@@ -42,10 +42,10 @@ static void write_sources(struct nft_batch *, const struct rules *);
 static void write_untracked(struct nft_batch *, const struct rules *);
 static struct nft_key address_key(const struct rules *, uint32_t, bool);
 static void write_local(struct nft_batch *, const struct rules *, bool);
-static void write_masquerade(
+static void masquerade_subnet(
     struct nft_batch *, const char *, const struct ipnet *);
 static void write_bridged(struct nft_batch *, const char *);
-static void write_postrouting(struct nft_batch *, const struct rules *);
+static void write_masquerading(struct nft_batch *, const struct rules *);
 static bool masquerades(const struct rules *);
 
 bool
@@ -100,7 +100,7 @@ write_input(struct nft_batch *batch, const struct rules *rules)
 /*
  * Pods must not reach the fast path's UDP port, on other hosts or (see
  * write_input()) on this one: masqueraded with a host's address, their packet
- * would be accepted as VXLAN from that host. write_postrouting() adds more
+ * would be accepted as VXLAN from that host. write_masquerading() adds more
  * rules to this chain.
  */
 static void
@@ -213,9 +213,9 @@ write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 	    ipv6 ? "ip6" : "ip", set);
 }
 
-/* Writes the rules for one subnet; write_postrouting() gives the reasons. */
+/* Writes the rules for one subnet; write_masquerading() gives the reasons. */
 static void
-write_masquerade(
+masquerade_subnet(
     struct nft_batch *batch, const char *bridge, const struct ipnet *subnet)
 {
 	bool ipv6 = subnet->family == AF_INET6;
@@ -270,7 +270,7 @@ write_bridged(struct nft_batch *batch, const char *bridge)
  * would leave the host with the pod's address, so it is dropped.
  */
 static void
-write_postrouting(struct nft_batch *batch, const struct rules *rules)
+write_masquerading(struct nft_batch *batch, const struct rules *rules)
 {
 	const struct ip6map *ip6map = &rules->ip6map;
 	char outward[64], inward[64];
@@ -305,7 +305,7 @@ write_postrouting(struct nft_batch *batch, const struct rules *rules)
 		for (size_t j = 0; j < n; j++) {
 			ipnet_clear_host_bits(&nets[j]);
 			if (nets[j].family == AF_INET || rules->masquerade6)
-				write_masquerade(
+				masquerade_subnet(
 				    batch, rules->bridge, &nets[j]);
 		}
 	}
@@ -326,7 +326,7 @@ rules_apply(const struct rules *rules, struct reason *why)
 	if (rules->fast)
 		write_untracked(&batch, rules);
 	if (masquerades(rules))
-		write_postrouting(&batch, rules);
+		write_masquerading(&batch, rules);
 	return nft_commit(&batch, why);
 }
 

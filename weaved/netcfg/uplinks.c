@@ -1,3 +1,9 @@
+/*
+ * Lists the addresses at which peers may reach this host. If the daemon listens
+ * on one address, that is the only one. Otherwise the list has the stable
+ * addresses of the links with a default route, and then those of the other
+ * links. Each family may fill half of the list.
+ */
 #include "weaved/netcfg/uplinks.h"
 
 #include <string.h>
@@ -9,7 +15,7 @@
 struct search {
 	struct netlink *netlink;
 	bool ipv6; /* the daemon listens by IPv6, too */
-	bool routed; /* the link has a default route */
+	bool routed; /* add_link() is called for a default route */
 	size_t count[2]; /* addresses of each family so far */
 	struct imsg_uplinks found;
 };

@@ -2,6 +2,15 @@
  * Parses other programs' nftables rules. This uses libmnl alone, because
  * libnftnl refuses a rule with an expression that it does not know, and ends
  * the process if an attribute has changed.
+ *
+ * A rule is a list of expressions, each with a "kind" and data. A native test
+ * takes two: "meta" or "payload" loads a field, and the next, "cmp" or
+ * "lookup", compares it. So some functions here look ahead into "rest". A
+ * module of iptables is a single "match" or "target".
+ *
+ * read_expressions() evaluates the tests of interface names. Any other
+ * condition sets rule->more, except those of iptables' conntrack module.
+ * note_tests() records in addition what such a condition is about.
  */
 #include <netinet/in.h>
 #include <netinet/ip.h>
@@ -36,13 +45,13 @@ static uint32_t as_number(struct bytes);
 static const char *as_text(struct bytes);
 static enum foreign_link read_link(struct bytes, const char *);
 static bool tests_origin(const char *, struct bytes, struct bytes);
-static bool is_ipv4(struct bytes);
+static bool compares_with_ipv4(struct bytes);
 static void read_verdict(struct bytes, struct foreign_rule *);
 static void read_states(const char *, struct bytes, struct foreign_rule *);
 static void read_expression(const char *, struct bytes, struct foreign_rule *);
 static bool tests_destination(const char *, struct bytes);
 static bool tests_ports(const char *, struct bytes);
-static bool is_port_53(const char *, struct bytes, struct bytes);
+static bool tests_port_53(const char *, struct bytes, struct bytes);
 static void note_tests(
     const char *, struct bytes, struct bytes, struct foreign_rule *);
 static void read_expressions(struct bytes, const char *, struct foreign_rule *);
@@ -188,7 +197,7 @@ tests_origin(const char *kind, struct bytes data, struct bytes rest)
 }
 
 static bool
-is_ipv4(struct bytes cmp)
+compares_with_ipv4(struct bytes cmp)
 {
 	const struct bytes family =
 	    get_attribute(get_attribute(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
@@ -300,7 +309,7 @@ tests_ports(const char *kind, struct bytes data)
  * of iptables, or together with the first of the expressions in "rest".
  */
 static bool
-is_port_53(const char *kind, struct bytes data, struct bytes rest)
+tests_port_53(const char *kind, struct bytes data, struct bytes rest)
 {
 	struct bytes value = get_attribute(data, NFTA_MATCH_INFO);
 	struct xt_udp udp;
@@ -333,7 +342,7 @@ note_tests(const char *kind, struct bytes data, struct bytes rest,
 {
 	rule->destination |= tests_destination(kind, data);
 	rule->ports |= tests_ports(kind, data);
-	rule->dns |= is_port_53(kind, data, rest);
+	rule->dns |= tests_port_53(kind, data, rest);
 	rule->origin |= tests_origin(kind, data, rest);
 	rule->by_map |= strcmp(kind, "lookup") == 0 &&
 	    as_number(get_attribute(data, NFTA_LOOKUP_DREG)) == NFT_REG_VERDICT;
@@ -364,8 +373,8 @@ read_expressions(
 		/* nft(8) puts this test before "reject with icmp". */
 		if (key == NFT_META_NFPROTO &&
 		    next_attribute(&exprs, &type, &expr)) {
-			rule->more |=
-			    !is_ipv4(get_attribute(expr, NFTA_EXPR_DATA));
+			rule->more |= !compares_with_ipv4(
+			    get_attribute(expr, NFTA_EXPR_DATA));
 			continue;
 		}
 		note_tests(kind, data, exprs, rule);

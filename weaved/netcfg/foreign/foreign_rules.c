@@ -64,7 +64,7 @@ struct removal {
 	const char *table, *bridge;
 	bool all; /* see foreign_rules_remove_weave() */
 	bool found; /* the batch removes something */
-	/* what remove_chain() does: flush or delete */
+	/* what visit_weave_chain() does: flush or delete */
 	void (*each_chain)(struct nft_batch *, const char *);
 };
 
@@ -100,7 +100,7 @@ static void note_if_uncertain(const struct foreign_needs *,
     const struct foreign_chain *, struct reason *);
 static bool must_remove(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
-static void remove_chain(const struct nlmsghdr *, void *);
+static void visit_weave_chain(const struct nlmsghdr *, void *);
 static bool remove_from_table(uint8_t, const char *, const char *, bool);
 static void suggest_nft(
     const struct foreign_chain *, const char *, struct reason *);
@@ -667,7 +667,7 @@ remove_rule(const struct nlmsghdr *hdr, void *arg)
 }
 
 static void
-remove_chain(const struct nlmsghdr *hdr, void *arg)
+visit_weave_chain(const struct nlmsghdr *hdr, void *arg)
 {
 	struct removal *removal = arg;
 	struct foreign_chain chain;
@@ -694,13 +694,14 @@ remove_from_table(
 
 	nft_begin(&removal.batch, family, table);
 	removal.each_chain = nft_flush_chain;
-	nft_dump(NFT_MSG_GETCHAIN, family, NULL, NULL, remove_chain, &removal);
+	nft_dump(
+	    NFT_MSG_GETCHAIN, family, NULL, NULL, visit_weave_chain, &removal);
 	if (removal.found || all) {
 		nft_dump(NFT_MSG_GETRULE, family, table, NULL, remove_rule,
 		    &removal);
 		removal.each_chain = nft_delete_chain;
-		nft_dump(NFT_MSG_GETCHAIN, family, NULL, NULL, remove_chain,
-		    &removal);
+		nft_dump(NFT_MSG_GETCHAIN, family, NULL, NULL,
+		    visit_weave_chain, &removal);
 	}
 	if (!nft_commit(&removal.batch, &why)) {
 		log_warn(

@@ -1,3 +1,13 @@
+/*
+ * Estimates what a chain does with packets from the bridge, in two steps:
+ *
+ *  1. foreign_walk_rule() gets each rule in order. It adds what is accepted
+ *     to walk->passes, and notes jumps. A verdict without conditions ends the
+ *     chain.
+ *  2. follow() then walks the chains of these jumps, and adds their bits. If a
+ *     jump that all packets take leads to a final drop, only the rules before
+ *     that jump count. Drops behind other jumps are ignored.
+ */
 #include <string.h>
 
 #include "weaved/netcfg/foreign/foreign_walk.h"

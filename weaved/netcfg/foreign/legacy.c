@@ -1,3 +1,15 @@
+/*
+ * Two jobs on the tables of iptables-legacy. Both begin with read_table(),
+ * which copies a table from the kernel, and list_rules(), which indexes its
+ * entries.
+ *
+ * legacy_scan() only reads: describe_rule() converts the rules of FORWARD and
+ * of its jumps for foreign_walk().
+ *
+ * legacy_remove_weave() edits the copy. mark_rules() chooses the rules to
+ * remove, compact_rules() closes the gaps and corrects all offsets, and
+ * write_table() replaces the kernel's table and restores its counters.
+ */
 #include <sys/socket.h>
 
 #include <errno.h>

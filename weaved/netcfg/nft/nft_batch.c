@@ -1,5 +1,12 @@
 /*
  * Writes changes of tables, chains and sets as the messages of a transaction.
+ *
+ * The message at batch->last stays open, so that callers can append attributes.
+ * Beginning the next message, or committing, ends it. Consecutive elements of
+ * one set wait in batch->elements, and become one message.
+ *
+ * The first error is stored in batch->failure. No further message is written
+ * then, and nft_commit() reports the error.
  */
 #include <libmnl/libmnl.h>
 #include <libnftnl/chain.h>

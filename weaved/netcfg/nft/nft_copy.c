@@ -1,4 +1,15 @@
-/* Copies a table, by sending the kernel's own description back to it. */
+/*
+ * Copies a table, by sending the kernel's own description back to it. The dumps
+ * still show the old table while the transaction is being written. They are
+ * added in the order of their dependencies: chains, sets, elements, rules.
+ *
+ * How a set's elements are copied depends on the set; see copy_elements():
+ *
+ *   named NFT_FRESH  each with its remaining time, by copy_fresh()
+ *   filled by rules  not at all, unless the set is named NFT_KEPT
+ *   of intervals     as sorted bounds
+ *   any other        as dumped, by send_back()
+ */
 #include <sys/param.h>
 
 #include <libmnl/libmnl.h>
