@@ -158,7 +158,7 @@ length_without_hash(const char *name, const json_t *meta, const char *label)
  *
  *   controller   result
  *   ReplicaSet   its Deployment or Rollout, if the name ends in the pod's hash
- *   Job          its CronJob if the name ends in a time; otherwise NULL, because
+ *   Job          its CronJob if the name ends in a time; else NULL, because
  *                each run may have another name
  *   Node         NULL
  *   none         "Pod/" and the generateName, if there is one
