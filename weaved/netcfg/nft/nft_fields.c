@@ -19,6 +19,7 @@
 
 static bool parse_numbers(const struct field *, char *, struct nft_key *);
 
+/* name, source, key, at, len, form, network, transport, type */
 const struct field nft_fields[] = {
     {"iif", META, NFT_META_IIF, 0, 4, NATIVE},
     {"oif", META, NFT_META_OIF, 0, 4, NATIVE},

@@ -1,6 +1,16 @@
 /*
  * Translates the text of one of our rules into the kernel's expressions, as
  * nft(8) would. nft.h describes the language.
+ *
+ * A rule is a series of statements. statement() chooses by the first words, and
+ * field_statement() handles all that begin with a field. A test is translated
+ * to expressions that load the field into REGISTER, perhaps mask it, and then
+ * compare it or look it up.
+ *
+ * Parsing functions consume text from rule->rest, and return false if they do
+ * not understand it. After take() or take_stateful() has failed, nothing is
+ * consumed, so the caller can try an alternative. The same holds for take_key()
+ * if the text does not begin with a field.
  */
 #include <arpa/inet.h>
 #include <libmnl/libmnl.h>
@@ -85,7 +95,7 @@ static bool field_statement(struct rule *);
 static bool take_byte_rate(struct rule *, uint32_t *, uint32_t *);
 static bool take_packet_rate(struct rule *, uint32_t *, uint32_t *);
 static struct nftnl_expr *take_stateful(struct rule *);
-static bool set_statement(struct rule *, enum nft_dynset_ops);
+static bool dynset_statement(struct rule *, enum nft_dynset_ops);
 static bool match_states(struct rule *, uint16_t);
 static bool add_numbered_expr(struct rule *, const char *, uint16_t);
 static bool xt_queue(struct rule *);
@@ -536,7 +546,7 @@ keep_bits(struct rule *rule, const struct field *field)
 	return true;
 }
 
-/* Parses what follows "FIELD set KEY". */
+/* Parses "| BITS", "& BITS" or "map @MAP", which follows "FIELD set KEY". */
 static bool
 take_transform(struct rule *rule, const struct field *field)
 {
@@ -547,7 +557,10 @@ take_transform(struct rule *rule, const struct field *field)
 	return take(rule, "map") && lookup_map(rule, REGISTER);
 }
 
-/* Parses what follows "FIELD set". */
+/*
+ * Parses what follows "FIELD set": a value, or a key with a transformation.
+ * Returns false also if the field cannot be set.
+ */
 static bool
 take_assignment(struct rule *rule, const struct field *field)
 {
@@ -581,7 +594,15 @@ next_word_has_slash(const struct rule *rule)
 	return rule->rest[strcspn(rule->rest, "/ ")] == '/';
 }
 
-/* Parses a statement that begins with a field. */
+/*
+ * Parses a statement that begins with a field. KEY is one field, or several
+ * that are joined by ".". OP is "==" or "!=".
+ *
+ *    FIELD set ...
+ *    KEY vmap @MAP
+ *    KEY [OP] @SET
+ *    FIELD [& MASK] [OP] @SET, { LIST }, ADDRESS/LENGTH, VALUE or FIRST-LAST
+ */
 static bool
 field_statement(struct rule *rule)
 {
@@ -673,7 +694,7 @@ take_stateful(struct rule *rule)
 
 /* Parses what follows "update" or "delete". */
 static bool
-set_statement(struct rule *rule, enum nft_dynset_ops op)
+dynset_statement(struct rule *rule, enum nft_dynset_ops op)
 {
 	struct nftnl_expr *expr, *stateful;
 	char set[WORD_MAX];
@@ -864,9 +885,9 @@ statement(struct rule *rule)
 	if (take(rule, "goto"))
 		return add_jump(rule, NFT_GOTO);
 	if (take(rule, "update"))
-		return set_statement(rule, NFT_DYNSET_OP_UPDATE);
+		return dynset_statement(rule, NFT_DYNSET_OP_UPDATE);
 	if (take(rule, "delete"))
-		return set_statement(rule, NFT_DYNSET_OP_DELETE);
+		return dynset_statement(rule, NFT_DYNSET_OP_DELETE);
 	if (take(rule, "xt ct state established,related"))
 		return match_states(rule,
 		    XT_CONNTRACK_STATE_BIT(IP_CT_ESTABLISHED) |

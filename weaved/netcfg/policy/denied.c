@@ -1,3 +1,14 @@
+/*
+ * The chain "record" stores refused connections in sets whose elements expire:
+ *
+ *    denied    client, server, protocol and port, with a packet counter
+ *    clients   a token bucket for each client
+ *    charged   the connections that have lately cost a token
+ *
+ * If the client has no token, or "denied" is full, the packet goes to the chain
+ * "excess". That counts it in one of the sets in "sums". For IPv6, the names of
+ * all sets end in "_6".
+ */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -53,7 +64,11 @@ add_set(struct nft_batch *batch, const char *set, const char *suffix,
 }
 
 /*
- * The keys of the sums repeat fields, so that all keys have the same layout and
+ * The three rules of "record" take a token unless the connection is in
+ * "charged", add the connection to "charged", and count the packet in "denied".
+ *
+ * The key of a sum repeats the protocol in place of the port, and the pod's
+ * address in place of any other address. So all keys have the same layout, and
  * report() can read them.
  */
 void
@@ -94,6 +109,7 @@ denied_write(struct nft_batch *batch, const char *ip, const char *type,
 	}
 }
 
+/* Decodes an element to a struct policy_denied, and calls the listener. */
 static void
 report(const struct nft_element *element, void *arg)
 {

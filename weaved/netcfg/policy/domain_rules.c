@@ -78,7 +78,8 @@
 #define FILL_IPV6 "@th,224,128"
 #define FILL_IPV4 "@th,320,32"
 #define FILL_MARK 0x67830000u /* socket mark of a struct fill */
-#define FILL_PRIORITY (-500) /* before other programs can set that mark */
+/* of both hooks: before conntrack, and before others can set FILL_MARK */
+#define HOOK_PRIORITY (-500)
 #define LIFETIME_BITS_MAX 20 /* 2^20 s is more than any TTL and grace */
 /* The set of name servers that pods use although they are not in policy-dns. */
 #define OTHER_SERVERS "names_other"
@@ -111,15 +112,15 @@ static const struct {
 } pattern_sets[DOMAIN_SETS] = {
     {false, false}, {false, true}, {true, false}, {true, true}};
 
-static const char *set_name(
+static const char *pattern_object_name(
     const struct domain_id *, const char *, bool, char[NAME_SIZE]);
 static void write_limited(
     struct nft_batch *, const char *, const char *, const char *);
 static void write_shared(struct nft_batch *, const char *);
-static void write_fill(
+static void change_fill_chain(
     struct nft_batch *, const struct domain_id *, bool, bool);
 static void copy_element(const struct nft_element *, void *);
-static void report_set(const struct nlmsghdr *, void *);
+static void report_pattern(const struct nlmsghdr *, void *);
 static void store_address(const struct nft_element *, void *);
 static bool send_fill(const struct domain_id *, struct ipaddr, uint64_t);
 
@@ -127,7 +128,7 @@ static bool send_fill(const struct domain_id *, struct ipaddr, uint64_t);
  * Writes the name of a pattern's set or fill chain to "name", and returns it.
  */
 static const char *
-set_name(const struct domain_id *id, const char *prefix, bool ipv6,
+pattern_object_name(const struct domain_id *id, const char *prefix, bool ipv6,
     char name[NAME_SIZE])
 {
 	char hex[2 * sizeof(*id) + 1];
@@ -268,10 +269,10 @@ domain_write_base(struct nft_batch *batch, const struct ruleset_conf *conf)
  * keeps a released datagram from being queued again.
  */
 void
-domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
+domain_write_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	nft_add_hook(
-	    batch, "filling", "filter", NF_INET_LOCAL_OUT, FILL_PRIORITY);
+	    batch, "filling", "filter", NF_INET_LOCAL_OUT, HOOK_PRIORITY);
 	nft_add_rule(batch, "filling",
 	    "meta mark %u ip daddr 127.0.0.1 meta l4proto udp " FILL_KEY
 	    " vmap @fill",
@@ -280,7 +281,7 @@ domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_rule(batch, "follow", "meta priority set " WAITED " %s num %d",
 	    conf->queue, DOMAIN_GROUP);
 	nft_add_hook(
-	    batch, "following", "filter", NF_INET_PRE_ROUTING, FILL_PRIORITY);
+	    batch, "following", "filter", NF_INET_PRE_ROUTING, HOOK_PRIORITY);
 	nft_add_rule(batch, "following", "meta l4proto != udp accept");
 	nft_add_rule(
 	    batch, "following", "iifname != \"%s\" accept", conf->bridge);
@@ -297,12 +298,13 @@ domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
  * The chain has a rule for each lifetime.
  */
 static void
-write_fill(
+change_fill_chain(
     struct nft_batch *batch, const struct domain_id *id, bool ipv6, bool add)
 {
 	const struct fill fill = {*id, ipv6};
 	char chain[NAME_SIZE], set[NAME_SIZE];
-	struct nft_element entry = {.jump = set_name(id, FILL, ipv6, chain)};
+	struct nft_element entry = {
+	    .jump = pattern_object_name(id, FILL, ipv6, chain)};
 
 	nft_key_add(&entry.key, &fill, offsetof(struct fill, bits));
 	if (!add) {
@@ -314,7 +316,7 @@ write_fill(
 	for (int bits = 1; bits <= LIFETIME_BITS_MAX; bits++)
 		nft_add_rule(batch, chain,
 		    FILL_BITS " %d update @%s { %s timeout %ds } drop", bits,
-		    set_name(id, NFT_FRESH, ipv6, set),
+		    pattern_object_name(id, NFT_FRESH, ipv6, set),
 		    ipv6 ? FILL_IPV6 : FILL_IPV4, 1 << bits);
 	/* A datagram gets here if the update has failed: the set is full. */
 	nft_add_rule(batch, chain, "update @" DOMAIN_FULL " " COUNT_PACKET);
@@ -323,7 +325,7 @@ write_fill(
 }
 
 void
-domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
+domain_change_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct domain_id *id, bool add)
 {
 	char name[NAME_SIZE];
@@ -332,12 +334,13 @@ domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
 		const bool kept = pattern_sets[i].kept,
 			   ipv6 = pattern_sets[i].ipv6;
 
-		set_name(id, kept ? NFT_KEPT : NFT_FRESH, ipv6, name);
+		pattern_object_name(
+		    id, kept ? NFT_KEPT : NFT_FRESH, ipv6, name);
 		if (add)
 			nft_add_set(batch, name, families[ipv6].type, DYNAMIC,
 			    ADDRESSES_MAX);
 		if (!kept && (!ipv6 || conf->ip6map.prefix.family != 0))
-			write_fill(batch, id, ipv6, add);
+			change_fill_chain(batch, id, ipv6, add);
 		if (!add)
 			nft_delete_set(batch, name);
 	}
@@ -372,16 +375,16 @@ domain_inherit(struct nft_batch *batch, const char *table,
 		const char *prefix = kept ? NFT_KEPT : NFT_FRESH;
 		struct successor successor = {batch, kept, &counts[i]};
 
-		set_name(to, prefix, ipv6, successor.set);
+		pattern_object_name(to, prefix, ipv6, successor.set);
 		nft_each_element(NFPROTO_INET, table,
-		    set_name(from, prefix, ipv6, set), copy_element,
+		    pattern_object_name(from, prefix, ipv6, set), copy_element,
 		    &successor);
 	}
 }
 
 /* Reports the pattern of a fresh IPv4 set; each pattern has exactly one. */
 static void
-report_set(const struct nlmsghdr *hdr, void *arg)
+report_pattern(const struct nlmsghdr *hdr, void *arg)
 {
 	void (**found)(const struct domain_id *) = arg;
 	const struct nlattr *attr =
@@ -400,7 +403,8 @@ report_set(const struct nlmsghdr *hdr, void *arg)
 void
 domain_each(const char *table, void (*found)(const struct domain_id *))
 {
-	nft_dump(NFT_MSG_GETSET, NFPROTO_INET, table, NULL, report_set, &found);
+	nft_dump(
+	    NFT_MSG_GETSET, NFPROTO_INET, table, NULL, report_pattern, &found);
 }
 
 /* Stores the element's key, an IPv4 or IPv6 address. The last one stays. */
@@ -496,10 +500,11 @@ domain_write_accept(struct nft_batch *batch, const char *chain,
 	char fresh[NAME_SIZE], kept[NAME_SIZE], keep_and_accept[128];
 	const char *server = ipv6 ? "ct reply ip6 saddr" : "ct reply ip saddr";
 
-	set_name(id, NFT_FRESH, ipv6, fresh);
+	pattern_object_name(id, NFT_FRESH, ipv6, fresh);
 	snprintf(keep_and_accept, sizeof(keep_and_accept),
 	    "update @%s { %s timeout %dm } goto %s_open",
-	    set_name(id, NFT_KEPT, ipv6, kept), server, KEPT_MINUTES, chain);
+	    pattern_object_name(id, NFT_KEPT, ipv6, kept), server, KEPT_MINUTES,
+	    chain);
 	nft_add_rule(batch, chain, "ct status confirmed %s @%s %s%s", server,
 	    kept, match, keep_and_accept);
 	nft_add_rule(batch, chain, "%s @%s %sfib daddr type != local %s",
@@ -554,15 +559,15 @@ domain_admit(const char *table, const struct domain_id *id,
 {
 	char set[NAME_SIZE];
 	const bool pods_have_ipv6 = child_settings()->ip6map.prefix.family != 0;
-	const bool has_fill_chain =
-	    nft_has_chain(NFPROTO_INET, table, set_name(id, FILL, false, set));
+	const bool has_fill_chain = nft_has_chain(
+	    NFPROTO_INET, table, pattern_object_name(id, FILL, false, set));
 	struct nft_batch batch;
 	struct reason why;
 
 	/* The table does not have this pattern. */
 	if (!has_fill_chain &&
-	    !nft_has_set(
-		NFPROTO_INET, table, set_name(id, NFT_FRESH, false, set)))
+	    !nft_has_set(NFPROTO_INET, table,
+		pattern_object_name(id, NFT_FRESH, false, set)))
 		return true;
 	nft_begin(&batch, NFPROTO_INET, table);
 	for (size_t i = 0; i < learned->naddrs; i++) {
@@ -574,7 +579,7 @@ domain_admit(const char *table, const struct domain_id *id,
 
 		nft_key_add(
 		    &element.key, addr->bytes + sizeof(*addr) - len, len);
-		set_name(id, NFT_FRESH, ipv6, set);
+		pattern_object_name(id, NFT_FRESH, ipv6, set);
 		if (!ipaddr_is_dialable(*addr) || (ipv6 && !pods_have_ipv6))
 			continue;
 		if (nft_time_left(NFPROTO_INET, table, set, &element.key) >=

@@ -37,10 +37,11 @@ const char *domain_probe(struct reason *why);
 void domain_write_base(
     struct nft_batch *batch, const struct ruleset_conf *conf);
 /* Adds the hooks. They must exist only in the table that is in force. */
-void domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf);
+void domain_write_hooks(
+    struct nft_batch *batch, const struct ruleset_conf *conf);
 /* Adds or deletes the sets of one pattern. */
-void domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
-    const struct domain_id *id, bool add);
+void domain_change_sets(struct nft_batch *batch,
+    const struct ruleset_conf *conf, const struct domain_id *id, bool add);
 /*
  * Adds the elements that the pattern "from" has in a table to those of "to", as
  * far as they fit. "counts" has the numbers of the elements so far.

@@ -40,14 +40,16 @@ static struct {
 	int socket; /* only the learner reads from it */
 	struct pipe *pipe;
 	bool wanted; /* the table in force needs the learner */
-	bool parent_notified; /* at least once */
-	bool bound; /* the socket is bound to the queue */
-	uint32_t error; /* errno of binding the queue */
+	/* the parent has been sent IMSG_LEARN at least once */
+	bool parent_notified;
 	/*
-	 * When "wanted" last changed; until when to warn of full sets and of
-	 * lost answers, ms.
+	 * set by the kernel's answer to bind_queue(); cleared for a new socket
 	 */
-	uint64_t asked_at, full_until, lost_until;
+	bool bound;
+	uint32_t bind_error; /* errno in that answer, or 0 */
+	uint64_t asked_at; /* when "wanted" last changed, ms */
+	uint64_t full_until; /* end of the warning about a full set, ms */
+	uint64_t lost_until; /* end of the warning about lost answers, ms */
 	struct ipaddr other_server; /* see domain_other_server() */
 } learner = {-1};
 
@@ -67,8 +69,8 @@ static void handle_learned(void *, struct imsg *);
 static void handle_held(void *, struct imsg *);
 static void handle_bound(void *, struct imsg *);
 static void handle_lost(void *, struct imsg *);
-static void check_socket(struct finding_slot *, uint64_t);
-static void collect_findings(struct finding_slot *, const char *);
+static void report_and_retry_socket(struct finding_slot *, uint64_t);
+static void check_learner(struct finding_slot *, const char *);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_LEARNED, struct learned, handle_learned),
@@ -84,7 +86,7 @@ set_socket(int fd)
 		close(learner.socket);
 	learner.socket = fd;
 	learner.bound = false;
-	learner.error = 0;
+	learner.bind_error = 0;
 }
 
 static void
@@ -106,6 +108,7 @@ domains_want(bool wanted)
 	notify_parent();
 }
 
+/* Appends a pattern of which only the hash is known. */
 static void
 add_pattern(const struct domain_id *id)
 {
@@ -195,7 +198,7 @@ void
 domains_state(struct policy_state *state)
 {
 	state->other_server = learner.other_server;
-	state->no_names = learner.error != 0 ||
+	state->no_names = learner.bind_error != 0 ||
 	    (npatterns > 0 && ruleset_sync_conf()->queue == NULL &&
 		ruleset_sync_mirror() != NULL);
 }
@@ -303,8 +306,8 @@ handle_bound(void *arg, struct imsg *imsg)
 {
 	const uint32_t *error = imsg->data;
 
-	learner.error = *error == EBUSY ? 0 : *error;
-	learner.bound = learner.error == 0;
+	learner.bind_error = *error == EBUSY ? 0 : *error;
+	learner.bound = learner.bind_error == 0;
 }
 
 static void
@@ -315,7 +318,7 @@ handle_lost(void *arg, struct imsg *imsg)
 
 /* Adds a finding if the socket or the queue is missing, and asks again. */
 static void
-check_socket(struct finding_slot *slot, uint64_t now)
+report_and_retry_socket(struct finding_slot *slot, uint64_t now)
 {
 	struct reason why = {0};
 
@@ -324,7 +327,7 @@ check_socket(struct finding_slot *slot, uint64_t now)
 		    "the nflog groups %d and %d are taken, or CONFIG_NETFILTER_NETLINK_LOG is missing",
 		    DOMAIN_GROUP, DOMAIN_GROUP + 1);
 		notify_parent();
-	} else if (learner.error != 0)
+	} else if (learner.bind_error != 0)
 		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
 		    "nfqueue %d is taken, or CONFIG_NETFILTER_NETLINK_QUEUE is missing",
 		    DOMAIN_GROUP);
@@ -333,9 +336,9 @@ check_socket(struct finding_slot *slot, uint64_t now)
 		bind_queue();
 }
 
-/* Adds the findings about the table "live". */
+/* Adds the findings about the table "live", and retries what has failed. */
 static void
-collect_findings(struct finding_slot *slot, const char *live)
+check_learner(struct finding_slot *slot, const char *live)
 {
 	const uint64_t now = proc_now();
 	uint64_t lost = denied_count(NFPROTO_INET, live, DOMAIN_FLOOD);
@@ -345,7 +348,7 @@ collect_findings(struct finding_slot *slot, const char *live)
 	/* The size of a socket overflow is unknown, so count one answer. */
 	if (now < learner.lost_until)
 		lost++;
-	check_socket(slot, now);
+	report_and_retry_socket(slot, now);
 	if (child_settings()->npolicy_dns == 0)
 		finding_add(slot, REASON(DOMAINS_NO_SERVER));
 	else if (!child_settings()->guard)
@@ -379,6 +382,6 @@ domains_poll(void)
 		notify_parent();
 	learner.other_server = (struct ipaddr){0};
 	if (learner.wanted && ruleset_sync_table() != NULL)
-		collect_findings(&slot, ruleset_sync_table());
+		check_learner(&slot, ruleset_sync_table());
 	finding_commit(&slot);
 }

@@ -28,14 +28,14 @@
 /* most elements in the set "seen", for each family */
 #define FLOW_LOG_MAX 16384
 /* the same for "spare", which is used when "seen" is full */
-#define OVERFLOW_MAX 8192
+#define SPARE_MAX 8192
 /*
  * How fast one address may fill "spare". A server gets more, because it has
  * many clients.
  */
 #define CLIENT_LIMIT "limit rate over 4/second burst 256 packets"
 #define SERVER_LIMIT "limit rate over 16/second burst 1024 packets"
-#define LOSERS_MAX 4096 /* most elements in "losers", "clients" and "servers" */
+#define ENDS_MAX 4096 /* most elements in "losers", "clients" and "servers" */
 /* lifetime of an element after its last packet; "1m" in the rules */
 #define FLOW_LOG_SECONDS 60
 #define TCP_FLAGS "@th,104,8"
@@ -48,7 +48,7 @@ static struct {
 	uint64_t lost_total; /* the counter "lost" at read_at */
 	/* the answer that is being made */
 	struct pipe *kube;
-	uint64_t losers; /* pairs of pods that have lost packets */
+	uint64_t nlosers; /* pairs of pods that have lost packets */
 	uint64_t share; /* the packets that count for each of them */
 	struct policy_flow_log part;
 } flow_log;
@@ -151,11 +151,10 @@ write_family(
 	    "%s . %s . meta l4proto . ct reply proto-src", client, server);
 	add_set(
 	    batch, "seen", family, "inet_proto . inet_service", FLOW_LOG_MAX);
-	add_set(
-	    batch, "spare", family, "inet_proto . inet_service", OVERFLOW_MAX);
-	add_set(batch, "losers", family, "inet_proto . inet_proto", LOSERS_MAX);
-	add_set(batch, "clients", family, NULL, LOSERS_MAX);
-	add_set(batch, "servers", family, NULL, LOSERS_MAX);
+	add_set(batch, "spare", family, "inet_proto . inet_service", SPARE_MAX);
+	add_set(batch, "losers", family, "inet_proto . inet_proto", ENDS_MAX);
+	add_set(batch, "clients", family, NULL, ENDS_MAX);
+	add_set(batch, "servers", family, NULL, ENDS_MAX);
 	nft_add_rule(batch, "note", "update @seen%s { %s timeout 1m } accept",
 	    suffix, key);
 	nft_add_rule(batch, "full",
@@ -320,7 +319,7 @@ static void
 count_loser(const struct policy_denied *pair)
 {
 	if (is_unreported(pair))
-		flow_log.losers++;
+		flow_log.nlosers++;
 }
 
 static void
@@ -354,11 +353,11 @@ report_losses(const char *table, uint64_t lost)
 {
 	if (lost == 0 || denied_count(NFPROTO_INET, table, "unnamed") > 0)
 		return lost;
-	flow_log.losers = 0;
+	flow_log.nlosers = 0;
 	read_sets(table, "losers", count_loser);
-	if (flow_log.losers == 0)
+	if (flow_log.nlosers == 0)
 		return lost;
-	flow_log.share = lost / flow_log.losers;
+	flow_log.share = lost / flow_log.nlosers;
 	flow_log.part.kind = POLICY_FLOW_LOG_LOST;
 	read_sets(table, "losers", report_loser);
 	send_part();

@@ -1,3 +1,9 @@
+/*
+ * Keeps the sorted arrays of struct mirror (mirror.h). mirror_apply() calls one
+ * function for each type of message. Each returns 0, or an errno after it has
+ * changed nothing. For that, add_members() and remove_members() call each other
+ * to undo the first part of a message whose later part fails.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,11 +27,12 @@ static int remove_members(
 static bool member_fits(uint32_t, const struct policy_member *);
 static int change_members(struct mirror *, const struct policy_members *);
 static int add_ranges(struct mirror *, const struct policy_ranges *);
-static bool rule_is_valid(const struct mirror *, const struct policy_rule *);
+static bool rule_has_valid_sets(
+    const struct mirror *, const struct policy_rule *);
 static void adjust_refs(struct mirror *, const struct policy_rule *, int);
 static bool rules_fit(const struct mirror *, const struct mirror_chain *,
     const struct policy_rules *);
-static int add_rules(struct mirror *, const struct policy_rules *);
+static int append_rules(struct mirror *, const struct policy_rules *);
 static int remove_chain(struct mirror *, uint32_t);
 static bool is_chain_for(const struct mirror *, uint32_t, uint32_t);
 static int change_pod(struct mirror *, const struct policy_pod *);
@@ -358,7 +365,7 @@ add_ranges(struct mirror *mirror, const struct policy_ranges *message)
  * kinds.
  */
 static bool
-rule_is_valid(const struct mirror *mirror, const struct policy_rule *rule)
+rule_has_valid_sets(const struct mirror *mirror, const struct policy_rule *rule)
 {
 	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
 	const struct mirror_set *servers = mirror_set(mirror, rule->servers);
@@ -401,7 +408,7 @@ rules_fit(const struct mirror *mirror, const struct mirror_chain *chain,
     const struct policy_rules *message)
 {
 	for (size_t i = 0; i < message->n; i++)
-		if (!rule_is_valid(mirror, &message->rules[i]))
+		if (!rule_has_valid_sets(mirror, &message->rules[i]))
 			return false;
 	if (message->tiered && !mirror->tiered)
 		return false;
@@ -412,7 +419,7 @@ rules_fit(const struct mirror *mirror, const struct mirror_chain *chain,
 
 /* Appends rules to a chain, and makes the chain if it is new. */
 static int
-add_rules(struct mirror *mirror, const struct policy_rules *message)
+append_rules(struct mirror *mirror, const struct policy_rules *message)
 {
 	struct mirror_chain *chains;
 	struct policy_rule *rules;
@@ -535,7 +542,7 @@ mirror_apply(struct mirror *mirror, uint32_t type, const void *data)
 	case POLICY_RANGES:
 		return add_ranges(mirror, data);
 	case POLICY_RULES:
-		return add_rules(mirror, data);
+		return append_rules(mirror, data);
 	case POLICY_CHAIN_GONE:
 		return remove_chain(mirror, number->number);
 	case POLICY_POD:

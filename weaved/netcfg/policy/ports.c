@@ -70,7 +70,12 @@ static struct {
 	bool scanned; /* "last" is valid */
 	struct entry *entries; /* by ascending index */
 	size_t n;
-	bool in_sync; /* the kernel's table has these entries */
+	/*
+	 * The kernel's table has these entries, so ports_write() may write only
+	 * differences. ports_inherit() also sets this for the table of an
+	 * earlier process, whose entries we do not know.
+	 */
+	bool in_sync;
 	struct reason problem; /* why the kernel refused the last attempt */
 } table;
 
@@ -196,13 +201,17 @@ last_of_sandbox(struct scan *scan, size_t n, uint32_t sandbox)
 	return NULL;
 }
 
-/* Links the ports that lead into the same sandbox to a ring. */
+/*
+ * Links the ports that lead into the same sandbox to a ring: each port is
+ * inserted after the previous port of its sandbox. The hash table "ends" only
+ * shortens the search for that previous port.
+ */
 static void
 link_siblings(struct scan *scan)
 {
 	/*
-	 * Where to search backwards from: the position after the last port that
-	 * used the slot. Sandboxes can share a slot.
+	 * For each hash of a sandbox, the position after its last port so far,
+	 * or 0. Sandboxes can share a hash, so search backwards from there.
 	 */
 	uint16_t ends[POD_PORTS_MAX + 1] = {0};
 

@@ -1,3 +1,21 @@
+/*
+ * Handles the kube process's messages (requests.h). A change of the policies
+ * passes through the states of enum change_state:
+ *
+ *    NONE -> RECEIVING     handle_begin(); then handle_change() takes the parts
+ *    RECEIVING -> WAITING  handle_commit()
+ *    WAITING -> SUBMITTED  commit(), as soon as ruleset_sync.c is not busy
+ *    SUBMITTED -> NONE     answer(), when ruleset_sync.c calls sync_idle()
+ *
+ * A "whole" change replaces all policies, and is collected in a new mirror,
+ * kube.next. The messages of a partial change are stored ("staged"), and
+ * commit() applies them to the current mirror. If a part exceeds a limit or the
+ * memory, kube.error is set, the other parts are ignored, and commit() answers
+ * with that error. An invalid message closes the pipe.
+ *
+ * The same pipe carries reports to kube: the ports, the state, the refused
+ * connections and the flow log.
+ */
 #include <sys/param.h>
 
 #include <errno.h>
@@ -41,7 +59,7 @@ enum change_state {
 	CHANGE_RECEIVING, /* the kube process is sending the change */
 	/* the whole change has come, but ruleset_sync.c is busy */
 	CHANGE_WAITING,
-	CHANGE_APPLIED /* ruleset_sync.c has the change and will report back */
+	CHANGE_SUBMITTED /* ruleset_sync.c has it, and will report back */
 };
 
 static struct {
@@ -73,7 +91,7 @@ static struct {
 
 static void kube_ended(void *, enum pipe_end);
 static void forget_change(void);
-static bool check_message(bool, const struct imsg *);
+static bool accept_or_close(bool, const struct imsg *);
 static bool may_begin(const struct policy_begin *);
 static size_t staged_size(size_t);
 static size_t weight_of(const struct imsg *);
@@ -189,7 +207,7 @@ forget_change(void)
  * process.
  */
 static bool
-check_message(bool expected, const struct imsg *imsg)
+accept_or_close(bool expected, const struct imsg *imsg)
 {
 	if (expected && policy_valid(imsg->hdr.type, imsg->data, imsg->len))
 		return true;
@@ -214,7 +232,7 @@ handle_begin(void *arg, struct imsg *imsg)
 {
 	const struct policy_begin *begin = imsg->data;
 
-	if (!check_message(may_begin(begin), imsg))
+	if (!accept_or_close(may_begin(begin), imsg))
 		return;
 	forget_change();
 	kube.change_state = CHANGE_RECEIVING;
@@ -287,7 +305,7 @@ stage(const struct imsg *imsg)
 static void
 handle_change(void *arg, struct imsg *imsg)
 {
-	if (!check_message(kube.change_state == CHANGE_RECEIVING, imsg) ||
+	if (!accept_or_close(kube.change_state == CHANGE_RECEIVING, imsg) ||
 	    kube.error != 0)
 		return;
 	kube.error = kube.next == NULL || imsg->hdr.type == POLICY_KNOWN
@@ -302,7 +320,7 @@ handle_commit(void *arg, struct imsg *imsg)
 {
 	const struct policy_serial *message = imsg->data;
 
-	if (!check_message(kube.change_state == CHANGE_RECEIVING &&
+	if (!accept_or_close(kube.change_state == CHANGE_RECEIVING &&
 		    message->serial == kube.serial,
 		imsg))
 		return;
@@ -330,7 +348,7 @@ apply_staged(struct nft_batch *batch)
 
 		memcpy(&head, kube.staged + at, sizeof(head));
 		if (head.type == POLICY_KNOWN) {
-			ruleset_sync_known(known->number, batch);
+			ruleset_sync_mark_known(known->number, batch);
 			continue;
 		}
 		if (batch != NULL && head.type == POLICY_SET &&
@@ -359,7 +377,7 @@ commit(void)
 		answer((uint32_t)kube.error);
 		return;
 	}
-	kube.change_state = CHANGE_APPLIED;
+	kube.change_state = CHANGE_SUBMITTED;
 	if (next != NULL) {
 		kube.next = NULL;
 		apply_staged(NULL);
@@ -380,6 +398,7 @@ commit(void)
 	ruleset_sync_change(batch);
 }
 
+/* Ends the current change, and sends kube its result: 0 or an errno. */
 static void
 answer(uint32_t error)
 {
@@ -395,7 +414,7 @@ answer(uint32_t error)
 static void
 sync_idle(uint32_t error)
 {
-	if (kube.change_state == CHANGE_APPLIED)
+	if (kube.change_state == CHANGE_SUBMITTED)
 		answer(kube.error != 0 ? (uint32_t)kube.error : error);
 	else if (kube.change_state == CHANGE_WAITING)
 		commit();
@@ -447,7 +466,7 @@ poll_state(evutil_socket_t fd, short what, void *arg)
 static void
 handle_forbidden(void *arg, struct imsg *imsg)
 {
-	if (check_message(true, imsg))
+	if (accept_or_close(true, imsg))
 		ruleset_sync_fail_open();
 }
 
@@ -482,7 +501,7 @@ sync_retiring(void)
 static void
 handle_denied_ask(void *arg, struct imsg *imsg)
 {
-	if (!check_message(true, imsg))
+	if (!accept_or_close(true, imsg))
 		return;
 	send_denied();
 	pipe_send(kube.pipe, POLICY_DENIED_END, 0, -1, NULL, 0);
@@ -491,14 +510,14 @@ handle_denied_ask(void *arg, struct imsg *imsg)
 static void
 handle_exempt(void *arg, struct imsg *imsg)
 {
-	if (check_message(true, imsg))
+	if (accept_or_close(true, imsg))
 		guard_exempt(imsg->data);
 }
 
 static void
 handle_nodes(void *arg, struct imsg *imsg)
 {
-	if (check_message(true, imsg) && !scope_take_nodes(imsg->data))
+	if (accept_or_close(true, imsg) && !scope_take_nodes(imsg->data))
 		kube_ended(NULL, PIPE_BROKEN);
 }
 

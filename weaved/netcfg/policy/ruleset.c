@@ -61,7 +61,7 @@ static void write_sets(struct nft_batch *, enum form);
 static void write_refuse(struct nft_batch *, enum form);
 static void write_neighbours(struct nft_batch *, const char *, const char *);
 static void begin_stateless(struct nft_batch *);
-static void write_stateless(struct nft_batch *, enum form);
+static void write_stateless_drops(struct nft_batch *, enum form);
 static void write_port_chains(struct nft_batch *);
 static void write_routed(struct nft_batch *, const struct ruleset_conf *);
 
@@ -165,7 +165,7 @@ begin_stateless(struct nft_batch *batch)
 
 /* Drops packets without a connection from and to isolated or new pods. */
 static void
-write_stateless(struct nft_batch *batch, enum form form)
+write_stateless_drops(struct nft_batch *batch, enum form form)
 {
 	const char *ip = forms[form].ip, *suffix = forms[form].suffix;
 
@@ -255,7 +255,7 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	    form++) {
 		write_refuse(batch, form);
-		write_stateless(batch, form);
+		write_stateless_drops(batch, form);
 	}
 	nft_add_rule(batch, "refuse", "goto deny");
 	nft_add_rule(batch, "record", "goto excess");

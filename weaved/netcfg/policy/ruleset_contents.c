@@ -2,6 +2,15 @@
  * Writes the parts of the policy table that change with the policies: the sets
  * of peers, the pods' chains, and each pod's entries in the maps. ruleset.c
  * writes the fixed chains, and explains how a packet passes through the table.
+ *
+ * A "form" (ruleset_forms.h) is one way to write a pod's key: as an IPv4
+ * address, as the IPv6 address that maps it, or as the priority of a packet to
+ * or from a port. A set exists once for each form that applies to it. Loops up
+ * to FAMILIES cover the two forms of addresses, and loops up to FORMS all four.
+ *
+ * Set N is named "sN", and chain N "cN". A tiered chain has the rules of the
+ * tier Admin in "cN", and the lower ones in "lN"; POLICY_PASS leads from the
+ * first to the second. Any other chain is a list of rules that accept.
  */
 
 #include <netinet/in.h>
@@ -140,7 +149,7 @@ ruleset_set(struct nft_batch *batch, const struct ruleset_conf *conf,
 	char name[NAME_SIZE], type[32];
 
 	if (set->kind == POLICY_DOMAIN && conf->queue != NULL)
-		domain_sets(batch, conf, &set->domain.id, true);
+		domain_change_sets(batch, conf, &set->domain.id, true);
 	for (enum form form = 0; form < FAMILIES; form++) {
 		snprintf(type, sizeof(type), "%s%s", forms[form].type,
 		    set->kind == POLICY_ADDRESS_PORTS ? " . inet_service" : "");
@@ -500,7 +509,7 @@ delete_set(struct nft_batch *batch, const struct ruleset_conf *conf,
 	if (set == NULL)
 		return;
 	if (set->kind == POLICY_DOMAIN && conf->queue != NULL)
-		domain_sets(batch, conf, &set->domain.id, false);
+		domain_change_sets(batch, conf, &set->domain.id, false);
 	for (enum form form = 0; form < FAMILIES; form++)
 		if (set_has_form(conf, set->kind, form))
 			nft_delete_set(

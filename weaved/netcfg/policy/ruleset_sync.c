@@ -108,13 +108,18 @@ static struct {
 	    *mirror; /* NULL before the first ruleset_sync_replace() */
 	enum table_state state;
 	int live_slot; /* of the table in force, 0 or 1; unused in TABLE_NONE */
-	bool forbidden; /* we may not read policies, so pods are open */
+	/*
+	 * We may not read the policies, so pods are open. Set by
+	 * ruleset_sync_fail_open(), and cleared by the first mirror.
+	 */
+	bool forbidden;
 	bool building; /* a new table is being built beside the one in force */
 	struct cursor cursor;
 	bool has_domains; /* the last table has, or once had, domainNames */
 	bool restoring; /* another program's changes are not undone yet */
 	struct event *step; /* timer that calls step() */
-	uint64_t restored_at; /* ms */
+	/* when an external change last scheduled a build, ms */
+	uint64_t repair_planned_at;
 	uint32_t nrefused; /* transactions that the kernel refused */
 	uint32_t nrestored; /* repairs after other programs' changes */
 	uint64_t blocked; /* packets blocked by tables that were replaced */
@@ -138,8 +143,8 @@ static void inherit_address(const struct nft_element *, void *);
 static void inherit_port(const struct nft_element *, void *);
 static size_t find_waiting(uint32_t);
 static void build_after(uint64_t);
-static void write_set(struct nft_batch *, size_t *);
-static void write_chain(struct nft_batch *, size_t *);
+static void write_set_slice(struct nft_batch *, size_t *);
+static void write_chain_slice(struct nft_batch *, size_t *);
 static void prepare_domains(bool);
 static void update_domains(void);
 static void write_base(struct nft_batch *);
@@ -180,36 +185,36 @@ other_slot(int slot)
 }
 
 static const char *
-table_name(int table, char buf[RULESET_TABLE_MAX])
+table_name(int slot, char buf[RULESET_TABLE_MAX])
 {
-	return ruleset_table_name(syncer.conf.bridge, (unsigned)table, buf);
+	return ruleset_table_name(syncer.conf.bridge, (unsigned)slot, buf);
 }
 
-/* Begins a transaction for the table with this number. */
+/* Begins a transaction for the table in this slot. */
 static void
-begin(struct nft_batch *batch, int table)
+begin(struct nft_batch *batch, int slot)
 {
 	char buf[RULESET_TABLE_MAX];
 
-	nft_begin(batch, NFPROTO_INET, table_name(table, buf));
+	nft_begin(batch, NFPROTO_INET, table_name(slot, buf));
 }
 
 static bool
-remove_table(int table)
+remove_table(int slot)
 {
 	struct nft_batch batch;
 
-	begin(&batch, table);
+	begin(&batch, slot);
 	nft_remove_table(&batch);
 	return nft_commit(&batch, &syncer.problem);
 }
 
 static bool
-has_chain(int table, const char *chain)
+has_chain(int slot, const char *chain)
 {
 	char buf[RULESET_TABLE_MAX];
 
-	return nft_has_chain(NFPROTO_INET, table_name(table, buf), chain);
+	return nft_has_chain(NFPROTO_INET, table_name(slot, buf), chain);
 }
 
 static void
@@ -372,7 +377,7 @@ ruleset_sync_unblock_pod(uint32_t addr, struct reason *why)
 }
 
 void
-ruleset_sync_known(uint32_t addr, struct nft_batch *batch)
+ruleset_sync_mark_known(uint32_t addr, struct nft_batch *batch)
 {
 	size_t i = find_waiting(addr);
 
@@ -615,7 +620,7 @@ build_after(uint64_t ms)
  * *left of them. Subtracts the number of written members from *left.
  */
 static void
-write_set(struct nft_batch *batch, size_t *left)
+write_set_slice(struct nft_batch *batch, size_t *left)
 {
 	struct cursor *cursor = &syncer.cursor;
 	const struct mirror_set *set = &syncer.mirror->sets[cursor->i];
@@ -637,9 +642,9 @@ write_set(struct nft_batch *batch, size_t *left)
 	}
 }
 
-/* Like write_set(), for the rules of a chain. */
+/* Like write_set_slice(), for the rules of a chain. */
 static void
-write_chain(struct nft_batch *batch, size_t *left)
+write_chain_slice(struct nft_batch *batch, size_t *left)
 {
 	struct cursor *cursor = &syncer.cursor;
 	const struct mirror_chain *chain = &syncer.mirror->chains[cursor->i];
@@ -687,7 +692,7 @@ ruleset_sync_add_domain(struct nft_batch *batch, const struct policy_set *set)
 		prepare_domains(true);
 		if (syncer.conf.queue != NULL) {
 			domain_write_base(batch, &syncer.conf);
-			domain_hooks(batch, &syncer.conf);
+			domain_write_hooks(batch, &syncer.conf);
 		}
 	}
 	ruleset_set(batch, &syncer.conf, set);
@@ -738,7 +743,7 @@ write_hooks(struct nft_batch *batch)
 			if (mirror->sets[i].kind == POLICY_DOMAIN)
 				domains_inherit(
 				    batch, &mirror->sets[i].domain.id);
-		domain_hooks(batch, &syncer.conf);
+		domain_write_hooks(batch, &syncer.conf);
 	}
 	ruleset_enforce(batch, &syncer.conf);
 	if (mirror->tiered)
@@ -763,7 +768,7 @@ write_slice(struct nft_batch *batch)
 	 */
 	while (cursor->at == CURSOR_SETS && left > 0) {
 		if (cursor->i < mirror->nsets)
-			write_set(batch, &left);
+			write_set_slice(batch, &left);
 		else
 			*cursor = (struct cursor){.at = CURSOR_CHAINS};
 		if (left > 0)
@@ -771,7 +776,7 @@ write_slice(struct nft_batch *batch)
 	}
 	while (cursor->at == CURSOR_CHAINS && left > 0) {
 		if (cursor->i < mirror->nchains)
-			write_chain(batch, &left);
+			write_chain_slice(batch, &left);
 		else
 			*cursor = (struct cursor){.at = CURSOR_PODS};
 		if (left > 0)
@@ -979,10 +984,10 @@ ruleset_sync_external_change(bool confirmed)
 		syncer.restoring = true;
 	if (syncer.building && (!confirmed || syncer.cursor.at == CURSOR_TABLE))
 		return;
-	build_after(now - syncer.restored_at < REPAIR_HOLDOFF_MS
+	build_after(now - syncer.repair_planned_at < REPAIR_HOLDOFF_MS
 		? REPAIR_HOLDOFF_MS
 		: DEBOUNCE_MS);
-	syncer.restored_at = now;
+	syncer.repair_planned_at = now;
 }
 
 void

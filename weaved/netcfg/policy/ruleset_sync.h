@@ -108,7 +108,7 @@ bool ruleset_sync_unblock_pod(uint32_t addr, struct reason *why);
  * "batch", which ruleset_sync_change() will commit. If "batch" is NULL, writes
  * none, because a new table will replace the current one.
  */
-void ruleset_sync_known(uint32_t addr, struct nft_batch *batch);
+void ruleset_sync_mark_known(uint32_t addr, struct nft_batch *batch);
 
 /* Returns the name of the table in force, or NULL if there is none. */
 const char *ruleset_sync_table(void);

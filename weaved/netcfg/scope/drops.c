@@ -122,7 +122,10 @@ scope_drops_write(struct nft_batch *batch, const char *bridge)
 	write_firewall_watch(batch, bridge);
 }
 
-/* A single packet may be one that the firewall is about to admit. */
+/*
+ * Adds an element to the sum. Skips one with a single packet, because the
+ * firewall may be about to admit that packet.
+ */
 static void
 add_up(const struct nft_element *element, void *arg)
 {
@@ -137,7 +140,10 @@ add_up(const struct nft_element *element, void *arg)
 	}
 }
 
-/* A key is the node's address and, for REFUSED, our port. */
+/*
+ * Sets *why from the element with the most drops. Its key is the node's address
+ * and, for REFUSED, our port.
+ */
 static void
 describe(const struct kind *kind, const struct sum *sum, struct reason *why)
 {

@@ -31,7 +31,7 @@
  * We never move before a rule at or below this priority. That leaves the
  * priorities 1 and 0 to the next two rules of another program.
  */
-#define PRIORITY_LOWEST 3
+#define PRIORITY_RESERVED_MAX 3
 #define RULES_MAX 8 /* our rules that one pass finds; normally there are two */
 #define MARK_BOTH (SCOPE_MARK | SCOPE_MARK_ONWARD)
 
@@ -52,7 +52,7 @@ struct sweep {
 };
 
 static bool is_ours(const struct rule *, uint32_t);
-static void find_rule(struct nlmsghdr *, void *);
+static void note_rule(struct nlmsghdr *, void *);
 static struct rules list_rules(struct netlink *, bool);
 static struct nl_msg *rule_message(int, int, bool, const struct rule *);
 static bool has_rule(const struct rule *, size_t, const struct rule *);
@@ -74,7 +74,7 @@ is_ours(const struct rule *rule, uint32_t mask)
  * rules->priority, so that ours come before it.
  */
 static void
-find_rule(struct nlmsghdr *hdr, void *arg)
+note_rule(struct nlmsghdr *hdr, void *arg)
 {
 	struct nlattr *attrs[FRA_MAX + 1];
 	struct rules *rules = arg;
@@ -91,7 +91,7 @@ find_rule(struct nlmsghdr *hdr, void *arg)
 	if (is_ours(&rule, mask)) {
 		if (rules->n < RULES_MAX)
 			rules->ours[rules->n++] = rule;
-	} else if (rule.priority > PRIORITY_LOWEST)
+	} else if (rule.priority > PRIORITY_RESERVED_MAX)
 		rules->priority = MIN(rules->priority, rule.priority - 1);
 }
 
@@ -102,7 +102,7 @@ list_rules(struct netlink *netlink, bool ipv6)
 	struct rules rules = {.priority = PRIORITY_USUAL};
 
 	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETRULE, NLM_F_DUMP, head),
-	    find_rule, &rules);
+	    note_rule, &rules);
 	return rules;
 }
 

@@ -19,6 +19,17 @@
  * a covered packet that does not leave by the bridge, as after a flush of rules
  * or routes, and drops.c warns if that goes on. Since Linux 6.9, no other
  * program can change the table while this process lives.
+ *
+ * apply() decides between "on" and "off" when the settings come, and for each
+ * list that cannot be written as a difference. The states are:
+ *
+ *    off                 remove_all() has removed everything
+ *    on, no list         the kernel keeps what an earlier process has written
+ *    on, not "written"   the kernel refused the table; write_all() is retried
+ *    on, "written"       a new list needs only write_changes()
+ *
+ * While on, repair_tick() checks and repairs the kernel's state. Each step
+ * keeps its own last error, and update_status() shows the most serious one.
  */
 #include <sys/socket.h>
 
@@ -66,8 +77,13 @@ static struct {
 	/* for IPv4 and IPv6: this host has that address of list.own */
 	bool is_local[OWN_FAMILIES];
 	/* what has failed; a route that fails harms only its own node */
-	struct reason links_error, table_error, rules_error, route_error;
-	struct reason trace_error, drops_error; /* what other programs cause */
+	struct reason links_error; /* of set_up_links() */
+	struct reason table_error; /* of commit() */
+	struct reason rules_error; /* of set_up_rules() */
+	struct reason route_error; /* of add_route() */
+	/* what other programs cause */
+	struct reason trace_error; /* of trace_route() */
+	struct reason drops_error; /* of scope_drops_check() */
 	struct reason shown; /* the error in the current finding */
 	struct ipaddr unrouted; /* the address that "route_error" is about */
 } scope;
@@ -76,7 +92,7 @@ static void set_failure(struct reason *, const char *, const char *);
 static struct reason blocking_error(void);
 static struct reason lesser_error(void);
 static void update_status(bool);
-static void mark_if_local(void *, const struct ipnet *);
+static void note_if_local(void *, const struct ipnet *);
 static void set_up_links(void);
 static void set_up_rules(void);
 static bool add_route(const struct policy_node *, bool);
@@ -89,7 +105,7 @@ static void add_node(struct nft_batch *, const struct policy_node *);
 static void remove_node(struct nft_batch *, const struct policy_node *);
 static void write_changes(const struct scope_list *);
 static void trace_route(void);
-static void check_some_routes(void);
+static void repair_routes(void);
 static void repair_tick(evutil_socket_t, short, void *);
 static bool is_wanted(void);
 static void remove_all(void);
@@ -157,7 +173,7 @@ update_status(bool always)
 
 /* Sets scope.is_local if this address of the host is the listed one. */
 static void
-mark_if_local(void *arg, const struct ipnet *net)
+note_if_local(void *arg, const struct ipnet *net)
 {
 	const int family = net->family == AF_INET6 ? OWN_IPV6 : OWN_IPV4;
 	const size_t len = ipnet_size(net);
@@ -179,7 +195,7 @@ set_up_links(void)
 
 	scope.is_local[OWN_IPV4] = scope.is_local[OWN_IPV6] = false;
 	netlink_list_addresses(
-	    netlink, NETLINK_NSID_NONE, 0, mark_if_local, NULL);
+	    netlink, NETLINK_NSID_NONE, 0, note_if_local, NULL);
 	reason_set(&scope.links_error, CAUSE_NONE);
 	if (netlink_get_link(netlink, scope.conf.set.bridge, &bridge) == -1 ||
 	    netlink_get_link(netlink, scope.conf.tap, &tap) == -1) {
@@ -336,8 +352,9 @@ write_changes(const struct scope_list *old)
 }
 
 /*
- * Asks the kernel where a marked packet to one of the nodes goes, and stays
- * with that node until the answer is the bridge.
+ * Asks the kernel where a marked packet to one node goes, and sets trace_error
+ * unless that is the bridge. Only after success does the next call take the
+ * next node. If the node's route is missing, first restores all routes.
  */
 static void
 trace_route(void)
@@ -362,7 +379,7 @@ trace_route(void)
 
 /* Checks the next CHECK_ROUTES routes, and restores all if one is missing. */
 static void
-check_some_routes(void)
+repair_routes(void)
 {
 	bool missing = false;
 
@@ -391,7 +408,7 @@ repair_tick(evutil_socket_t fd, short what, void *arg)
 	if (scope.has_list && !scope.written)
 		write_all();
 	set_up_rules();
-	check_some_routes();
+	repair_routes();
 	trace_route();
 	scope_drops_check(scope.table, &scope.drops_error);
 	if (proc_now() >= scope.refresh_at) {

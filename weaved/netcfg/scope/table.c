@@ -88,14 +88,19 @@
 
 #define NAME_MAX_LEN 24
 
-/* One of this node's addresses, and the names of its sets and chains. */
+/*
+ * A "side" is one of this node's addresses (at most two for each family), with
+ * its own sets and chains. The other fields are their names, and the texts that
+ * the rules need: "ip" or "ip6", the address, and the pods' subnet.
+ */
 struct side {
 	bool ipv6;
 	const char *ip;
 	char own[IPADDR_STRLEN], pods[IPNET_STRLEN];
 	char nodes[NAME_MAX_LEN], hosts[NAME_MAX_LEN], udp_flows[NAME_MAX_LEN];
 	char disputed[NAME_MAX_LEN];
-	char select[NAME_MAX_LEN], replies[NAME_MAX_LEN], arrive[NAME_MAX_LEN];
+	char select[NAME_MAX_LEN], replies[NAME_MAX_LEN],
+	    from_node[NAME_MAX_LEN];
 };
 
 struct ports {
@@ -127,11 +132,11 @@ static void write_exempt_protocols(
 static void write_exempt_ports(struct nft_batch *, const struct side *);
 static void write_select(
     struct nft_batch *, const struct settings *, const struct side *);
-static void write_arrive(
+static void write_from_node(
     struct nft_batch *, const struct settings *, const struct side *);
 static void write_snat(
     struct nft_batch *, const struct settings *, const struct side *);
-static void write_leave(struct nft_batch *, const struct side *);
+static void write_guard_and_leave(struct nft_batch *, const struct side *);
 static void write_forward(
     struct nft_batch *, const struct settings *, const struct side *, size_t);
 
@@ -224,7 +229,7 @@ make_side(struct side *side, const struct settings *set,
 	name_of("flows", own, side->udp_flows);
 	name_of("select", own, side->select);
 	name_of("replies", own, side->replies);
-	name_of("from_node", own, side->arrive);
+	name_of("from_node", own, side->from_node);
 }
 
 /* Returns true if these rules treat packets from or to the port specially. */
@@ -453,10 +458,10 @@ write_select(struct nft_batch *batch, const struct settings *set,
  * overlay, and drops what should have.
  */
 static void
-write_arrive(struct nft_batch *batch, const struct settings *set,
+write_from_node(struct nft_batch *batch, const struct settings *set,
     const struct side *side)
 {
-	const char *chain = side->arrive, *ip = side->ip;
+	const char *chain = side->from_node, *ip = side->ip;
 	char by_overlay[128];
 
 	nft_add_chain(batch, chain);
@@ -531,7 +536,7 @@ write_snat(struct nft_batch *batch, const struct settings *set,
 }
 
 static void
-write_leave(struct nft_batch *batch, const struct side *side)
+write_guard_and_leave(struct nft_batch *batch, const struct side *side)
 {
 	const char *ip = side->ip;
 
@@ -601,9 +606,9 @@ scope_table_write(struct nft_batch *batch, const struct settings *set,
 		write_sets(batch, &sides[i]);
 		write_replies(batch, &sides[i]);
 		write_select(batch, set, &sides[i]);
-		write_arrive(batch, set, &sides[i]);
+		write_from_node(batch, set, &sides[i]);
 		write_snat(batch, set, &sides[i]);
-		write_leave(batch, &sides[i]);
+		write_guard_and_leave(batch, &sides[i]);
 	}
 	write_forward(batch, set, sides, n);
 	/* Set by set, so that many elements share a message. */
