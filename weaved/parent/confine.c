@@ -50,7 +50,7 @@ static const char *const calls[] = {
 static char text[CTL_TEXT_MAX];
 
 static void allow_in_dirname(int, const char *, uint64_t);
-static bool limit_files(const struct conf *, const char *const *);
+static bool limit_file_access(const struct conf *, const char *const *);
 static bool allow_calls(scmp_filter_ctx, const char *const *);
 static bool limit_calls(void);
 
@@ -69,7 +69,7 @@ allow_in_dirname(int rules, const char *path, uint64_t allowed)
  * file.
  */
 static bool
-limit_files(const struct conf *conf, const char *const *passwords)
+limit_file_access(const struct conf *conf, const char *const *passwords)
 {
 	int rules = landlock_deny((struct landlock_access){
 	    .files = LANDLOCK_FILES & ~(LANDLOCK_READ | LANDLOCK_IOCTL),
@@ -152,23 +152,24 @@ confine_parent(const struct conf *conf, const char *const *passwords)
 {
 	int landlock = landlock_version();
 	char detail[32] = "";
-	bool files, seccomp;
+	bool files_ok, seccomp_ok;
 
 	/* Landlock and seccomp both need no_new_privs. */
 	prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-	files = landlock == 0 || limit_files(conf, passwords);
-	seccomp = limit_calls();
-	if (files && landlock > 0)
+	/* A kernel without Landlock (version 0) is not a failure here. */
+	files_ok = landlock == 0 || limit_file_access(conf, passwords);
+	seccomp_ok = limit_calls();
+	if (files_ok && landlock > 0)
 		snprintf(detail, sizeof(detail), ", landlock %d", landlock);
 	snprintf(text, sizeof(text), "root, six capabilities%s%s", detail,
-	    seccomp ? ", seccomp" : "");
-	if (!files || !seccomp)
+	    seccomp_ok ? ", seccomp" : "");
+	if (!files_ok || !seccomp_ok)
 		strlcat(text, "; missing:", sizeof(text));
-	if (!files)
+	if (!files_ok)
 		strlcat(text, " landlock", sizeof(text));
-	if (!seccomp)
+	if (!seccomp_ok)
 		strlcat(text, " seccomp", sizeof(text));
-	return (files && seccomp) ||
+	return (files_ok && seccomp_ok) ||
 	    (enum sandbox_policy)conf->set.sandbox == SANDBOX_BEST_EFFORT;
 }
 

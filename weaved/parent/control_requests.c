@@ -6,7 +6,7 @@
 #include "weaved/parent/parent_internal.h"
 
 static void parent_answer(const struct imsg *, const struct reason *);
-static bool parent_copy_target(const struct imsg *, char *, char *);
+static bool parent_read_target(const struct imsg *, char *, char *);
 static void parent_answer_unsaved(const struct imsg *);
 
 void
@@ -22,8 +22,12 @@ parent_answer(const struct imsg *imsg, const struct reason *why)
 	parent_answer_id(imsg->hdr.id, why);
 }
 
+/*
+ * Copies the request's address to "text". Returns false, with the reason in
+ * "error", if that is not a valid target.
+ */
 static bool
-parent_copy_target(const struct imsg *imsg, char *text, char *error)
+parent_read_target(const struct imsg *imsg, char *text, char *error)
 {
 	struct ctl_target *message = imsg->data;
 
@@ -66,7 +70,7 @@ parent_answer_unsaved(const struct imsg *imsg)
 void
 parent_remove_target(struct target *target)
 {
-	parent_send_target_end(target->id);
+	parent_send_target_removal(target->id);
 	targets_remove(&parent.targets, target);
 	parent.discard_neighbours = true;
 }
@@ -83,7 +87,7 @@ parent_handle_connect(void *arg, struct imsg *imsg)
 	struct target *target;
 	bool known;
 
-	if (!parent_copy_target(imsg, text, why.detail)) {
+	if (!parent_read_target(imsg, text, why.detail)) {
 		parent_answer(imsg, &why);
 		return;
 	}
@@ -102,7 +106,7 @@ parent_handle_connect(void *arg, struct imsg *imsg)
 		return;
 	}
 	if (known)
-		parent_send_target_end(target->id);
+		parent_send_target_removal(target->id);
 	target->added = true;
 	parent_send_target(target);
 	parent_answer(imsg, REASON(NONE));
@@ -115,7 +119,7 @@ parent_handle_forget(void *arg, struct imsg *imsg)
 	char text[CTL_TEXT_MAX];
 	struct target *target;
 
-	if (!parent_copy_target(imsg, text, why.detail)) {
+	if (!parent_read_target(imsg, text, why.detail)) {
 		parent_answer(imsg, &why);
 		return;
 	}
@@ -144,7 +148,7 @@ parent_handle_node_add(void *arg, struct imsg *imsg)
 	struct target *target;
 	struct ipaddr addr;
 
-	if (!parent_copy_target(imsg, text, error) ||
+	if (!parent_read_target(imsg, text, error) ||
 	    !ipaddr_parse(text, &addr) || !ipaddr_is_dialable(addr)) {
 		parent_answer(imsg, REASON(NODE_ADDRESS));
 		return;
@@ -171,13 +175,13 @@ parent_handle_node_remove(void *arg, struct imsg *imsg)
 	char text[CTL_TEXT_MAX], error[CONF_ERROR_MAX];
 	struct target *target;
 
-	if (parent_copy_target(imsg, text, error) &&
+	if (parent_read_target(imsg, text, error) &&
 	    (target = targets_find(&parent.targets, text)) != NULL &&
 	    target->discovered) {
 		target->discovered = false;
 		parent.nodes_gone++;
 		if (!target->configured && !target->added) {
-			parent_send_target_end(target->id);
+			parent_send_target_removal(target->id);
 			targets_remove(&parent.targets, target);
 		}
 	}

@@ -132,6 +132,7 @@ descriptors_setup_stream(int fd)
 	    fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &give_up, sizeof(give_up));
 }
 
+/* Counts a failed try. Pauses and returns true, unless "most" have failed. */
 bool
 descriptors_wait_retry(int *tries, int most)
 {

@@ -31,9 +31,8 @@ struct connector {
 	void *arg;
 	LIST_HEAD(, dial) dials;
 	size_t ndials;
-	uint64_t window;
-	/* attempts in the current second, which began at the time "window" */
-	uint32_t starts;
+	uint64_t window_start; /* when the current WINDOW_MS began, ms */
+	uint32_t attempts; /* since window_start */
 };
 
 static int dial_connect(const struct connector *, const struct imsg_dial *);
@@ -63,12 +62,12 @@ dial_new(
 static bool
 dial_count_attempt(struct connector *connector, uint64_t now)
 {
-	if (now - connector->window >= WINDOW_MS) {
-		connector->window = now;
-		connector->starts = 0;
+	if (now - connector->window_start >= WINDOW_MS) {
+		connector->window_start = now;
+		connector->attempts = 0;
 	}
 	return connector->ndials < DIAL_MAX &&
-	    ++connector->starts <= DIAL_PER_S;
+	    ++connector->attempts <= DIAL_PER_S;
 }
 
 static void

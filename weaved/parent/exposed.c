@@ -33,20 +33,28 @@ static struct {
 	struct list current;
 	struct list saved; /* what the file has, unless "adopt" is true */
 	/*
-	 * no exposed addresses were ever saved, so take over those that the
-	 * bridge has
+	 * No addresses were ever saved, so take over those that the bridge has.
+	 * Set by exposed_load(), and cleared by exposed_configured() once the
+	 * list is saved.
 	 */
 	bool adopt;
 	/*
-	 * pending: remove this host's addresses in IPAM's range, which other
-	 * peers now own
+	 * Set when other peers have taken over our share of the range.
+	 * hide_lost() clears it once netcfg can take the requests.
 	 */
 	bool must_hide_lost;
 	/* address from IPAM for this host; its addr is 0 if there is none */
 	struct ctl_expose assigned;
-	/* the operator has removed that address, so ignore those from IPAM */
+	/*
+	 * Set when the operator has hidden the assigned address. Further
+	 * addresses from IPAM are then ignored.
+	 */
 	bool assigned_hidden;
-	bool old_unused; /* no pod needs an address of the old range */
+	/*
+	 * netcfg's last findings show no pod in the old range. hide_old()
+	 * clears this when it makes its requests.
+	 */
+	bool old_unused;
 } host;
 
 static bool list_save(void);
@@ -324,6 +332,9 @@ exposed_send(struct spawn *netcfg)
 		    &host.current.exposed[i], sizeof(host.current.exposed[i]));
 }
 
+/*
+ * Saves any adopted addresses, and makes the requests that waited for netcfg.
+ */
 void
 exposed_configured(void)
 {

@@ -1,3 +1,10 @@
+/*
+ * The listening sockets of "metrics" and "status" (http_sockets.h). They change
+ * in two steps, so that a refused reload changes nothing.
+ * http_sockets_prepare() fills http.next, and reuses each socket of http.now
+ * whose address is still wanted. Then http_sockets_commit() makes http.next the
+ * sockets in use, or http_sockets_abandon() closes the newly opened ones.
+ */
 #include <sys/socket.h>
 
 #include <stdio.h>
@@ -42,7 +49,7 @@ http_find(struct endpoint address)
 	return -1;
 }
 
-/* Closes the unused sockets among the first "count" in http.next. */
+/* Closes the newly opened sockets among the first "count" in http.next. */
 static void
 http_discard(size_t count)
 {

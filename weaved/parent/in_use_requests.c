@@ -1,10 +1,21 @@
 /*
- * Sends the engine the addresses in use on this host: once for each new engine,
- * and whenever the engine requests them. IPAM starts only after netcfg has
- * listed the addresses in use behind the bridge, because they must not be
- * allocated again. Our saved state may lack them if pods were started under
- * Weave Net, or if the state is lost or old. If the netcfg process exits before
- * it has answered, its successor is asked.
+ * Tells the engine which addresses are in use behind the bridge, so that IPAM
+ * does not allocate them again. Our saved state may lack them if pods were
+ * started under Weave Net, or if the state is lost or old.
+ *
+ * In a "scan", we send netcfg IMSG_NETCFG_SCAN. netcfg answers with one
+ * IMSG_IN_USE for each address, and then with IMSG_NETCFG_SCANNED. A scan has
+ * one of two causes:
+ *
+ *  1. A new engine waits to be activated. The scan is sent at once, even if
+ *     others are unanswered, and is repeated if netcfg exits. The answer
+ *     activates the engine.
+ *  2. The running engine requests a scan. IPAM's requests have an id, which
+ *     IMSG_IN_USE_END repeats; such a request is queued while netcfg is busy.
+ *     A request with the id 0 is never queued. If netcfg exits during the
+ *     scan, the engine asks again.
+ *
+ * If several scans are unanswered, only the last answer is used.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -14,76 +25,70 @@
 #include "weaved/parent/parent_internal.h"
 
 static struct {
-	/* a new engine is waiting for netcfg's list of addresses */
-	bool wanted;
-	/*
-	 * netcfg has already made one list of the addresses in use. It has
-	 * logged any problems with that list, and must not log them again.
-	 */
+	/* set for a new engine, and cleared when an answer activates it */
+	bool new_engine_waits;
+	/* set by the first answer, so that netcfg logs problems only once */
 	bool quiet;
-	/*
-	 * number of requests that netcfg has not answered; only the last answer
-	 * is used
-	 */
-	unsigned pending;
-	/* the engine's ids of the current and the next request, or 0 */
-	uint32_t id, next_id;
+	unsigned unanswered; /* scans that the current netcfg has to answer */
+	uint32_t sent_id; /* the engine's id for the last scan sent, or 0 */
+	uint32_t queued_id; /* the same for a scan not sent yet; 0 for none */
+	/* the addresses of the answer that is arriving */
 	struct imsg_in_use *list;
 	size_t n;
-} request;
+} scans;
 
-static void ask(void);
-static void clear(void);
-static bool keep(const struct imsg_in_use *);
+static void send_scan(void);
+static void free_list(void);
+static bool append_address(const struct imsg_in_use *);
 
 static void
-clear(void)
+free_list(void)
 {
-	free(request.list);
-	request.list = NULL;
-	request.n = 0;
+	free(scans.list);
+	scans.list = NULL;
+	scans.n = 0;
 }
 
+/*
+ * Sends a scan, which takes over the queued id. Does nothing if netcfg is not
+ * ready; in_use_netcfg_ready() then sends the scan.
+ */
 static void
-ask(void)
+send_scan(void)
 {
 	struct spawn *netcfg = parent.procs[PROC_NETCFG];
 	const struct imsg_scan scan = {parent.conf->set.ipalloc_range.addr,
-	    parent.conf->set.ipalloc_range.len, request.quiet};
+	    parent.conf->set.ipalloc_range.len, scans.quiet};
 
 	if (spawn_pipe(netcfg) == NULL)
 		return;
-	request.pending++;
-	request.id = request.next_id;
-	request.next_id = 0;
+	scans.unanswered++;
+	scans.sent_id = scans.queued_id;
+	scans.queued_id = 0;
 	spawn_send(netcfg, IMSG_NETCFG_SCAN, 0, -1, &scan, sizeof(scan));
 }
 
 void
-in_use_query(void)
+in_use_scan_for_new_engine(void)
 {
-	request.wanted = true;
-	request.next_id = 0;
-	ask();
+	scans.new_engine_waits = true;
+	scans.queued_id = 0;
+	send_scan();
 }
 
-/*
- * Asks netcfg which addresses are in use, but only when it has answered earlier
- * requests. If netcfg ends before it has answered, we do not ask again, because
- * the engine will.
- */
+/* Handles the running engine's request for a scan. */
 void
 parent_handle_ipam_scan(void *arg, struct imsg *imsg)
 {
 	if (imsg->hdr.id != 0)
-		request.next_id = imsg->hdr.id;
-	if (request.pending == 0)
-		ask();
+		scans.queued_id = imsg->hdr.id;
+	if (scans.unanswered == 0)
+		send_scan();
 }
 
 /* Passes an empty message of netcfg on to the engine. */
 void
-parent_handle_for_engine(void *arg, struct imsg *imsg)
+parent_forward_to_engine(void *arg, struct imsg *imsg)
 {
 	if (parent.engine_started)
 		spawn_send(
@@ -93,75 +98,87 @@ parent_handle_for_engine(void *arg, struct imsg *imsg)
 void
 in_use_netcfg_gone(void)
 {
-	request.pending = 0;
-	clear();
+	scans.unanswered = 0;
+	free_list();
 }
 
+/* Sends the scan that had to wait for netcfg, if there is one. */
 void
 in_use_netcfg_ready(void)
 {
-	if (request.wanted && request.pending == 0)
-		in_use_query();
-	else if (request.next_id != 0 && request.pending == 0)
-		ask();
+	if (scans.unanswered > 0)
+		return;
+	if (scans.new_engine_waits)
+		in_use_scan_for_new_engine();
+	else if (scans.queued_id != 0)
+		send_scan();
 }
 
 static bool
-keep(const struct imsg_in_use *address)
+append_address(const struct imsg_in_use *address)
 {
 	struct imsg_in_use *kept =
-	    ARRAY_APPEND(request.list, request.n, IN_USE_MAX);
+	    ARRAY_APPEND(scans.list, scans.n, IN_USE_MAX);
 
 	if (kept != NULL)
 		*kept = *address;
 	return kept != NULL;
 }
 
+/* Stores one address of netcfg's answer. */
 void
 parent_handle_in_use(void *arg, struct imsg *imsg)
 {
 	const struct imsg_in_use *address = imsg->data;
 
-	if (request.pending == 0 || request.n == IN_USE_MAX ||
+	if (scans.unanswered == 0 || scans.n == IN_USE_MAX ||
 	    address->len > 32 ||
 	    memchr(address->id, '\0', sizeof(address->id)) == NULL)
 		spawn_protocol_error(arg);
-	else if (!keep(address))
+	else if (!append_address(address))
 		fatalx("no memory for addresses in use");
 }
 
+/*
+ * Handles the end of netcfg's answer. Passes the addresses to the engine, and
+ * then sends the queued scan, if there is one.
+ */
 void
 parent_handle_netcfg_scanned(void *arg, struct imsg *imsg)
 {
 	struct spawn *engine = parent.procs[PROC_ENGINE];
 	const struct imsg_scanned *message = imsg->data;
 
-	if (request.pending == 0) {
+	if (scans.unanswered == 0) {
 		spawn_protocol_error(arg);
 		return;
 	}
-	request.quiet = true;
-	request.pending--;
-	if (request.pending > 0) {
-		clear(); /* A later answer will replace this one. */
+	scans.quiet = true;
+	scans.unanswered--;
+	if (scans.unanswered > 0) {
+		free_list(); /* A later answer will replace this one. */
 		return;
 	}
-	if (request.wanted) {
-		request.wanted = false;
+	if (scans.new_engine_waits) {
+		scans.new_engine_waits = false;
+		/*
+		 * This calls in_use_send() by way of files_setup_engine(),
+		 * between the engine's configuration and IPAM's saved state.
+		 */
 		parent_activate_engine();
 	} else if (message->complete && parent.engine_started) {
 		in_use_send(engine);
-		spawn_send(engine, IMSG_IN_USE_END, request.id, -1, NULL, 0);
+		spawn_send(engine, IMSG_IN_USE_END, scans.sent_id, -1, NULL, 0);
 	}
-	clear();
-	if (request.pending == 0 && request.next_id != 0)
-		ask();
+	free_list();
+	if (scans.unanswered == 0 && scans.queued_id != 0)
+		send_scan();
 }
 
 void
 in_use_send(struct spawn *engine)
 {
-	for (size_t i = 0; i < request.n; i++)
-		spawn_send(engine, IMSG_IN_USE, 0, -1, &request.list[i],
-		    sizeof(request.list[i]));
+	for (size_t i = 0; i < scans.n; i++)
+		spawn_send(engine, IMSG_IN_USE, 0, -1, &scans.list[i],
+		    sizeof(scans.list[i]));
 }

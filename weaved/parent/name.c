@@ -21,9 +21,9 @@
 
 static bool name_is_saved;
 
-static bool read_machine(uint8_t[STATE_MACHINE_LEN]);
+static bool hash_machine_uuid(uint8_t[STATE_MACHINE_LEN]);
 static bool is_copied(void);
-static uint64_t make_name(void);
+static uint64_t random_name(void);
 static uint64_t pick_name(uint64_t, bool);
 
 /*
@@ -32,7 +32,7 @@ static uint64_t pick_name(uint64_t, bool);
  * machine has no UUID that can be read.
  */
 static bool
-read_machine(uint8_t machine[STATE_MACHINE_LEN])
+hash_machine_uuid(uint8_t machine[STATE_MACHINE_LEN])
 {
 	int file = open(PRODUCT_UUID, O_RDONLY | O_CLOEXEC);
 	uint8_t uuid[UUID_LEN];
@@ -59,13 +59,14 @@ is_copied(void)
 {
 	uint8_t here[STATE_MACHINE_LEN], there[STATE_MACHINE_LEN];
 
-	return read_machine(here) && state_load_machine(parent.state, there) &&
+	return hash_machine_uuid(here) &&
+	    state_load_machine(parent.state, there) &&
 	    memcmp(here, there, sizeof(here)) != 0;
 }
 
 /* Returns a random MAC address that is unicast and locally administered. */
 static uint64_t
-make_name(void)
+random_name(void)
 {
 	uint8_t bytes[PEERNAME_LEN];
 
@@ -103,7 +104,7 @@ parent_save_name(void)
 		return;
 	}
 	name_is_saved = true;
-	if (read_machine(machine) &&
+	if (hash_machine_uuid(machine) &&
 	    state_save_machine(parent.state, machine) == -1)
 		log_warn_errno("cannot save a hash of %s, by which weaved "
 			       "recognises copies of this machine",
@@ -126,7 +127,7 @@ pick_name(uint64_t saved, bool copied)
 		return saved;
 	bridge = descriptors_bridge_mac(parent.conf->set.bridge);
 	if (bridge == PEERNAME_UNKNOWN || (copied && bridge == saved))
-		return make_name();
+		return random_name();
 	return bridge;
 }
 

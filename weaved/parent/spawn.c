@@ -1,3 +1,17 @@
+/*
+ * Starts, watches and restarts the children (spawn.h). A struct spawn outlives
+ * the child's processes ("instances"), and cycles through these states:
+ *
+ *    state      pid   ready   entered by
+ *    down       0     false   spawn_new(), or spawn_reap() after an exit
+ *    starting   > 0   false   spawn_start(), which forks and sends IMSG_START
+ *    ready      > 0   true    spawn_handle_ready(), on the child's IMSG_READY
+ *    stopping   > 0   false   spawn_stop(), which closes the pipe
+ *
+ * spawn_reap() schedules the next start, unless "no_restart" is set. The delay
+ * grows while instances exit early. spawn_fault() reports two faults: a child
+ * that does not answer pings, and one that keeps exiting.
+ */
 #include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -53,22 +67,23 @@ struct spawn {
 	bool failed_at_start; /* the child exited before it was ever ready */
 	bool no_restart; /* set by spawn_stop(), cleared by spawn_start() */
 	/*
-	 * spawn_stop() ended this instance, even if a successor is wanted by
-	 * now
+	 * Set by spawn_stop(), and cleared when the next instance starts. The
+	 * exit of such an instance is no error, even if spawn_start() has asked
+	 * for a successor by then.
 	 */
 	bool dismissed;
-	/* the child was killed because it sent an invalid message */
+	/* this instance was killed because it sent an invalid message */
 	bool protocol_error;
 	uint32_t restarts;
 	/*
 	 * Ticks of "ping" since the child last answered. Counting ticks instead
 	 * of time keeps a stall of the parent from looking like a hung child.
 	 */
-	uint32_t ticks;
+	uint32_t unanswered_ticks;
 	bool silent; /* the child does not answer pings */
 	uint32_t deaths; /* consecutive short-lived instances */
 	uint64_t lived; /* how long the last child lived, ms */
-	uint64_t started; /* time of the last start or attempt, ms */
+	uint64_t started_at; /* time of the last start or attempt, ms */
 	uint64_t backoff; /* delay before the next restart, ms */
 	uint64_t log_second; /* when log_lines was last updated, s */
 	/* log lines counted against SPAWN_LOG_BURST; decreases with time */
@@ -85,7 +100,7 @@ static void spawn_ping(evutil_socket_t, short, void *);
 static bool spawn_in_crash_loop(const struct spawn *);
 static void spawn_schedule_restart(struct spawn *);
 static void spawn_set_file_limit(void);
-static bool spawn_may_log(struct spawn *);
+static bool spawn_take_log_token(struct spawn *);
 
 struct spawn *
 spawn_new(struct event_base *base, enum proc_id proc,
@@ -166,7 +181,7 @@ spawn_start(struct spawn *spawn)
 	spawn->no_restart = false;
 	if (spawn->pid > 0)
 		return 0; /* spawn_reap() will soon start a new child. */
-	spawn->started = proc_now();
+	spawn->started_at = proc_now();
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == -1)
 		return -1;
 	if ((pid = fork()) == 0)
@@ -178,7 +193,7 @@ spawn_start(struct spawn *spawn)
 	}
 	spawn->pid = pid;
 	spawn->ready = spawn->protocol_error = spawn->dismissed = false;
-	spawn->ticks = 0;
+	spawn->unanswered_ticks = 0;
 	event_after(spawn->ping, SPAWN_PING_MS);
 	spawn->pipe = pipe_new(spawn->base, pair[0], spawn->ops->table,
 	    spawn->ops->entries, spawn_pipe_ended, spawn);
@@ -256,7 +271,7 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	else
 		log_error("the %s process exited with status %d", name,
 		    WEXITSTATUS(status));
-	spawn->lived = proc_now() - spawn->started;
+	spawn->lived = proc_now() - spawn->started_at;
 	spawn->deaths =
 	    spawn->lived < SPAWN_SHORT_LIFE_MS ? spawn->deaths + 1 : 1;
 	spawn->failed_at_start = !spawn->was_ready && WIFEXITED(status);
@@ -272,7 +287,7 @@ static void
 spawn_schedule_restart(struct spawn *spawn)
 {
 	if (spawn->restarts == 0 ||
-	    proc_now() - spawn->started >= SPAWN_STEADY_MS)
+	    proc_now() - spawn->started_at >= SPAWN_STEADY_MS)
 		spawn->backoff = 0;
 	else if (spawn->backoff == 0)
 		spawn->backoff = SPAWN_BACKOFF_MS;
@@ -381,10 +396,10 @@ spawn_ping(evutil_socket_t fd, short what, void *arg)
 {
 	struct spawn *spawn = arg;
 
-	if (spawn->ticks == 0)
+	if (spawn->unanswered_ticks == 0)
 		spawn_send(spawn, IMSG_PING, 0, -1, NULL, 0);
-	spawn->ticks++;
-	if (spawn->ticks < spawn_tick_limit(spawn) || spawn->silent)
+	spawn->unanswered_ticks++;
+	if (spawn->unanswered_ticks < spawn_tick_limit(spawn) || spawn->silent)
 		return;
 	spawn->silent = true;
 	log_error("the %s process does not answer", proc_name(spawn->proc));
@@ -399,7 +414,7 @@ spawn_handle_ping(void *arg, struct imsg *imsg)
 		log_info(
 		    "the %s process answers again", proc_name(spawn->proc));
 	spawn->silent = false;
-	spawn->ticks = 0;
+	spawn->unanswered_ticks = 0;
 }
 
 /*
@@ -413,7 +428,7 @@ spawn_in_crash_loop(const struct spawn *spawn)
 
 	if (spawn->deaths < SPAWN_DEATHS)
 		return false;
-	return spawn->pid == 0 || proc_now() - spawn->started < long_enough;
+	return spawn->pid == 0 || proc_now() - spawn->started_at < long_enough;
 }
 
 enum cause
@@ -429,7 +444,7 @@ spawn_fault(const struct spawn *spawn)
  * must be dropped.
  */
 static bool
-spawn_may_log(struct spawn *spawn)
+spawn_take_log_token(struct spawn *spawn)
 {
 	const uint64_t second = proc_now() / 1000;
 	const uint64_t rate = log_get_level() == LOGLEVEL_DEBUG
@@ -465,7 +480,7 @@ spawn_handle_log(void *arg, struct imsg *imsg)
 	char line[LOG_LINE_MAX];
 	uint32_t level;
 
-	if (!spawn_may_log(spawn))
+	if (!spawn_take_log_token(spawn))
 		return;
 	memcpy(&level, imsg->data, sizeof(level));
 	if (level > LOGLEVEL_ERROR)

@@ -3,6 +3,10 @@
  * changes only those settings that protect pods and host: it turns off
  * accept_ra on its own links, and turns on what network policies need. Others
  * may be intended, so log and status show the command that changes them.
+ *
+ * poll_host() does the checks every POLL_S seconds, from the first
+ * parent_watch_host() on. As the parent's periodic timer, it also retries saves
+ * that have failed, and checks the configuration file and the state directory.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -48,14 +52,14 @@ static struct {
 
 static bool is_on(const char *, bool);
 static bool switch_on(const char *);
-static void check_forwarding(struct reason *);
+static void explain_ipv4_forwarding(struct reason *);
 static bool forwards_ipv6(void);
 static void enable_bridge_nf(void);
 static void detect_legacy(void);
 static void warn_if_read_only(void);
 static void warn_if_not_forwarding(void);
 static void warn_of_firewall(void);
-static void poll_cb(evutil_socket_t, short, void *);
+static void poll_host(evutil_socket_t, short, void *);
 
 /*
  * Returns true unless the setting is 0. Returns "missing" if it cannot be read.
@@ -95,12 +99,14 @@ switch_on(const char *path)
 }
 
 /*
+ * Sets *why if the bridge does not forward IPv4, and names the setting to fix.
+ *
  * Only the bridge's own setting decides whether it forwards. A change of the
  * global setting also sets the bridge's, so recommend the global one unless it
  * is on already.
  */
 static void
-check_forwarding(struct reason *why)
+explain_ipv4_forwarding(struct reason *why)
 {
 	char path[64];
 
@@ -202,7 +208,7 @@ warn_if_not_forwarding(void)
 	struct reason warning = {0};
 
 	if (needs_ipv4)
-		check_forwarding(&warning);
+		explain_ipv4_forwarding(&warning);
 	finding_set(&ipv4, &warning);
 	finding_set(&ipv6,
 	    needs_ipv6 && !forwards_ipv6() ? REASON(NO_FORWARDING6)
@@ -224,9 +230,9 @@ warn_of_firewall(void)
 	finding_set(&drop, sees_pods ? &sysctls.drop : REASON(NONE));
 }
 
-/* Reads the settings again, and updates the warnings about them. */
+/* Runs all periodic checks, and schedules the next run. */
 static void
-poll_cb(evutil_socket_t fd, short what, void *arg)
+poll_host(evutil_socket_t fd, short what, void *arg)
 {
 	const struct timeval later = {POLL_S, 0};
 
@@ -248,7 +254,7 @@ parent_record_drop(const struct reason *drop)
 {
 	sysctls.drop = *drop;
 	if (sysctls.timer != NULL)
-		poll_cb(-1, 0, NULL);
+		poll_host(-1, 0, NULL);
 }
 
 void
@@ -256,8 +262,8 @@ parent_watch_host(bool exposed)
 {
 	sysctls.exposed = exposed;
 	if (sysctls.timer == NULL)
-		sysctls.timer = timer_new(parent.base, poll_cb, NULL);
-	poll_cb(-1, 0, NULL);
+		sysctls.timer = timer_new(parent.base, poll_host, NULL);
+	poll_host(-1, 0, NULL);
 }
 
 /* Keeps a pod's router advertisement from changing the host's routes. */

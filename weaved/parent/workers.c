@@ -12,6 +12,7 @@
 
 static unsigned long read_number(const char *, const char *, const char *, int);
 static unsigned long quota_cores(const char *, char *, unsigned long);
+static unsigned long limit_by_cgroup(char *, unsigned long);
 static unsigned long count_cores(void);
 
 /*
@@ -61,6 +62,28 @@ quota_cores(const char *mount, char *group, unsigned long cores)
 	}
 }
 
+/*
+ * Limits "cores" by one line of /proc/self/cgroup, "ID:CONTROLLER,...:GROUP".
+ * cgroup v2 names no controller.
+ */
+static unsigned long
+limit_by_cgroup(char *line, unsigned long cores)
+{
+	char *group = line, *controllers, *name;
+
+	line[strcspn(line, "\n")] = '\0';
+	strsep(&group, ":");
+	controllers = strsep(&group, ":");
+	if (group == NULL)
+		return cores;
+	while ((name = strsep(&controllers, ",")) != NULL)
+		if (name[0] == '\0')
+			cores = quota_cores(CGROUPS, group, cores);
+		else if (strcmp(name, "cpu") == 0)
+			cores = quota_cores(CGROUPS "/cpu", group, cores);
+	return cores;
+}
+
 /* Returns how many whole cores the affinity and the quotas allow. */
 static unsigned long
 count_cores(void)
@@ -73,27 +96,11 @@ count_cores(void)
 	if (sched_getaffinity(0, sizeof(allowed), allowed) == -1)
 		return 1;
 	cores = (unsigned long)CPU_COUNT_S(sizeof(allowed), allowed);
-	/*
-	 * Lines are "ID:CONTROLLER,...:GROUP". cgroup v2 names no controller.
-	 */
-	if ((file = fopen("/proc/self/cgroup", "re")) != NULL) {
-		while (fgets(line, sizeof(line), file) != NULL) {
-			char *group = line, *list, *name;
-
-			line[strcspn(line, "\n")] = '\0';
-			strsep(&group, ":");
-			list = strsep(&group, ":");
-			while (group != NULL &&
-			    (name = strsep(&list, ",")) != NULL)
-				if (name[0] == '\0')
-					cores =
-					    quota_cores(CGROUPS, group, cores);
-				else if (strcmp(name, "cpu") == 0)
-					cores = quota_cores(
-					    CGROUPS "/cpu", group, cores);
-		}
-		fclose(file);
-	}
+	if ((file = fopen("/proc/self/cgroup", "re")) == NULL)
+		return cores;
+	while (fgets(line, sizeof(line), file) != NULL)
+		cores = limit_by_cgroup(line, cores);
+	fclose(file);
 	return cores;
 }
 

@@ -355,7 +355,7 @@ subnets_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
 	struct ipnet net, *list = conf_field(key, conf);
-	size_t *n = (void *)((char *)conf + key->count);
+	size_t *n = (void *)((char *)conf + key->count_offset);
 
 	if (!conf_net_parse(text, &net, cause))
 		return false;
@@ -371,13 +371,14 @@ subnets_parse(const struct conf_key *key, struct conf *conf, const char *text,
 static void
 subnets_clear(const struct conf_key *key, struct conf *conf)
 {
-	memset((char *)conf + key->count, 0, sizeof(size_t));
+	memset((char *)conf + key->count_offset, 0, sizeof(size_t));
 }
 
 static size_t
 subnets_count(const struct conf_key *key, const struct conf *conf)
 {
-	return *(const size_t *)(const void *)((const char *)conf + key->count);
+	return *(const size_t *)(const void *)((const char *)conf +
+	    key->count_offset);
 }
 
 static void

@@ -1,3 +1,9 @@
+/*
+ * Loads, prints and compares configurations. conf_load() begins with the
+ * defaults, and lets the file, the environment and the command line overwrite
+ * them, in this order. conf_finish() then checks the keys against each other.
+ * key.c lists the keys; the type of each key parses and prints its value.
+ */
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -262,7 +268,7 @@ conf_key_set(const struct conf_key *key, struct conf *conf, const char *text,
 					 : strdup(text);
 	if (copy == NULL)
 		return conf_cause(cause, "out of memory");
-	/* Such a type parses the whole list itself. */
+	/* A "commas" type parses the whole list, a "list" type one item. */
 	if (key->type->commas)
 		good = conf_key_parse(key, conf, copy, cause);
 	else {

@@ -3,6 +3,9 @@
  * from the flags of Weave Net's router in the variable EXTRA_ARGS. The tables
  * below say which configuration key each variable or flag sets. Those that set
  * no key have no effect, and conf_environment_ignored() names them for the log.
+ *
+ * WEAVED_DEFAULTS has the same syntax as EXTRA_ARGS. It is read first, then the
+ * variables, and last EXTRA_ARGS; a later value replaces an earlier one.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -182,7 +185,9 @@ yesno(enum setting_kind kind, const char *text)
 	bool no = strcasecmp(text, "false") == 0 ||
 	    strcasecmp(text, "no") == 0 || strcmp(text, "0") == 0;
 
-	return no == (kind == SETTING_NOT) ? "yes" : "no";
+	if (kind == SETTING_NOT)
+		return no ? "yes" : "no";
+	return no ? "no" : "yes";
 }
 
 static bool

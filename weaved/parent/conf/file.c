@@ -55,6 +55,10 @@ file_check(int fd, const char *file, char error[CONF_ERROR_MAX])
 	    S_ISDIR(st.st_mode) ? "is a directory" : "is not a regular file");
 }
 
+/*
+ * Reads into "data", which must have max + 1 bytes: the extra byte reveals a
+ * file that is too large. Returns 0 or -1.
+ */
 static int
 file_read_all(int fd, const char *file, size_t max, char *data, size_t *len,
     char error[CONF_ERROR_MAX])

@@ -41,8 +41,9 @@ conf_hint_text(const char *text, char cause[CONF_CAUSE_MAX])
 }
 
 /*
- * Returns true if the line has no space after the colon, as in "port:6783",
- * which YAML reads as one word. In this case, writes a hint to "cause".
+ * Returns true if the line begins with a key that has no space after its colon,
+ * as in "port:6783", which YAML reads as one word. In this case, writes a hint
+ * to "cause".
  */
 static bool
 line_hint(const char *line, char cause[CONF_CAUSE_MAX])

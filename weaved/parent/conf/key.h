@@ -48,7 +48,7 @@ struct conf_key {
 	const char *name;
 	const struct conf_type *type;
 	/* for a list of subnets: offset of the field with its length */
-	size_t count;
+	size_t count_offset;
 	size_t offset; /* offset of the key's field in struct conf */
 	size_t size; /* size of the key's field in struct conf, bytes */
 	uint32_t min; /* smallest number, or least length of a text in bytes */

@@ -143,7 +143,8 @@ subnet_print(
 
 /*
  * Parses the IPv6 prefix into *ip6map, which already has the IPv4 range if
- * there is one.
+ * there is one. Otherwise the network is IPv6-only, and gets an internal IPv4
+ * range with no more addresses than the prefix can map.
  */
 static bool
 prefix_read(struct ip6map *ip6map, const char *text, char cause[CONF_CAUSE_MAX])

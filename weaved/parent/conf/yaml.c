@@ -2,6 +2,10 @@
  * Reads weaved.conf: one YAML mapping with scalars and lists of scalars. All
  * other features of YAML (anchors, aliases, tags, nesting, directives, further
  * documents) are refused, so that each line means what it seems to say.
+ *
+ * The parser descends through libyaml's events: stream_read(), document_read(),
+ * mapping_read(), pair_read(). Functions that return an int return 0, or -1
+ * after they have written the error.
  */
 #include <stdarg.h>
 #include <stdlib.h>

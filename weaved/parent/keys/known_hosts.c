@@ -967,7 +967,7 @@ known_hosts_handle(void *control, struct imsg *imsg)
 	follow_clock();
 	if (request->forget != 0) {
 		forget_host(request->forget, &why);
-		parent_send_conf(); /* makes the engine dial immediately */
+		parent_configure_engine(); /* makes the engine dial at once */
 	} else
 		list_page(pipe, imsg->hdr.id, request->from);
 	if (request->from == CTL_HOSTS_MAX)
