@@ -192,8 +192,8 @@ find_address(void *arg, const struct ctl_address *row)
 }
 
 /*
- * If the release fails, lists the addresses. The failure counts only if "id"
- * still owns the address.
+ * If the release fails, lists the addresses. The failure counts unless the list
+ * shows that "id" no longer owns the address.
  */
 int
 ctlip_release(struct ctlclient *client, const char *id, uint32_t addr,

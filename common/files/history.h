@@ -3,8 +3,8 @@
  * short hashes of the recent passwords that "weavectl init", "join" and later
  * rotations have written to FILE. weavectl uses it to distinguish its own
  * passwords from one that the operator has put there, and an outdated join
- * token from a new one. It begins when the daemon has started with the password,
- * so it also shows that an empty state directory was not always empty.
+ * token from a new one. It begins when the daemon has started with the
+ * password, so it also shows that an empty state directory was not always so.
  */
 #ifndef COMMON_FILES_HISTORY_H
 #define COMMON_FILES_HISTORY_H

@@ -4,9 +4,11 @@
  * attempt->waits. begin_*() sends, on_*() handles a ready socket, and
  * end_test() closes it:
  *
- *   ICMP   sends a ping and a timestamp request; ends with their replies
+ *   ICMP   sends a ping and an IPv4 timestamp request; ends with the replies
  *   TCP    connects; then reads weaved's header, unless "any_service" is set
  *   UDP    sends an empty datagram; ends with an ICMP error
+ *
+ * TCP and UDP run only if "ports" is true.
  *
  * The file also has doctor's helpers for sockets and for this host's routes.
  */

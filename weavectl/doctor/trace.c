@@ -525,7 +525,7 @@ walk_from_client(struct trace *client, struct trace *server, int host_ns,
 {
 	const bool group = ipaddr_is_group(server->at.addr);
 	const bool bypasses = !server->inside && bypasses_mesh(client, server);
-	/* Bind to the client's address if the user gave it, and it is of use. */
+	/* Bind to the address that the user gave, if the route fits it. */
 	const bool binds = client->net.family == server->net.family &&
 	    strcmp(client->name, client->address) == 0 && !bypasses;
 	struct doctor_check result = {"answer"};

@@ -3,9 +3,9 @@
  *
  * dns_parse() reads the OPT record and the question, and set_question_kind()
  * decides who answers. dns_answer() copies the header and the question, and
- * appends the answers (put_answers()), a SOA record if there are none, and an
- * OPT record if the query had one. The put_*() functions that return a pointer
- * return the end of what they wrote.
+ * appends the answers (put_answers()), a SOA record if an authoritative answer
+ * is negative, and an OPT record if the query had one. The put_*() functions
+ * that return a pointer return the end of what they wrote.
  */
 #include <sys/param.h>
 

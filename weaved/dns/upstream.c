@@ -3,7 +3,7 @@
  * did. ask_next() starts an attempt, which ends in one of two ways:
  *
  *   take_answer()     The server has answered. A refusal leads to the next
- *                     attempt, any other answer to done().
+ *                     attempt, if there is one; all else goes to done().
  *   attempt_failed()  After a timeout or a socket error, the next attempt
  *                     follows, or done() without an answer.
  */

@@ -11,8 +11,8 @@
  *
  * A round has three steps. handle_round() sends the probes and marks them all
  * in result.lost. take_packet() clears a probe's bit when its answer arrives;
- * the answer's destination port identifies the probe. After HEALTH_ROUND_MS,
- * end_round() sends the result to netcfg.
+ * except for ARP, the answer's destination port identifies the probe. After
+ * HEALTH_ROUND_MS, end_round() sends the result to netcfg.
  */
 #include <sys/param.h>
 #include <sys/uio.h>

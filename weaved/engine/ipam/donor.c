@@ -9,7 +9,8 @@
  *
  *   1. donor_receive() puts it into ipam->deferred if the answer needs a scan
  *      of the ports. donor_scanned() takes it out again.
- *   2. answer() donates addresses, or sends a denial and then our ring.
+ *   2. answer() donates addresses. If it cannot, it usually sends a denial and
+ *      then our ring.
  *   3. A donation waits for the disk as an announcement, whose field "wanted"
  *      holds the requested range; wanted.end is 0 in other announcements. If
  *      the save fails, donor_unsaved() denies that range.

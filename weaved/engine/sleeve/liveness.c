@@ -3,8 +3,8 @@
  * liveness.h.
  *
  * liveness_tick() asks for tests, and counts them in "large" and "small" until
- * liveness_answered() resets these counts. An unanswered large test is repeated
- * together with a small one. The results:
+ * liveness_answered() resets these counts; "large" only for a large answer. An
+ * unanswered large test is repeated together with a small one. The results:
  *
  *   only large tests fail        work.hole: search for a smaller MTU
  *   small tests fail, too        "lost" and CAUSE_UDP_SENT, until RECOVER_TESTS

@@ -19,7 +19,8 @@
  * In the last two cases, "member_depth" is set until the member ends, and keys
  * inside it are not examined.
  *
- * json_filter_read() gives each byte to one of three functions:
+ * json_filter_read() drops white space outside strings, and gives each other
+ * byte to one of three functions:
  *
  *    json_filter_skip()    while "drop" is set, until the member ends
  *    json_filter_quoted()  while "quoted" is set, until the string ends

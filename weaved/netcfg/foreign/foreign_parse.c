@@ -9,8 +9,9 @@
  * module of iptables is a single "match" or "target".
  *
  * read_expressions() evaluates the tests of interface names. Any other
- * condition sets rule->more, except those of iptables' conntrack module.
- * note_tests() records in addition what such a condition is about.
+ * condition sets rule->more, except a test for IPv4 and those of iptables'
+ * modules conntrack and state. note_tests() records in addition what such a
+ * condition is about.
  */
 #include <netinet/in.h>
 #include <netinet/ip.h>

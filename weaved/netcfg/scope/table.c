@@ -577,7 +577,7 @@ write_forward(struct nft_batch *batch, const struct settings *set,
 	for (const struct side *side = sides; side < sides + n; side++)
 		nft_add_rule(batch, "forward", "%s daddr @%s jump %s", side->ip,
 		    side->nodes, side->select);
-	/* Mark the packets that enter or leave the overlay here; see routes.c. */
+	/* Mark packets that enter or leave the overlay here; see routes.c. */
 	for (const struct side *side = sides; side < sides + n; side++)
 		nft_add_rule(batch, "forward",
 		    "%s saddr @%s iifname != \"%s\" meta mark & " MARK

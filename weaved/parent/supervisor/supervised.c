@@ -4,9 +4,9 @@
  * SUPERVISOR_PREPARE when the setup is done. Afterwards, each byte from the
  * supervisor is a health check, and the answer is:
  *
- *     SUPERVISOR_WORKS      healthy, and most neighbours are back
+ *     SUPERVISOR_WORKS      healthy, and has_most_neighbours()
  *     SUPERVISOR_CONNECTS   healthy, and has reached a peer, but too few
- *     none                  unhealthy, or has reached no peer
+ *     none                  otherwise
  */
 #include <sys/socket.h>
 
