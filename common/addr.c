@@ -106,7 +106,7 @@ peername_format(uint64_t name, char buf[PEERNAME_STRLEN])
 }
 
 bool
-peername_is_mac(uint64_t name)
+peername_is_unicast(uint64_t name)
 {
 	/* Bit 40 is the multicast bit of a MAC address. */
 	return name != PEERNAME_UNKNOWN && (name >> 40 & 1) == 0;

@@ -30,7 +30,7 @@ const char *peername_format(uint64_t name, char buf[PEERNAME_STRLEN]);
  * bridge uses our own name that way, so our name must pass this test. Names of
  * other peers need not pass it: they may be multicast addresses.
  */
-bool peername_is_mac(uint64_t name);
+bool peername_is_unicast(uint64_t name);
 
 /* These two are inline, because each datagram needs them several times. */
 static inline uint64_t

@@ -160,9 +160,9 @@ enum ctl_type {
 };
 
 /* The first type of row that needs control protocol 3, 4 and 5. */
-#define CTL_ROWS_3 CTL_SUBNET6
-#define CTL_ROWS_4 CTL_TIERS
-#define CTL_ROWS_5 (CTL_DECIDER + 1)
+#define CTL_FIRST_ROW_V3 CTL_SUBNET6
+#define CTL_FIRST_ROW_V4 CTL_TIERS
+#define CTL_FIRST_ROW_V5 (CTL_DECIDER + 1)
 
 /* The only process that may make a row of a certain type. */
 enum ctl_sender {
@@ -271,7 +271,7 @@ enum ctl_connection_state {
 	CTL_STATE_MAX
 };
 
-#define CTL_RETRY_NEVER UINT32_MAX
+#define CTL_NEVER UINT32_MAX
 
 enum ctl_slot {
 	CTL_SLOT_UNKNOWN,
@@ -382,9 +382,9 @@ struct ctl_connection {
 	uint32_t state; /* enum ctl_connection_state */
 	uint8_t outbound;
 	uint8_t encrypted; /* 1 if frames are encrypted */
-	uint8_t direct; /* not 0 if the operator gave the peer's address */
-/* value of "direct" for an unconnected target that only "peer add" has given */
-#define CTL_DIRECT_ADDED 2
+	uint8_t targeted; /* not 0 if the operator gave the peer's address */
+/* "targeted" of an unconnected target that only "peer add" has given */
+#define CTL_TARGETED_ADDED 2
 	uint8_t has_peer; /* 1 if the peer is connected */
 	/* "1.2.3.4:6783", or the target as the operator wrote it */
 	char address[CTL_TEXT_MAX];
@@ -395,7 +395,7 @@ struct ctl_connection {
 	uint32_t mtu; /* MTU of the overlay, or 0 if unknown */
 	uint32_t version; /* version of the protocol, or 0 if unknown */
 	uint32_t age; /* seconds since the connection entered this state */
-	/* seconds until the next attempt to connect, or CTL_RETRY_NEVER */
+	/* seconds until the next attempt to connect, or CTL_NEVER */
 	uint32_t retry_in;
 	/* 1 if both ends are in trusted-subnets, so frames are not encrypted */
 	uint8_t trusted;
@@ -425,7 +425,7 @@ struct ctl_connection {
 	 */
 	uint32_t auth_age;
 	/*
-	 * seconds until the keys change, or CTL_RETRY_NEVER if the peer cannot
+	 * seconds until the keys change, or CTL_NEVER if the peer cannot
 	 * rekey
 	 */
 	uint32_t rekey_in;
@@ -954,7 +954,7 @@ struct ctl_rotation {
 struct ctl_rotation_node {
 	uint64_t peer;
 	uint32_t step; /* enum ctl_rotation_step */
-	uint32_t progress; /* 1 for an interim answer, 0 for the final one */
+	uint32_t interim; /* 1 for an interim answer, 0 for the final one */
 };
 
 /*

@@ -124,7 +124,7 @@ init_pod(struct pod *pod, const struct call *call, int ns)
 	pod->hairpin = call->conf.hairpin;
 	pod->has_ip6map = call->status.ip6map.prefix.family != 0;
 	/* With host-ranges, a pod's gratuitous ARP does not reach all hosts. */
-	pod->derive_mac = call->status.ranges;
+	pod->derive_mac = call->status.has_ranges;
 	pod->has_mac = call->conf.has_mac;
 	memcpy(pod->mac, call->conf.mac, sizeof(pod->mac));
 	/*

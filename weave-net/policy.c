@@ -71,7 +71,7 @@ policy_block_port(const struct call *call, int port, struct cni_error *error)
 {
 	char why[CTLCLIENT_ERROR_MAX];
 
-	if (!call->status.policies || call->status.guard ||
+	if (!call->status.has_policies || call->status.guard ||
 	    ctlclient_version(call->daemon) < BLOCK_PORT_VERSION)
 		return 0;
 	if (ctlip_guard(call->daemon, port, why, sizeof(why)) != -1)

@@ -615,7 +615,7 @@ create_interface(struct request *request, char *error)
 	    .dst = ipnet_from_ipv4(MULTICAST_NET, MULTICAST_LEN), .scope = -1};
 	/* An IPv6-only pod does not get this IPv4 route. */
 	pod->nroutes = request->status.ip6map.only ? 0 : 1;
-	pod->derive_mac = request->status.ranges;
+	pod->derive_mac = request->status.has_ranges;
 	if (pod->derive_mac)
 		pod_list(NULL, check_derived_mac, pod, error);
 	result = pod_attach(pod, &links, error);

@@ -245,7 +245,7 @@ take_row(void *arg, uint32_t type, const void *data, size_t len)
 	struct plan *plan = arg;
 
 	for (size_t i = 1; type == CTL_ROTATION_NODE && i < plan->n; i++)
-		if (plan->hosts[i].name == row->peer && !row->progress)
+		if (plan->hosts[i].name == row->peer && !row->interim)
 			plan->finished[i] = row->step == CTL_ROTATION_FINISHED;
 	return NULL;
 }

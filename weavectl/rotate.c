@@ -99,7 +99,7 @@ take_rotation_row(void *report, uint32_t type, const void *data, size_t len)
 	const struct ctl_rotation_node *row = data;
 	char peer[TEXT_PEER_MAX];
 
-	if (type != CTL_ROTATION_NODE || !row->progress)
+	if (type != CTL_ROTATION_NODE || !row->interim)
 		return report_add(report, type, data, len);
 	fprintf(stderr, "%s: %s\n",
 	    text_peer(row->peer, report_nickname(report, row->peer), peer),

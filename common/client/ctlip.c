@@ -43,15 +43,15 @@ take_status(void *arg, uint32_t type, const void *row, size_t len)
 		memcpy(&status->ip6map, row, len);
 		break;
 	case CTL_NETPOL:
-		status->policies = true;
+		status->has_policies = true;
 		break;
 	case CTL_CAUSE:
 		if (((const struct ctl_cause *)row)->cause ==
 		    CAUSE_NOT_ATTACHED)
-			status->unattached = true;
+			status->attach_failed = true;
 		break;
 	case CTL_RANGES:
-		status->ranges = true;
+		status->has_ranges = true;
 		break;
 	case CTL_IPAM:
 		status->has_ipam = true;
@@ -271,7 +271,7 @@ ctlip_report_attach(struct ctlclient *client, const struct ctlip_status *status,
 
 	if (why != NULL)
 		strlcpy(message.error, why, sizeof(message.error));
-	if ((why != NULL || status->unattached) &&
+	if ((why != NULL || status->attach_failed) &&
 	    ctlclient_version(client) >= CTL_VERSION_SETTINGS)
 		ctlclient_query(client, CTL_ATTACHED, &message, sizeof(message),
 		    NULL, NULL, ignored);

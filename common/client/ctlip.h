@@ -23,10 +23,10 @@ struct ctlip_status {
 	bool has_ipam;
 	struct ctl_ipam ipam;
 	struct ip6map ip6map;
-	bool policies; /* weaved enforces network policies */
+	bool has_policies; /* weaved enforces network policies */
 	bool guard; /* the setting "guard" is on */
-	bool ranges; /* the setting "host-ranges" is on */
-	bool unattached; /* the daemon warns that an attachment has failed */
+	bool has_ranges; /* the setting "host-ranges" is on */
+	bool attach_failed; /* the daemon warns that an attachment has failed */
 };
 
 /*

@@ -56,8 +56,8 @@ send_advertisement(
  * own would take longer than all other steps of attaching a pod.
  */
 void
-garp_send(struct netlink *netlink, int ns, const struct netlink_link *link,
-    const struct ipnet *addresses, size_t n)
+announce_addresses(struct netlink *netlink, int ns,
+    const struct netlink_link *link, const struct ipnet *addresses, size_t n)
 {
 	bool ipv4 = false;
 

@@ -14,7 +14,7 @@
  * network namespace ns. Failures are ignored, because the neighbours find out
  * by themselves a little later.
  */
-void garp_send(struct netlink *netlink, int ns, const struct netlink_link *link,
-    const struct ipnet *addresses, size_t n);
+void announce_addresses(struct netlink *netlink, int ns,
+    const struct netlink_link *link, const struct ipnet *addresses, size_t n);
 
 #endif

@@ -13,7 +13,7 @@ struct list {
 	void *arg;
 	/* the only link that is wanted, or 0; the kernel may list others */
 	int index;
-	bool sources; /* leave out addresses that are still tentative */
+	bool skip_tentative; /* leave out addresses that are still tentative */
 };
 
 static int change_address(
@@ -68,7 +68,7 @@ parse_address(struct nlmsghdr *hdr, void *arg)
 	    (head->ifa_family != AF_INET && head->ifa_family != AF_INET6) ||
 	    (list->index != 0 && (int)head->ifa_index != list->index))
 		return;
-	if (list->sources &&
+	if (list->skip_tentative &&
 	    (head->ifa_flags & (IFA_F_TENTATIVE | IFA_F_OPTIMISTIC)) ==
 		IFA_F_TENTATIVE)
 		return;

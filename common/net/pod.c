@@ -658,8 +658,8 @@ pod_configure(
 		     PORT_ADDRESSES, error) == 0)
 		result = configure_inside(inside, pod, links, error);
 	if (result == 0)
-		garp_send(inside, pod->ns, &links->inside, pod->addresses,
-		    pod->naddresses);
+		announce_addresses(inside, pod->ns, &links->inside,
+		    pod->addresses, pod->naddresses);
 	netlink_close(host);
 	netlink_close(inside);
 	return result;
@@ -690,7 +690,7 @@ attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
 	    configure_inside(inside, pod, links, error) == -1)
 		return -1;
 	wait_forwarding(host, &links->port);
-	garp_send(
+	announce_addresses(
 	    inside, pod->ns, &links->inside, pod->addresses, pod->naddresses);
 	return 0;
 }
@@ -813,7 +813,7 @@ add_address(struct netlink *inside, const struct pod *pod,
 	if (netlink_add_address(inside, link->index, address) == -1)
 		return pod_fail(error, "cannot give %s the address %s: %s",
 		    pod->ifname, ipnet_format(address, text), strerror(errno));
-	garp_send(inside, pod->ns, link, address, 1);
+	announce_addresses(inside, pod->ns, link, address, 1);
 	return 0;
 }
 

@@ -31,9 +31,9 @@ static struct {
 	 * Lists are read from this socket without libnl, because they contain
 	 * keys, and libnl does not wipe its buffers.
 	 */
-	int lists;
+	int dump_fd;
 	uint16_t port; /* the VXLAN port */
-} xfrm = {.lists = -1};
+} xfrm = {.dump_fd = -1};
 
 static const struct xfrm_lifetime_cfg unlimited = {
     .soft_byte_limit = XFRM_INF,
@@ -46,7 +46,7 @@ static int request_and_wipe(struct nl_msg *);
 static uint32_t reqid_of(const struct xfrm_peer *);
 static void set_ends(
     const struct xfrm_peer *, xfrm_address_t *, xfrm_address_t *);
-static struct xfrm_selector all_packets(void);
+static struct xfrm_selector vxlan_packets(void);
 static struct xfrm_selector packets_of(const struct xfrm_peer *);
 static int install_policy(
     struct xfrm_userpolicy_info *, struct xfrm_user_tmpl *);
@@ -61,10 +61,10 @@ void
 xfrm_close(void)
 {
 	netlink_close(xfrm.requests);
-	if (xfrm.lists != -1)
-		close(xfrm.lists);
+	if (xfrm.dump_fd != -1)
+		close(xfrm.dump_fd);
 	xfrm.requests = NULL;
-	xfrm.lists = -1;
+	xfrm.dump_fd = -1;
 }
 
 bool
@@ -72,9 +72,9 @@ xfrm_open(void)
 {
 	xfrm_close();
 	xfrm.requests = netlink_open_protocol(-1, NETLINK_XFRM);
-	xfrm.lists =
+	xfrm.dump_fd =
 	    netlink_netns_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_XFRM);
-	return xfrm.requests != NULL && xfrm.lists != -1;
+	return xfrm.requests != NULL && xfrm.dump_fd != -1;
 }
 
 int
@@ -159,7 +159,7 @@ set_ends(const struct xfrm_peer *peer, xfrm_address_t *from, xfrm_address_t *to)
 
 /* Selects all packets to the VXLAN port. */
 static struct xfrm_selector
-all_packets(void)
+vxlan_packets(void)
 {
 	return (struct xfrm_selector){.family = AF_INET,
 	    .proto = IPPROTO_UDP,
@@ -170,7 +170,7 @@ all_packets(void)
 static struct xfrm_selector
 packets_of(const struct xfrm_peer *peer)
 {
-	struct xfrm_selector packets = all_packets();
+	struct xfrm_selector packets = vxlan_packets();
 
 	set_ends(peer, &packets.saddr, &packets.daddr);
 	packets.prefixlen_s = packets.prefixlen_d = 32;
@@ -208,7 +208,7 @@ remove_policy(const struct xfrm_selector *packets, uint8_t direction)
 static int
 install_guard(uint8_t direction)
 {
-	struct xfrm_userpolicy_info policy = {.sel = all_packets(),
+	struct xfrm_userpolicy_info policy = {.sel = vxlan_packets(),
 	    .priority = PRIORITY_GUARD,
 	    .dir = direction,
 	    .action = XFRM_POLICY_BLOCK};
@@ -325,7 +325,7 @@ xfrm_stop(uint16_t port)
 	struct xfrm_selector all;
 
 	xfrm.port = port;
-	all = all_packets();
+	all = vxlan_packets();
 	remove_ours(XFRM_MSG_GETPOLICY);
 	remove_ours(XFRM_MSG_GETSA);
 	remove_policy(&all, XFRM_POLICY_OUT);
@@ -403,10 +403,10 @@ remove_ours(uint16_t type)
 	const struct nlmsghdr request = {.nlmsg_len = sizeof(request),
 	    .nlmsg_type = type,
 	    .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP};
-	bool done = send(xfrm.lists, &request, sizeof(request), 0) == -1;
+	bool done = send(xfrm.dump_fd, &request, sizeof(request), 0) == -1;
 
 	while (!done) {
-		int left = (int)recv(xfrm.lists, buf, sizeof(buf), 0);
+		int left = (int)recv(xfrm.dump_fd, buf, sizeof(buf), 0);
 
 		if (left == -1 && errno != EINTR)
 			break;

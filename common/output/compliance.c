@@ -16,7 +16,7 @@ static void print_field(FILE *, const char *, const char *);
 static uint64_t age_of(const struct report *, uint64_t);
 static uint32_t key_bits(const struct report *, const struct ctl_connection *);
 static const char *why_clear(const struct ctl_connection *);
-static uint32_t count_relayed(const struct report *);
+static uint32_t count_unconnected(const struct report *);
 static uint32_t count_readable(const struct report *);
 static void text_ranges(const struct report *, FILE *);
 static const struct ctl_cause *find_weak(const struct report *);
@@ -70,7 +70,7 @@ why_clear(const struct ctl_connection *row)
 
 /* Returns the number of hosts that this one has no working connection to. */
 static uint32_t
-count_relayed(const struct report *report)
+count_unconnected(const struct report *report)
 {
 	uint32_t direct = report->status.connections[CTL_ESTABLISHED] + 1;
 
@@ -86,7 +86,7 @@ static uint32_t
 count_readable(const struct report *report)
 {
 	return report->rows[CTL_PATH].count == 0
-	    ? count_relayed(report)
+	    ? count_unconnected(report)
 	    : (uint32_t)output_path_count(report, CTL_PATH_READABLE);
 }
 
@@ -392,7 +392,7 @@ output_compliance_json(const struct report *report)
 	    output_trusted(report), "NetworkPolicies",
 	    policies == NULL ? "off" : output_policies_state(policies),
 	    "Protocols", json_protocols(report), "Peers", peers, "RelayedHosts",
-	    (json_int_t)count_relayed(report), "SealedHosts",
+	    (json_int_t)count_unconnected(report), "SealedHosts",
 	    (json_int_t)output_path_count(report, CTL_PATH_SEALED),
 	    "ReadableHosts", (json_int_t)count_readable(report), "BlockedHosts",
 	    (json_int_t)output_path_count(report, CTL_PATH_BLOCKED), "Guard",

@@ -166,7 +166,7 @@ check_host(struct list *list)
 }
 
 bool
-findings_path_idle(const struct ctl_path *path)
+findings_path_undecided(const struct ctl_path *path)
 {
 	return path->cause == CAUSE_PATH_UNUSED ||
 	    path->cause == CAUSE_PATH_TRYING;
@@ -186,7 +186,7 @@ is_misconfiguration(enum cause cause)
 }
 
 bool
-findings_relayed(
+findings_path_suffices(
     const struct report *report, const struct ctl_path *path, enum cause cause)
 {
 	if (path == NULL || path->kind == CTL_PATH_NONE ||
@@ -199,7 +199,7 @@ findings_relayed(
 	 * Other paths through relays count only while weaved has not finished
 	 * its search for a direct one, or if frames are not encrypted anyway.
 	 */
-	return path->kind == CTL_PATH_SEALED || findings_path_idle(path) ||
+	return path->kind == CTL_PATH_SEALED || findings_path_undecided(path) ||
 	    !report->status.encryption;
 }
 
@@ -331,7 +331,7 @@ note_if_departed(struct list *list)
 		add_finding(list, CAUSE_DEPARTED, "%.100s\t%s\t%s",
 		    text_peer(gone->peer, gone->nickname, name),
 		    findings_departure_reason(list->report, gone->peer),
-		    row->direct
+		    row->targeted
 			? "to stop dialling it, use weavectl peer forget ADDRESS, and remove it from the setting peers"
 			: "");
 		return true;
@@ -353,15 +353,15 @@ is_harmless_or_obsolete(
 /*
  * Nobody needs a connection to a peer that is unknown, or is idle and has a
  * relay. But a failure is still reported if the operator has given the address
- * ("direct"), or if its cause has a topic.
+ * ("targeted"), or if its cause has a topic.
  */
 static bool
-is_unneeded(
-    const struct ctl_connection *failed, enum cause cause, bool idle_with_relay)
+is_unneeded(const struct ctl_connection *failed, enum cause cause,
+    bool undecided_with_relay)
 {
-	if (failed->direct || cause_topic(cause) != TOPIC_NONE)
+	if (failed->targeted || cause_topic(cause) != TOPIC_NONE)
 		return false;
-	return failed->peer == PEERNAME_UNKNOWN || idle_with_relay;
+	return failed->peer == PEERNAME_UNKNOWN || undecided_with_relay;
 }
 
 /*
@@ -372,7 +372,7 @@ is_unneeded(
  *   the peer has left or was evicted             a note about that
  *   nobody needs the connection                  nothing
  *   frames take a direct path without it         nothing
- *   relays replace it (findings_relayed())       a note
+ *   relays replace it (findings_path_suffices()) a note
  *   otherwise                                    a warning
  */
 static void
@@ -382,7 +382,7 @@ check_unestablished(struct list *list)
 	const struct ctl_connection *row = list->row;
 	const struct ctl_path *path = output_path_find(report, row->peer);
 	enum cause cause = report_cause(report, row);
-	bool relayed = findings_relayed(report, path, cause);
+	bool path_suffices = findings_path_suffices(report, path, cause);
 	char clean[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], advice[CAUSE_TEXT_MAX];
 
 	if (!row->has_peer) {
@@ -390,15 +390,15 @@ check_unestablished(struct list *list)
 			return;
 		if (note_if_departed(list))
 			return;
-		if (is_unneeded(
-			row, cause, relayed && findings_path_idle(path)))
+		if (is_unneeded(row, cause,
+			path_suffices && findings_path_undecided(path)))
 			return;
 	}
-	if (relayed && path->kind == CTL_PATH_DIRECT)
+	if (path_suffices && path->kind == CTL_PATH_DIRECT)
 		return;
 	if (findings_advice(report, cause, advice)[0] == '\0')
 		strlcpy(advice, "run weavectl doctor", sizeof(advice));
-	list->demote_to_note = relayed;
+	list->demote_to_note = path_suffices;
 	add_finding(list, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
 	    text_state(row->state), text_age(row->age, age),
 	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, clean),
@@ -434,7 +434,7 @@ check_connection(struct list *list)
 	if (row->has_key && row->slot == CTL_SLOT_PREVIOUS &&
 	    !report_has_note(list->report, CAUSE_PASSWORD_PROVING))
 		add_finding(list, CAUSE_PASSWORD_PREVIOUS, "%s", "");
-	if (row->has_key && row->rekey_in != CTL_RETRY_NEVER &&
+	if (row->has_key && row->rekey_in != CTL_NEVER &&
 	    row->key_age >= KEY_OLD)
 		add_finding(list, CAUSE_KEYS_OLD, "%s\t%s",
 		    text_age(row->key_age, age),
@@ -700,8 +700,9 @@ pass_on_unestablished(struct summary *summary, struct finding merged)
 	    "run weavectl doctor; if no member has that address any "
 	    "more, nor the DNS name that led to it, run weavectl peer forget %s",
 	    text_clean(row->address, clean));
-	merged.advice =
-	    row->direct == CTL_DIRECT_ADDED ? forget : "run weavectl doctor";
+	merged.advice = row->targeted == CTL_TARGETED_ADDED
+	    ? forget
+	    : "run weavectl doctor";
 	merged.text = text_clean(raw, clean);
 	pass_on(summary, &merged);
 }

@@ -53,10 +53,10 @@ const char *findings_line(
  * Returns true if pod traffic is not affected by a connection that has failed
  * for this cause, because frames take "path". "path" may be NULL.
  */
-bool findings_relayed(
+bool findings_path_suffices(
     const struct report *report, const struct ctl_path *path, enum cause cause);
 /* Returns true if weaved has not searched for a direct path yet. */
-bool findings_path_idle(const struct ctl_path *path);
+bool findings_path_undecided(const struct ctl_path *path);
 /* Returns what to do about a failed connection, or an empty string. */
 const char *findings_advice(
     const struct report *report, enum cause cause, char buf[CAUSE_TEXT_MAX]);

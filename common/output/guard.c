@@ -9,7 +9,7 @@
 
 static const struct ctl_guard *state_of(const struct report *);
 static uint32_t port_state(const struct ctl_port *);
-static const char *port_name(const struct ctl_port *, char[TEXT_CLEAN_MAX]);
+static const char *display_name(const struct ctl_port *, char[TEXT_CLEAN_MAX]);
 static void print_refused(const struct ctl_port *, FILE *);
 static json_t *json_refused(const uint64_t[CTL_REFUSALS]);
 static json_t *json_port(const struct ctl_port *);
@@ -60,7 +60,7 @@ port_state(const struct ctl_port *row)
 }
 
 static const char *
-port_name(const struct ctl_port *row, char buf[TEXT_CLEAN_MAX])
+display_name(const struct ctl_port *row, char buf[TEXT_CLEAN_MAX])
 {
 	if (row->name[0] != '\0')
 		return text_clean(row->name, buf);
@@ -72,7 +72,7 @@ print_refused(const struct ctl_port *row, FILE *out)
 {
 	char clean[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
 
-	fprintf(out, "  %s", port_name(row, clean));
+	fprintf(out, "  %s", display_name(row, clean));
 	fprintf(out, " %s\n", text_clean(row->address, clean));
 	for (enum ctl_refusal i = 0; i < CTL_REFUSALS; i++)
 		if (row->refused[i] > 0)
@@ -98,7 +98,7 @@ output_guard_text(const struct report *report, FILE *out)
 		if (row->state == CTL_PORT_GUARDED)
 			continue;
 		fprintf(out, "%s  %-30s %-15s  %s\n", heading,
-		    port_name(row, name), text_clean(row->port, port),
+		    display_name(row, name), text_clean(row->port, port),
 		    states[port_state(row)].why);
 		heading = "";
 	}

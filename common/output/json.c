@@ -141,7 +141,7 @@ json_connection(const struct report *report, const void *data)
 	json_t *object = json_object(), *retry = json_null();
 
 	text_info(row, report->status.encryption, false, report->now, info);
-	if (row->retry_in == CTL_RETRY_NEVER)
+	if (row->retry_in == CTL_NEVER)
 		retry = json_string("never");
 	else if (row->state == CTL_FAILED || row->retry_in > 0)
 		retry = json_moment(report->now + (time_t)row->retry_in);
@@ -154,7 +154,7 @@ json_connection(const struct report *report, const void *data)
 	json_object_set_new(object, "Name",
 	    row->has_peer ? json_peer_id(row->peer) : json_null());
 	json_object_set_new(object, "NickName", json_text(row->nickname));
-	json_object_set_new(object, "Direct", json_boolean(row->direct));
+	json_object_set_new(object, "Direct", json_boolean(row->targeted));
 	json_object_set_new(object, "Cause", json_text(row->cause));
 	json_object_set_new(
 	    object, "Since", json_moment(report->now - (time_t)row->age));
@@ -700,7 +700,7 @@ json_bench(const struct report *report)
 static json_t *
 json_session_key(const struct ctl_connection *row)
 {
-	bool never = row->rekey_in == CTL_RETRY_NEVER;
+	bool never = row->rekey_in == CTL_NEVER;
 	const char *initiator = row->outbound ? "us" : "peer";
 	char cipher[TEXT_CLEAN_MAX];
 	json_t *object;

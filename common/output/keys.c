@@ -2,7 +2,7 @@
 #include "common/output/keys.h"
 #include "common/output/text.h"
 
-static const char *keys_rekey(
+static const char *next_rekey_text(
     const struct ctl_connection *, char[TEXT_AGE_MAX + 32]);
 static void keys_line(const struct ctl_connection *, FILE *);
 
@@ -20,11 +20,11 @@ output_keys_slot(const struct ctl_connection *row)
 }
 
 static const char *
-keys_rekey(const struct ctl_connection *row, char buf[TEXT_AGE_MAX + 32])
+next_rekey_text(const struct ctl_connection *row, char buf[TEXT_AGE_MAX + 32])
 {
 	char age[TEXT_AGE_MAX];
 
-	if (row->rekey_in == CTL_RETRY_NEVER)
+	if (row->rekey_in == CTL_NEVER)
 		return "never (the peer cannot)";
 	snprintf(buf, TEXT_AGE_MAX + 32, "%s%s", text_age(row->rekey_in, age),
 	    row->outbound ? "" : " (by the peer)");
@@ -59,7 +59,7 @@ keys_line(const struct ctl_connection *row, FILE *out)
 	    text_clean(row->exchange, exchange), row->epoch,
 	    text_age(row->key_age, age), (unsigned long long)row->key_packets,
 	    text_age(row->auth_age, proved), output_keys_slot(row),
-	    keys_rekey(row, rekey));
+	    next_rekey_text(row, rekey));
 }
 
 void

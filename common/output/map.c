@@ -10,7 +10,7 @@
  *   add_gaps()        the gaps, each with its relay
  *   add_figures()     connections, RTTs and used addresses
  *
- * Hosts are referred to by their index in map->hosts. find_relays(), a
+ * Hosts are referred to by their index in map->hosts. find_next_hops(), a
  * breadth-first search over the matrix, serves find_paths() and add_gaps();
  * their argument "relays" is only room for its result. The steps that return
  * bool return false if memory is short or the mesh is too large.
@@ -62,7 +62,7 @@ static void set_bit(uint64_t *, uint32_t);
 static uint32_t first_bit(size_t, uint64_t);
 static size_t expand(const struct matrix *, uint32_t, uint32_t, uint32_t *,
     uint64_t *, uint64_t *);
-static bool find_relays(const struct matrix *, uint32_t, uint32_t *);
+static bool find_next_hops(const struct matrix *, uint32_t, uint32_t *);
 static bool find_paths(struct map *, const struct matrix *, uint32_t *);
 static struct map_host *find_any(const struct map *, uint64_t);
 static void add_figures(struct map *, const struct report *);
@@ -330,7 +330,7 @@ expand(const struct matrix *matrix, uint32_t from, uint32_t host,
  * short, the one over peers with lower names.
  */
 static bool
-find_relays(const struct matrix *matrix, uint32_t from, uint32_t *relays)
+find_next_hops(const struct matrix *matrix, uint32_t from, uint32_t *relays)
 {
 	uint32_t *queue = calloc(matrix->hosts, sizeof(*queue));
 	uint64_t *level = calloc(2 * matrix->words, sizeof(*level));
@@ -399,7 +399,7 @@ find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
 {
 	if (map->self == MAP_NOBODY)
 		return true;
-	if (!find_relays(matrix, map->self, relays))
+	if (!find_next_hops(matrix, map->self, relays))
 		return false;
 	for (uint32_t i = 0; i < matrix->hosts; i++) {
 		struct map_host *host = &map->hosts[i];
@@ -547,7 +547,7 @@ add_gaps(struct map *map, const struct matrix *matrix, uint32_t *relays)
 		qsort(ranked, n, sizeof(*ranked), compare_ranked);
 	for (size_t i = 0; ok && i < n && map->ngaps < capacity; i++) {
 		set_bit(listed, ranked[i].host);
-		ok = find_relays(matrix, ranked[i].host, relays);
+		ok = find_next_hops(matrix, ranked[i].host, relays);
 		if (ok)
 			add_gaps_of(
 			    map, matrix, ranked[i].host, relays, listed);

@@ -28,7 +28,7 @@ static int compare_counters(const void *, const void *);
 static int compare_drops(const void *, const void *);
 static int compare_numbers(uint64_t, uint64_t);
 static const char *add_row(struct rows *, const void *, size_t);
-static const char *set_warning_cause(struct rows *, const struct ctl_cause *);
+static const char *add_warning(struct rows *, const struct ctl_cause *);
 static const char *set_connection_cause(
     struct report *, const struct ctl_cause *);
 
@@ -110,7 +110,7 @@ report_has_note(const struct report *report, enum cause cause)
 
 /* Adds a warning, in place of the last one if its cause was only guessed. */
 static const char *
-set_warning_cause(struct rows *warnings, const struct ctl_cause *cause)
+add_warning(struct rows *warnings, const struct ctl_cause *cause)
 {
 	const struct ctl_cause *list = warnings->data;
 	const bool last_is_guess =
@@ -151,7 +151,7 @@ add_cause(struct report *report, const struct ctl_cause *cause)
 	switch (cause->of) {
 	case CTL_STATUS:
 	case CTL_WARNING:
-		return set_warning_cause(&report->rows[REPORT_WARNINGS], cause);
+		return add_warning(&report->rows[REPORT_WARNINGS], cause);
 	case CTL_NOTE:
 		return add_row(
 		    &report->rows[REPORT_NOTES], cause, sizeof(*cause));

@@ -148,7 +148,7 @@ show_connection(
 		    CLEAN(row->overlay), row->mtu);
 	else
 		fputs(row->cause[0] == '\0' ? "-" : CLEAN(row->cause), out);
-	if (row->retry_in != 0 && row->retry_in != CTL_RETRY_NEVER)
+	if (row->retry_in != 0 && row->retry_in != CTL_NEVER)
 		fprintf(out, ", next try in %s", AGE(row->retry_in));
 	if (row->has_peer && path != NULL && path->kind != CTL_PATH_NONE &&
 	    path->kind != CTL_PATH_DIRECT)

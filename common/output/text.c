@@ -280,7 +280,7 @@ text_append_times(char *buf, const struct ctl_connection *row, time_t now)
 {
 	char age[TEXT_AGE_MAX], when[TEXT_TIME_MAX];
 
-	if (row->retry_in == CTL_RETRY_NEVER)
+	if (row->retry_in == CTL_NEVER)
 		text_append(
 		    buf, TEXT_INFO_MAX, "%sretry: never", text_comma(buf));
 	else if (row->state == CTL_FAILED || row->retry_in > 0)

@@ -105,7 +105,8 @@ doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 {
 	const struct ctl_connection *row = doctor->connection;
 	bool relayed = !doctor_established(doctor) &&
-	    findings_relayed(doctor->report, doctor->path, cause_of(doctor));
+	    findings_path_suffices(
+		doctor->report, doctor->path, cause_of(doctor));
 	size_t n = sizeof(examinations) / sizeof(examinations[0]);
 
 	checks->count = 0;
@@ -337,7 +338,7 @@ examine_connection(const struct doctor *doctor,
 		    doctor->report, cause_of(doctor), check->advice);
 	else if (row->state == CTL_PENDING)
 		doctor_advise(check, "TCP is connected, but UDP does not work");
-	else if (row->retry_in != 0 && row->retry_in != CTL_RETRY_NEVER)
+	else if (row->retry_in != 0 && row->retry_in != CTL_NEVER)
 		doctor_advise(
 		    check, "next try in %s", text_age(row->retry_in, retry));
 }
@@ -745,7 +746,8 @@ relay_verdict(const struct doctor *doctor)
 		return DOCTOR_PROBLEM;
 	if (relays_suffice(doctor) || family_is_missing(doctor))
 		return DOCTOR_OK;
-	if (doctor_is_on_demand(doctor) && findings_path_idle(doctor->path))
+	if (doctor_is_on_demand(doctor) &&
+	    findings_path_undecided(doctor->path))
 		return DOCTOR_UNKNOWN;
 	return DOCTOR_PROBLEM;
 }
@@ -842,7 +844,7 @@ examine_keys(const struct doctor *doctor, const struct ctl_connection *row,
 		doctor_set_result(check, DOCTOR_UNKNOWN, "none yet");
 	else if (!row->has_key)
 		doctor_set_result(check, DOCTOR_OK, "none: no password is set");
-	else if (row->rekey_in == CTL_RETRY_NEVER)
+	else if (row->rekey_in == CTL_NEVER)
 		doctor_set_result(check, DOCTOR_OK,
 		    "%s old; protocol version %u cannot renew them",
 		    text_age(row->key_age, age), row->version);

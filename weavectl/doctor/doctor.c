@@ -217,7 +217,7 @@ is_target(const struct doctor *doctor)
 			endpoint_parse(row->address, &at) &&
 			ipaddr_equal(at.addr, doctor->at.addr)))
 			return true;
-	return doctor->connection != NULL && doctor->connection->direct;
+	return doctor->connection != NULL && doctor->connection->targeted;
 }
 
 /*
@@ -346,7 +346,8 @@ doctor_is_on_demand(const struct doctor *doctor)
 	return path != NULL && !path->neighbour && !doctor->target &&
 	    topic == TOPIC_NONE &&
 	    (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_SEALED ||
-		(path->kind == CTL_PATH_READABLE && findings_path_idle(path)));
+		(path->kind == CTL_PATH_READABLE &&
+		    findings_path_undecided(path)));
 }
 
 void

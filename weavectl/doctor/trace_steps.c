@@ -196,7 +196,7 @@ is_reachable(const struct doctor *host)
 		return false;
 	return host->path == NULL || doctor_established(host) ||
 	    host->path->kind == CTL_PATH_READABLE ||
-	    findings_relayed(host->report, host->path, CAUSE_NONE);
+	    findings_path_suffices(host->report, host->path, CAUSE_NONE);
 }
 
 /* Returns the check with this name if it shows a problem, or else NULL. */

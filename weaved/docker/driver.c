@@ -531,7 +531,7 @@ prepare_endpoint(struct request *request, const char *error)
 	else if (request->address.id[0] == '\0')
 		refuse(call, "weaved has not assigned the address; " USE_IPAM);
 	else if (*given != '\0' &&
-	    (!peername_parse(given, &mac) || !peername_is_mac(mac)))
+	    (!peername_parse(given, &mac) || !peername_is_unicast(mac)))
 		refuse(call, "the MAC address is invalid");
 	else if (read_tag(call, endpoint->tag)) {
 		endpoint->addr = request->address.addr;

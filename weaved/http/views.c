@@ -210,7 +210,7 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 		return false;
 	}
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
-		bool is_target = row->direct;
+		bool is_target = row->targeted;
 
 		if (!is_target || row->state == CTL_ESTABLISHED)
 			continue;

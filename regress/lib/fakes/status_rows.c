@@ -81,7 +81,7 @@ add_gone(struct report *report, size_t i)
 	    .peer = SAMPLE_NAME(i), .addresses = 16384};
 	struct ctl_connection row = {.state = CTL_FAILED,
 	    .outbound = 1,
-	    .direct = 1,
+	    .targeted = 1,
 	    .cause = "no route to host"};
 
 	snprintf(peer.nickname, sizeof(peer.nickname), "host%zu", i);

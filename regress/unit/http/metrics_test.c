@@ -340,7 +340,7 @@ TEST(own_address_is_no_failure)
 	char *text;
 
 	row.has_peer = 0;
-	row.direct = 1;
+	row.targeted = 1;
 	row.overlay[0] = '\0';
 	strlcpy(row.cause, "cannot connect to ourself", sizeof(row.cause));
 	report_put(&report, CTL_CONNECTION, &row, sizeof(row));
@@ -365,7 +365,7 @@ TEST(ready_needs_peer_and_tap)
 	ATF_CHECK_STREQ(
 	    "no peer is connected; number of configured peers: 1", why);
 	row.has_peer = 0;
-	row.direct = 1;
+	row.targeted = 1;
 	strlcpy(row.cause, "no\nroute", sizeof(row.cause));
 	report_put(&report, CTL_CONNECTION, &row, sizeof(row));
 	ATF_CHECK(!view_ready(&report, why));

@@ -194,7 +194,7 @@ describe_keys(const struct show *show, const struct connection *conn,
 	row->slot = slot_of(show->mesh, conn);
 	row->auth_age = age_of(conn, conn->authenticated_at, now);
 	row->key_age = row->auth_age;
-	row->rekey_in = CTL_RETRY_NEVER;
+	row->rekey_in = CTL_NEVER;
 	strlcpy(
 	    row->exchange, rekeys ? "cpace" : "x25519", sizeof(row->exchange));
 	if (!rekeys)
@@ -216,7 +216,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	row.state = state_of(conn, show->now);
 	row.outbound = conn->outbound;
 	row.encrypted = conn->encrypted && !conn->trusted;
-	row.direct = conn->outbound &&
+	row.targeted = conn->outbound &&
 	    dialer_is_target(show->mesh->dialer, conn->remote);
 	row.has_peer = 1;
 	endpoint_format(conn->remote, row.address);
@@ -265,7 +265,7 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	memset(&row, 0, sizeof(row));
 	row.state = from->state;
 	row.outbound = 1;
-	row.direct = from->added ? CTL_DIRECT_ADDED : from->targeted;
+	row.targeted = from->added ? CTL_TARGETED_ADDED : from->targeted;
 	strlcpy(row.address, from->address, sizeof(row.address));
 	strlcpy(row.overlay, "none", sizeof(row.overlay));
 	row.age = from->age;
@@ -310,7 +310,7 @@ show_refusals(const struct show *show)
 		strlcpy(row.overlay, "none", sizeof(row.overlay));
 		row.age = (uint32_t)((show->now - refusal->at) / 1000);
 		row.peer = refusal->peer;
-		row.retry_in = CTL_RETRY_NEVER;
+		row.retry_in = CTL_NEVER;
 		emit_connection(show, &row, &refusal->reason);
 	}
 }

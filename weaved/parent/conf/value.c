@@ -275,7 +275,7 @@ name_parse(const struct conf_key *key, struct conf *conf, const char *text,
 		    "5a:10:02:33:4f:01); to give this host a readable name, "
 		    "use the setting nickname",
 		    text);
-	if (name != PEERNAME_UNKNOWN && !peername_is_mac(name))
+	if (name != PEERNAME_UNKNOWN && !peername_is_unicast(name))
 		return conf_cause(cause,
 		    "\"%.64s\" is a multicast address, which no bridge can "
 		    "have; make the first byte even",

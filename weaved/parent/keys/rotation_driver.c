@@ -231,7 +231,7 @@ op_progress(const struct ctl_rotation_node *node)
 {
 	char name[PEERNAME_STRLEN];
 
-	if (node->progress)
+	if (node->interim)
 		log_debug(LOG_PREFIX "%s: %s",
 		    peername_format(node->peer, name),
 		    rotation_step_text((enum ctl_rotation_step)node->step));

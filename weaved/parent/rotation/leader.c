@@ -219,7 +219,7 @@ take_state(struct rotation *rotation, struct member *member,
 		return;
 	if (!member->answered || member->step != body->step)
 		rotation->ops->progress(&(struct ctl_rotation_node){
-		    member->name, body->step, .progress = 1});
+		    member->name, body->step, .interim = 1});
 	if (member->step != body->step || !same(member->id, body->rotation))
 		member->changes++;
 	member->answered = true;
@@ -941,7 +941,7 @@ stop_leading(
 			send_to(rotation, member, ROTATE_MESH_RELEASE, 0);
 		if (member->answered_at != 0)
 			rotation->ops->progress(&(struct ctl_rotation_node){
-			    member->name, member->step, .progress = 0});
+			    member->name, member->step, .interim = 0});
 	}
 	rotation->phase = PHASE_NONE;
 	rotation->nmembers = 0;

@@ -55,7 +55,7 @@ state_load_name(const struct state *state)
 		return PEERNAME_UNKNOWN;
 	if (fgets(line, sizeof(line), file) != NULL) {
 		line[strcspn(line, "\n")] = '\0';
-		if (!peername_parse(line, &name) || !peername_is_mac(name))
+		if (!peername_parse(line, &name) || !peername_is_unicast(name))
 			name = PEERNAME_UNKNOWN;
 	}
 	fclose(file);

@@ -178,7 +178,7 @@ TEST(connection_faults_are_reported)
 	NOTES(MTU_DIFFERS);
 	UP(.has_key = 1, .key_age = 180);
 	WARNS(KEYS_OLD);
-	UP(.has_key = 1, .key_age = 180, .rekey_in = CTL_RETRY_NEVER);
+	UP(.has_key = 1, .key_age = 180, .rekey_in = CTL_NEVER);
 	WELL();
 	UP(.has_key = 1, .slot = CTL_SLOT_PREVIOUS);
 	WARNS(PASSWORD_PREVIOUS);
@@ -200,7 +200,7 @@ TEST(working_relay_is_only_a_note)
 	FAILED(CAUSE_DIAL, .peer = PEER);
 	PATH(CTL_PATH_READABLE, .cause = CAUSE_PATH_UNUSED);
 	WELL();
-	FAILED(CAUSE_DIAL, .peer = PEER, .direct = 1);
+	FAILED(CAUSE_DIAL, .peer = PEER, .targeted = 1);
 	PATH(CTL_PATH_READABLE, .cause = CAUSE_PATH_UNUSED);
 	NOTES(NOT_ESTABLISHED);
 	/* A relay that can read matters only with a password. */
@@ -219,9 +219,9 @@ TEST(working_relay_is_only_a_note)
 TEST(only_real_peers_failures_warn)
 {
 	begin();
-	FAILED(CAUSE_DIAL, .direct = 1);
+	FAILED(CAUSE_DIAL, .targeted = 1);
 	WARNS(NOT_ESTABLISHED);
-	FAILED(CAUSE_OURSELF, .direct = 1);
+	FAILED(CAUSE_OURSELF, .targeted = 1);
 	WELL();
 	FAILED(CAUSE_BAD_HEADER, .peer = 0); /* a port scan */
 	WELL();
@@ -310,10 +310,10 @@ TEST(removal_advice_uses_only_a_safe_and_unique_nickname)
 TEST(wrong_password_is_expected_only_of_an_evicted_host)
 {
 	begin();
-	FAILED(CAUSE_PASSWORD, .peer = PEER, .direct = 1);
+	FAILED(CAUSE_PASSWORD, .peer = PEER, .targeted = 1);
 	ADD(CTL_DEPARTED, ctl_departed, PEER, .evicted = 1);
 	NOTES(DEPARTED);
-	FAILED(CAUSE_PASSWORD, .peer = PEER, .direct = 1);
+	FAILED(CAUSE_PASSWORD, .peer = PEER, .targeted = 1);
 	ADD(CTL_DEPARTED, ctl_departed, PEER);
 	WARNS(NOT_ESTABLISHED);
 }

@@ -97,33 +97,33 @@ add_connections(struct report *report)
 	const struct ctl_connection rows[] = {
 	    {.state = CTL_CONNECTING,
 		.outbound = 1,
-		.direct = 1,
+		.targeted = 1,
 		.address = "192.168.77.14:6783",
 		.age = 1},
 	    {.state = CTL_FAILED,
 		.outbound = 1,
-		.direct = 1,
+		.targeted = 1,
 		.address = "192.168.77.99:6783",
 		.age = 125,
 		.retry_in = 4,
 		.cause = "no route to host"},
 	    {.state = CTL_FAILED,
 		.outbound = 1,
-		.direct = 1,
+		.targeted = 1,
 		.address = "192.168.77.11:6783",
 		.age = 90000,
-		.retry_in = CTL_RETRY_NEVER,
+		.retry_in = CTL_NEVER,
 		.cause = "cannot connect to ourself"},
 	    {.state = CTL_FAILED,
 		.outbound = 1,
-		.direct = 1,
+		.targeted = 1,
 		.address = "192.168.77.15:6783",
 		.age = 2,
 		.retry_in = 3700,
 		.cause = "password mismatch"},
 	    {.state = CTL_RETRYING,
 		.outbound = 1,
-		.direct = 1,
+		.targeted = 1,
 		.address = "host5:6790",
 		.cause = "connection refused"},
 	    {.state = CTL_PENDING,
@@ -150,7 +150,7 @@ add_connections(struct report *report)
 		.has_peer = 1,
 		.encrypted = 1,
 		.cipher = "aegis-256",
-		.direct = 1,
+		.targeted = 1,
 		.address = "192.168.77.12:6783",
 		.peer = NAME2,
 		.nickname = "host2",
@@ -515,7 +515,7 @@ TEST(key_views_match_golden_files)
 	rows[2].weaved = rows[2].slot = 0;
 	rows[2].key_age = rows[2].auth_age = 187325;
 	rows[2].epoch = 0;
-	rows[2].rekey_in = CTL_RETRY_NEVER;
+	rows[2].rekey_in = CTL_NEVER;
 	strcpy(rows[2].exchange, "x25519");
 	rows[3].trusted = 1;
 	rows[3].encrypted = 0;

@@ -188,7 +188,7 @@ TEST(pending_udp_is_reported)
 	row.state = CTL_PENDING;
 	row.version = 2;
 	row.weaved = 0;
-	row.rekey_in = CTL_RETRY_NEVER;
+	row.rekey_in = CTL_NEVER;
 	row.slot = CTL_SLOT_UNKNOWN;
 	report = report_of(&row);
 	doctor = find(&report, "8a:3e:00:00:00:02");
@@ -421,7 +421,7 @@ TEST(unreachable_idle_peer_is_no_problem)
 		struct doctor doctor;
 
 		strlcpy(row.address, "192.168.77.13:6790", sizeof(row.address));
-		row.direct = i == 1;
+		row.targeted = i == 1;
 		report = report_of(&row);
 		ADD(&report, CTL_CAUSE, why);
 		ADD(&report, CTL_PATH, path);

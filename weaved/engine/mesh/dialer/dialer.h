@@ -154,7 +154,7 @@ struct dialer_row {
 	bool targeted;
 	bool added; /* see dialer_target_mark_added() */
 	uint32_t age; /* how long the address has been in this state, seconds */
-	uint32_t retry_in; /* seconds until the next dial, or CTL_RETRY_NEVER */
+	uint32_t retry_in; /* seconds until the next dial, or CTL_NEVER */
 	/* the peer that last answered at this address, or PEERNAME_UNKNOWN */
 	uint64_t peer;
 	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */

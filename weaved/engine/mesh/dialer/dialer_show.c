@@ -14,7 +14,7 @@ static uint32_t
 seconds_until(uint64_t at, uint64_t now)
 {
 	if (at == DIALER_NEVER)
-		return CTL_RETRY_NEVER;
+		return CTL_NEVER;
 	return at <= now ? 0 : (uint32_t)((at - now + 999) / 1000);
 }
 
