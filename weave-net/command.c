@@ -6,7 +6,7 @@
  * ADD of weave-net has these steps:
  *
  *   addresses_add()     gets addresses from weaved or another IPAM plugin
- *   policy_block()      blocks them until the pod's network policies are known
+ *   policy_prepare()    blocks them until the pod's network policies are known
  *   configure_pod()     chooses gateway and routes, and sets up the interface
  *   policy_await()      waits for the policies
  */
@@ -444,7 +444,7 @@ add(struct call *call, int ns, struct result *result, json_t **held,
 	if (call->conf.ipam_type != NULL && attach(&pod, &links, error) == -1)
 		return -1;
 	if (addresses_add(call, result, held, error) == 0) {
-		if (policy_block(call, result, error) == 0 &&
+		if (policy_prepare(call, result, error) == 0 &&
 		    configure_pod(call, &pod, &links, result, error) == 0)
 			return 0;
 		addresses_del(call, &ignored);

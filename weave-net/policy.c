@@ -1,6 +1,6 @@
 /*
  * The plugin's requests about network policies; see policy.h. ADD blocks the
- * pod (policy_block(), policy_block_port()), and then waits for its policies
+ * pod (policy_prepare(), policy_block_port()), and then waits for its policies
  * (policy_await()). DEL calls policy_forget().
  */
 #include <string.h>
@@ -45,7 +45,7 @@ get_pod_name(const struct call *call, struct ctl_pod *pod)
 }
 
 int
-policy_block(const struct call *call, const struct result *result,
+policy_prepare(const struct call *call, const struct result *result,
     struct cni_error *error)
 {
 	char why[CTLCLIENT_ERROR_MAX];

@@ -15,7 +15,7 @@
  * In this case, unblocks its addresses, which may still be blocked from the
  * time when another pod had them. Returns -1 and sets "error" on failure.
  */
-int policy_block(const struct call *call, const struct result *result,
+int policy_prepare(const struct call *call, const struct result *result,
     struct cni_error *error);
 /*
  * Makes weaved block the pod's new port in the same way, whatever addresses its

@@ -100,7 +100,7 @@ static int parse_wanted(
 static void collect_assigned(void *, const struct ctl_address *);
 static void collect_namespace(void *, const struct ctl_address *);
 static void strike_attached(void *, const struct pod_row *);
-static void check_derived_mac(void *, const struct pod_row *);
+static void avoid_duplicate_mac(void *, const struct pod_row *);
 static void release_gone_namespaces(struct request *);
 static int lock_namespace(int, int, int, char *);
 static int begin_attachment(struct request *);
@@ -562,7 +562,7 @@ change_address(struct request *request, const struct ipnet *address, bool adds,
  * MAC address after it releases the IPv4 address from which that was derived.
  */
 static void
-check_derived_mac(void *arg, const struct pod_row *row)
+avoid_duplicate_mac(void *arg, const struct pod_row *row)
 {
 	struct pod *pod = arg;
 
@@ -617,7 +617,7 @@ create_interface(struct request *request, char *error)
 	pod->nroutes = request->status.ip6map.only ? 0 : 1;
 	pod->derive_mac = request->status.has_ranges;
 	if (pod->derive_mac)
-		pod_list(NULL, check_derived_mac, pod, error);
+		pod_list(NULL, avoid_duplicate_mac, pod, error);
 	result = pod_attach(pod, &links, error);
 	/*
 	 * Report the outcome, unless the name was taken or the guard refused.

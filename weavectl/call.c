@@ -154,7 +154,7 @@ call_parts(const struct call *call)
 
 	if (shows_map && ctlclient_version(call->link) != CTL_VERSION_OLD)
 		return MAP_PARTS;
-	return call->command->parts;
+	return call->command->request_arg;
 }
 
 void

@@ -18,20 +18,20 @@
 #include "weavectl/cni_cache.h"
 #include "weavectl/weave_api.h"
 
-#define CONTAINER_MAX 129 /* size of a container's id with NUL, bytes */
+#define CONTAINER_ID_SIZE 129 /* size of a container's id with NUL, bytes */
 /*
  * size of "-n NAMESPACE NAME", bytes; a namespace has at most 63 characters, a
  * pod's name at most 253
  */
-#define NAME_MAX_LEN 322
+#define KUBECTL_NAME_SIZE 322
 
 struct pod_address {
-	char container[CONTAINER_MAX];
+	char container[CONTAINER_ID_SIZE];
 	/*
 	 * arguments that name the pod to kubectl, "-n NAMESPACE NAME", or the
 	 * container's id if the pod's name is unknown
 	 */
-	char name[NAME_MAX_LEN];
+	char name[KUBECTL_NAME_SIZE];
 	struct ipnet address;
 };
 
@@ -45,7 +45,7 @@ struct claim {
 	struct netlink *netlink;
 };
 
-static void add_pod(void *, const struct cni_cache_address *);
+static void add_pod_address(void *, const struct cni_cache_address *);
 static const char *find_owner(const struct claim *, const struct ipnet *);
 static const char *find_pod_name(const struct claim *, const char *);
 static bool release_stale(
@@ -59,7 +59,7 @@ static bool read_addresses(const struct call *, struct claim *);
  * has characters that cannot be part of a request to Weave Net.
  */
 static void
-add_pod(void *arg, const struct cni_cache_address *row)
+add_pod_address(void *arg, const struct cni_cache_address *row)
 {
 	static const char letters[] = "abcdefghijklmnopqrstuvwxyz"
 				      "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
@@ -82,8 +82,8 @@ add_pod(void *arg, const struct cni_cache_address *row)
 		    row->pod_namespace, row->pod_name);
 	else
 		strlcpy(pod->name, row->container, sizeof(pod->name));
-	if (strlcpy(pod->container, row->container, CONTAINER_MAX) >=
-		CONTAINER_MAX ||
+	if (strlcpy(pod->container, row->container, CONTAINER_ID_SIZE) >=
+		CONTAINER_ID_SIZE ||
 	    row->container[strspn(row->container, letters)] != '\0')
 		claim->problem = "the id of a container is too long or has "
 				 "characters that Weave Net does not use";
@@ -212,7 +212,7 @@ read_addresses(const struct call *call, struct claim *claim)
 		return false;
 	}
 	ndirectories =
-	    cni_cache_read(call->arguments[0], add_pod, claim, error);
+	    cni_cache_read(call->arguments[0], add_pod_address, claim, error);
 	if (ndirectories == -1 ||
 	    weave_api_list(&claim->api, &claim->owned, error) == -1) {
 		print_error("%s", error);

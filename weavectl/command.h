@@ -35,7 +35,7 @@ struct command {
 	 * if "request" is CTL_SHOW: the parts to ask for; if "request" is
 	 * CTL_ROTATE: enum ctl_rotate_action
 	 */
-	uint32_t parts;
+	uint32_t request_arg;
 	enum output_view view; /* how the answer's rows are printed */
 	/* true if the command removes something, so it must be typed in full */
 	bool removes;

@@ -31,7 +31,7 @@ static const char *parse_ip_argument(
 static bool parse_ip(struct call *, struct ctl_ip *);
 static const char *parse_exposed(
     struct call *, const char *, struct exposure *);
-static bool parse_expose(struct call *, struct exposure *);
+static bool parse_exposure(struct call *, struct exposure *);
 static int prepare_address(struct call *, struct exposure *, char *);
 static int expose(
     struct call *, struct exposure *, struct ctl_expose *, char *);
@@ -203,7 +203,7 @@ parse_exposed(struct call *call, const char *word, struct exposure *wanted)
  * given. If the arguments are wrong, prints an error and returns false.
  */
 static bool
-parse_expose(struct call *call, struct exposure *wanted)
+parse_exposure(struct call *call, struct exposure *wanted)
 {
 	bool exposes = call->command->request == CTL_EXPOSE;
 	const char *error = NULL;
@@ -279,7 +279,7 @@ ip_expose(struct call *call)
 	struct exposure wanted = {0};
 	struct ctl_expose got = {0};
 
-	if (!parse_expose(call, &wanted))
+	if (!parse_exposure(call, &wanted))
 		return EXIT_USAGE;
 	if (call_connect(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
 	    NULL)
@@ -301,7 +301,7 @@ ip_hide(struct call *call)
 	char error[CTLCLIENT_ERROR_MAX];
 	struct exposure wanted = {0};
 
-	if (!parse_expose(call, &wanted))
+	if (!parse_exposure(call, &wanted))
 		return EXIT_USAGE;
 	if (call_connect(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
 	    NULL)

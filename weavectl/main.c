@@ -14,7 +14,7 @@
 static const char *socket_path(const char *);
 static bool parse_seconds(const char *, int *);
 static void take_output_options(char **, struct call *);
-static bool takes_name(const struct command *);
+static bool h_means_name(const struct command *);
 static int run(char **, struct call *);
 static int finish(int);
 
@@ -70,7 +70,7 @@ take_output_options(char **args, struct call *call)
 
 /* In these commands "-h NAME" means "--name NAME", as in Weave Net. */
 static bool
-takes_name(const struct command *command)
+h_means_name(const struct command *command)
 {
 	return command != NULL &&
 	    (command->run == names_change || command->run == ip_expose);
@@ -94,7 +94,7 @@ run(char **args, struct call *call)
 	parsed = parse_command(args, call, error);
 	for (char **arg = args; *arg != NULL; arg++) {
 		if (strcmp(*arg, "-h") == 0 && arg[1] != NULL &&
-		    takes_name(call->command))
+		    h_means_name(call->command))
 			*arg++ = name;
 		else if (strcmp(*arg, "-h") == 0 ||
 		    strcmp(*arg, "--help") == 0) {

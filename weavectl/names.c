@@ -33,7 +33,8 @@ static void collect_address(void *, const struct ctl_address *);
 static int resolve_pod_id(struct ctlclient *, struct change *, char *);
 static int apply_change(struct call *, struct change *, char *);
 static size_t count_names(struct call *);
-static int query_rows(struct call *, const struct ctl_name *, struct report *);
+static int query_and_print_json(
+    struct call *, const struct ctl_name *, struct report *);
 
 int
 names_query(struct ctlclient *client, uint32_t type,
@@ -298,7 +299,7 @@ names_change(struct call *call)
  * them. Returns the exit status.
  */
 static int
-query_rows(
+query_and_print_json(
     struct call *call, const struct ctl_name *request, struct report *report)
 {
 	char error[CTLCLIENT_ERROR_MAX], addr[IPV4_STRLEN],
@@ -336,7 +337,7 @@ names_find(struct call *call)
 
 	if (!ipv4_parse(call->arguments[0], &request.addr))
 		strlcpy(request.name, call->arguments[0], sizeof(request.name));
-	result = query_rows(call, &request, &report);
+	result = query_and_print_json(call, &request, &report);
 	REPORT_FOREACH(row, &report, CTL_NAME)
 		if (!call->json)
 			puts(request.addr != 0 ? text_clean(row->name, clean)
@@ -359,7 +360,7 @@ names_show(struct call *call)
 	    peer[TEXT_PEER_MAX];
 	struct report report = {0};
 	const struct ctl_name *row;
-	int result = query_rows(call, &(struct ctl_name){0}, &report);
+	int result = query_and_print_json(call, &(struct ctl_name){0}, &report);
 	const struct ctl_show show = {CTL_SHOW_MESH};
 	struct table table;
 	FILE *out = NULL;

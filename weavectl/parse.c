@@ -10,7 +10,7 @@
 #include "common/output/spelling.h"
 #include "weavectl/parse.h"
 
-#define CHOICES_MAX 256 /* size of the text that lists possible words, bytes */
+#define CHOICES_SIZE 256 /* size of the text that lists possible words, bytes */
 #define ANY_ROW 0 /* for find_best_row(): no flag is required */
 #define TYPOS_MAX 2 /* largest edit distance of a suggested command */
 
@@ -27,7 +27,7 @@ static bool row_at(size_t, struct match *);
 static bool is_synonym(const char *, const char *, size_t);
 static bool is_noun(const char *);
 static bool match_row(struct match *, char *const *);
-static void add_choice(char[CHOICES_MAX], const char *);
+static void add_choice(char[CHOICES_SIZE], const char *);
 static bool find_best_row(char *const *, unsigned, struct match *, char *);
 static size_t distance_to_row(const char *, const char *, const char *);
 static const char *find_nearest(const char *, const char *);
@@ -149,13 +149,13 @@ match_row(struct match *row, char *const *args)
 
 /* Appends to a list of the form "a, b, c", unless the list has the choice. */
 static void
-add_choice(char list[CHOICES_MAX], const char *choice)
+add_choice(char list[CHOICES_SIZE], const char *choice)
 {
 	if (strstr(list, choice) != NULL)
 		return;
 	if (list[0] != '\0')
-		strlcat(list, ", ", CHOICES_MAX);
-	strlcat(list, choice, CHOICES_MAX);
+		strlcat(list, ", ", CHOICES_SIZE);
+	strlcat(list, choice, CHOICES_SIZE);
 }
 
 /*
@@ -167,7 +167,7 @@ static bool
 find_best_row(
     char *const *args, unsigned flags, struct match *best, char *error)
 {
-	char choices[CHOICES_MAX] = "";
+	char choices[CHOICES_SIZE] = "";
 	bool ambiguous = false;
 	struct match row;
 
@@ -241,7 +241,7 @@ find_nearest(const char *first, const char *two_words)
 static void
 suggest(char *const *args, char *error)
 {
-	char two_words[64], verbs[CHOICES_MAX] = "";
+	char two_words[64], verbs[CHOICES_SIZE] = "";
 	const char *nearest;
 	size_t used = strlen(error);
 

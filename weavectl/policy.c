@@ -117,7 +117,7 @@ policy_names(struct call *call)
 int
 policy_guard(struct call *call)
 {
-	const struct ctl_show show = {call->command->parts};
+	const struct ctl_show show = {call->command->request_arg};
 	struct report report = {.now = time(NULL)};
 	const struct ctl_guard_ask all = {0};
 	/* An older daemon would not understand the request. */

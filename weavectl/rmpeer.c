@@ -20,7 +20,7 @@
 #include "weavectl/docker_networks.h"
 #include "weavectl/hosts.h"
 
-#define RESET_SECONDS 70 /* timeout of the requests of "leave" */
+#define LEAVE_SECONDS 70 /* timeout of the requests of "leave" */
 #define ERASE_TRIES 30 /* attempts of erase(), one a second */
 
 static bool take_over(struct call *, const char *);
@@ -516,7 +516,7 @@ leave_run(struct call *call)
 		    "leave: unexpected argument: %.100s", call->arguments[0]);
 		return EXIT_USAGE;
 	}
-	if (call_connect(call, RESET_SECONDS * 1000) == NULL ||
+	if (call_connect(call, LEAVE_SECONDS * 1000) == NULL ||
 	    !call_query(call, CTL_SHOW, &show, sizeof(show), &report)) {
 		report_free(&report);
 		return EXIT_FAILED;
@@ -532,7 +532,7 @@ leave_run(struct call *call)
 	call->link = NULL;
 	if (confirm(call,
 		"This cuts off all pods of this host, and erases its identity and state.") &&
-	    call_connect(call, RESET_SECONDS * 1000) != NULL)
+	    call_connect(call, LEAVE_SECONDS * 1000) != NULL)
 		result = leave(call, &report);
 	report_free(&report);
 	return result;

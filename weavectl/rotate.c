@@ -14,7 +14,7 @@
 #include "weavectl/rotate.h"
 
 static const char *take_rotation_row(void *, uint32_t, const void *, size_t);
-static bool read_all(int, uint8_t *, size_t, size_t *);
+static bool read_up_to(int, uint8_t *, size_t, size_t *);
 static bool read_password(
     const char *, struct ctl_rotate *, char[ROTATE_ERROR_MAX]);
 static bool accept_password(
@@ -27,7 +27,7 @@ static bool send_step(
 
 /* Reads until EOF or until "size" bytes have come. Returns false on error. */
 static bool
-read_all(int fd, uint8_t *bytes, size_t size, size_t *len)
+read_up_to(int fd, uint8_t *bytes, size_t size, size_t *len)
 {
 	ssize_t n;
 
@@ -55,7 +55,7 @@ read_password(
 	/* longer than a valid password, to notice one that is too long */
 	uint8_t bytes[CTL_PASSWORD_MAX + 2];
 	size_t len;
-	bool done = fd != -1 && read_all(fd, bytes, sizeof(bytes), &len);
+	bool done = fd != -1 && read_up_to(fd, bytes, sizeof(bytes), &len);
 
 	if (!done)
 		snprintf(error, ROTATE_ERROR_MAX, "%.300s: %s", name,
@@ -107,12 +107,12 @@ take_rotation_row(void *report, uint32_t type, const void *data, size_t len)
 	return NULL;
 }
 
-/* In these commands, "parts" holds an enum ctl_rotate_action. */
+/* In these commands, "request_arg" holds an enum ctl_rotate_action. */
 static bool
 takes_password(const struct command *command)
 {
-	return command->parts == CTL_ROTATE_STAGE ||
-	    command->parts == CTL_ROTATE_RUN;
+	return command->request_arg == CTL_ROTATE_STAGE ||
+	    command->request_arg == CTL_ROTATE_RUN;
 }
 
 /*
@@ -165,7 +165,7 @@ rotate_parse(const struct command *command, char *const *arguments,
 	unsigned sources = 0;
 
 	memset(message, 0, sizeof(*message));
-	message->action = command->parts;
+	message->action = command->request_arg;
 	if (!parse_options(command, arguments, message, &file, &sources, error))
 		return EXIT_USAGE;
 	if (message->action == CTL_ROTATE_RUN)

@@ -95,7 +95,7 @@ fetch_report(struct call *call, struct report *report)
 static bool
 require_support(struct call *call)
 {
-	if ((call->command->parts & ~CTL_SHOW_REPORT) == 0)
+	if ((call->command->request_arg & ~CTL_SHOW_REPORT) == 0)
 		return true;
 	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return false;

@@ -61,7 +61,7 @@ static struct {
 static void wipe_environment(void);
 static bool drop_root(uint32_t);
 static void allow_programs(int);
-static bool limit_files(void);
+static bool apply_landlock(void);
 static bool limit_calls(void);
 static ssize_t read_output(void *, char *, size_t);
 
@@ -129,7 +129,7 @@ allow_programs(int rules)
 
 /* Without Landlock, only the permissions of nobody apply. */
 static bool
-limit_files(void)
+apply_landlock(void)
 {
 	int rules;
 
@@ -178,7 +178,7 @@ confine_enter(bool legacy)
 	return drop_root(
 		   1u << CAP_NET_ADMIN | (legacy ? 1u << CAP_NET_RAW : 0)) &&
 	    prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
-	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && limit_files() &&
+	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && apply_landlock() &&
 	    limit_calls();
 }
 

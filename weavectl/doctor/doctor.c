@@ -8,7 +8,7 @@
  * sets one field, from the argument and from the fields that are known so far:
  *
  *   peer         find_peer() by ID or nickname, find_peer_at() by address
- *   gone         find_address_owner(), if no peer of the mesh matches
+ *   gone         find_gone_peer(), if no peer of the mesh matches
  *   connection   find_connection()
  *   at           take_advertised_address(), find_address()
  */
@@ -27,7 +27,7 @@
 #include "common/output/text.h"
 
 static enum cause find_peer(struct doctor *);
-static void find_address_owner(struct doctor *);
+static void find_gone_peer(struct doctor *);
 static void find_address(struct doctor *);
 static bool resolve_target(const char *, struct endpoint *);
 static bool is_target(const struct doctor *);
@@ -87,7 +87,7 @@ find_peer(struct doctor *doctor)
  * Finds the peer among the owners of addresses, which include departed peers.
  */
 static void
-find_address_owner(struct doctor *doctor)
+find_gone_peer(struct doctor *doctor)
 {
 	const struct ctl_ipam_peer *row;
 	uint64_t name = PEERNAME_UNKNOWN;
@@ -305,7 +305,7 @@ doctor_find(
 	if (doctor->peer != NULL)
 		take_advertised_address(doctor);
 	else if (!endpoint_parse(text, &doctor->at))
-		find_address_owner(doctor);
+		find_gone_peer(doctor);
 	find_connection(doctor);
 	find_address(doctor);
 	/* Search again, because a host name may have become an address. */

@@ -74,7 +74,7 @@ struct doctor_pings {
 	struct ipaddr to;
 	struct ipaddr from; /* may be unset */
 	bool few; /* send only enough pings to try the full size */
-	bool answers;
+	bool answered;
 	int error; /* the last errno, or 0 */
 	unsigned lost; /* per cent */
 	unsigned size; /* size of the full-size pings, bytes */

@@ -179,8 +179,8 @@ doctor_ping(struct doctor_pings *result)
 		result->error = errno;
 	else
 		await_first_answer(&series);
-	result->answers = series.answers > 0;
-	for (unsigned round = 0; result->answers && round < ROUNDS; round++) {
+	result->answered = series.answers > 0;
+	for (unsigned round = 0; result->answered && round < ROUNDS; round++) {
 		run_round(&series, n);
 		if (result->lost < LOSS_MIN)
 			break;
@@ -216,14 +216,14 @@ doctor_is_resolved(struct netlink *netlink, struct ipaddr addr)
 unsigned
 doctor_ping_probe_kinds(const struct doctor_pings *pings)
 {
-	return DOCTOR_PING | (pings->answers ? DOCTOR_FULL : 0);
+	return DOCTOR_PING | (pings->answered ? DOCTOR_FULL : 0);
 }
 
 void
 doctor_evaluate_pings(const struct doctor_pings *pings, const char *whom,
     struct doctor_check *check)
 {
-	if (!pings->answers) {
+	if (!pings->answered) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s does not answer%s%s", whom,
 		    pings->error == 0 ? "" : ": ",

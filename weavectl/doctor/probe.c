@@ -78,7 +78,7 @@ static void note_default_route(void *, const struct netlink_route *);
 static void begin_icmp(struct attempt *);
 static void send_icmp(int, uint8_t, size_t);
 static void on_tcp(struct attempt *);
-static void on_header(struct attempt *);
+static void on_header_or_close(struct attempt *);
 static void on_udp(struct attempt *);
 static void on_icmp(struct attempt *);
 static void take_stamp(struct doctor_probe *, uint32_t);
@@ -353,7 +353,7 @@ on_tcp(struct attempt *attempt)
 	if (n > 0)
 		attempt->got += (size_t)n;
 	if (n <= 0 || attempt->got == sizeof(attempt->header))
-		on_header(attempt);
+		on_header_or_close(attempt);
 }
 
 /*
@@ -361,7 +361,7 @@ on_tcp(struct attempt *attempt)
  * connection.
  */
 static void
-on_header(struct attempt *attempt)
+on_header_or_close(struct attempt *attempt)
 {
 	struct doctor_probe *probe = attempt->probe;
 

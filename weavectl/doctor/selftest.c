@@ -50,7 +50,7 @@ static findings_take report_finding;
 static int run_full_test(struct call *, struct selftest *);
 static int run_for_doctor(struct call *, struct selftest *);
 static int supervise(struct call *, struct selftest *);
-static bool is_about_lost_packets(uint32_t);
+static bool is_harmless_to_attach(uint32_t);
 static findings_take note_obstacle;
 static bool choose_addresses(struct selftest *, const struct ctl_ipam *);
 static const char *why_address_is_fixed(const struct report *, const json_t *);
@@ -393,7 +393,7 @@ supervise(struct call *call, struct selftest *test)
 }
 
 static bool
-is_about_lost_packets(uint32_t cause)
+is_harmless_to_attach(uint32_t cause)
 {
 	switch (cause) {
 	case CAUSE_OWNERS_GONE:
@@ -430,7 +430,7 @@ note_obstacle(void *arg, const struct finding *finding)
 	bool *found = arg;
 
 	if (finding->warning && finding->row == NULL &&
-	    !is_about_lost_packets(finding->number))
+	    !is_harmless_to_attach(finding->number))
 		*found = true;
 }
 

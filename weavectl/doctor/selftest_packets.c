@@ -121,7 +121,7 @@ evaluate_pings(const struct sender *pod, const struct doctor_pings *pings,
 	struct doctor_probe probe = {.any_service = true};
 
 	doctor_evaluate_pings(pings, whom, check);
-	if (pod->test->checks != NULL && !pings->answers) {
+	if (pod->test->checks != NULL && !pings->answered) {
 		doctor_probe(at, true, &probe);
 		if (doctor_answered(&probe))
 			check->verdict = DOCTOR_OK;
@@ -229,7 +229,7 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 		evaluate_pings(
 		    pod, &pings, ipaddr_format(pings.to, name), &check);
 		/* Pods need no more of their gateway than its MAC address. */
-		if (!pings.answers && check.verdict == DOCTOR_PROBLEM &&
+		if (!pings.answered && check.verdict == DOCTOR_PROBLEM &&
 		    doctor_is_resolved(pod->netlink, pings.to))
 			doctor_set_result(&check, DOCTOR_UNKNOWN,
 			    "%s answers ARP, but no ping", name);
@@ -459,7 +459,7 @@ try_remote_pod(
 	    ipv4_format(addr, text), host);
 	doctor_ping(&pings);
 	doctor_evaluate_pings(&pings, name, &check);
-	if (!pings.answers) {
+	if (!pings.answered) {
 		doctor_probe(
 		    (struct endpoint){pings.to, DOCTOR_DISCARD}, true, &probe);
 		probe.rejected |= pings.error == ECONNREFUSED;
@@ -554,7 +554,7 @@ try_host(struct sender *pod, const struct ctl_path *path)
 	if (check.verdict != DOCTOR_OK)
 		doctor_advise(&check, "run weavectl doctor %s",
 		    peername_format(path->peer, name));
-	if (!pings.answers && may_be_older(report, path)) {
+	if (!pings.answered && may_be_older(report, path)) {
 		check.verdict = DOCTOR_UNKNOWN;
 		doctor_advise(&check,
 		    "either it runs Weave Net or a weaved before 0.5, or the packets are dropped");

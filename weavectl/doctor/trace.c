@@ -311,13 +311,13 @@ probe_from_pod(const char *client, struct ipaddr from, int host_ns,
 		doctor_ping(&pings);
 	/* Writes "does not answer" if no ping was sent or answered. */
 	doctor_evaluate_pings(&pings, trace->address, check);
-	if (pings.answers && check->verdict != DOCTOR_OK) {
+	if (pings.answered && check->verdict != DOCTOR_OK) {
 		trace_diagnose(trace, host_ns, from,
 		    doctor_ping_probe_kinds(&pings), check);
 		return;
 	}
-	*probe = (struct doctor_probe){
-	    .has_echo = pings.answers, .rejected = pings.error == ECONNREFUSED};
+	*probe = (struct doctor_probe){.has_echo = pings.answered,
+	    .rejected = pings.error == ECONNREFUSED};
 	trace_probe(trace, from, probe);
 	if (!doctor_answered(probe) && !trace->udp)
 		trace_diagnose(
@@ -325,15 +325,16 @@ probe_from_pod(const char *client, struct ipaddr from, int host_ns,
 	else if (trace->at.port != 0 || !trace->inside)
 		trace_report_answer(trace, host_ns, check);
 	/* A pod, and no port was given: both ping and TCP should work. */
-	else if (!pings.answers ||
+	else if (!pings.answered ||
 	    (probe->tcp_error != 0 && probe->tcp_error != ECONNREFUSED)) {
 		doctor_set_result(check, DOCTOR_UNKNOWN, "%s answers %s",
 		    trace->address,
-		    pings.answers ? "a ping, but not TCP" : "TCP, but no ping");
+		    pings.answered ? "a ping, but not TCP"
+				   : "TCP, but no ping");
 		doctor_advise(check,
 		    "a firewall filters its packets; add the port that you need");
 		trace_diagnose(trace, host_ns, from,
-		    pings.answers ? DOCTOR_TCP : DOCTOR_PING, check);
+		    pings.answered ? DOCTOR_TCP : DOCTOR_PING, check);
 	}
 	/* For an outside target that works, also try large packets. */
 	if (!trace->inside && check->verdict == DOCTOR_OK && probe->has_echo)
