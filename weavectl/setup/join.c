@@ -69,7 +69,7 @@ static const struct ctl_connection *find_proving_connection(
     const struct join *);
 static bool connects_to_token(
     const struct join *, const struct ctl_connection *);
-static bool issuer_accepts_own_password(const struct join *);
+static bool token_host_accepts_own_password(const struct join *);
 static bool may_catch_up(const struct join *);
 static bool configure(struct join *);
 static bool take_rotation_step(struct join *, enum ctl_rotate_action, char *);
@@ -190,7 +190,7 @@ connects_to_token(const struct join *join, const struct ctl_connection *row)
 
 /* Returns true if a host of the token accepts this host's own password. */
 static bool
-issuer_accepts_own_password(const struct join *join)
+token_host_accepts_own_password(const struct join *join)
 {
 	const struct ctl_connection *row;
 
@@ -226,7 +226,7 @@ may_catch_up(const struct join *join)
 			? "If this host has missed a rotation, stop weaved, "
 			  "remove that file, and repeat this command"
 			: "Otherwise stop weaved, and remove that file");
-	else if (!join->member || issuer_accepts_own_password(join))
+	else if (!join->member || token_host_accepts_own_password(join))
 		print_error("%s has another password. If the token is old, get "
 			    "a new one. To move this host to another mesh, "
 			    "first run: weavectl leave",

@@ -15,7 +15,7 @@
 #include "weavectl/setup/service.h"
 
 static bool will_rejoin(const json_t *);
-static bool was_set_up_by_weavectl(const struct call *, const char *);
+static bool may_remove_password(const struct call *, const char *);
 static bool remove_password(const char *);
 
 /* Returns true if a daemon with these settings finds its mesh again. */
@@ -32,7 +32,7 @@ will_rejoin(const json_t *settings)
  * configuration agrees.
  */
 static bool
-was_set_up_by_weavectl(const struct call *call, const char *path)
+may_remove_password(const struct call *call, const char *path)
 {
 	json_t *settings = programs_settings((const char *[]){NULL}, true);
 	bool found = settings != NULL && !will_rejoin(settings) &&
@@ -73,8 +73,8 @@ setup_leave(const struct call *call, const struct ctl_status *status,
 		    "this host rejoins the mesh when weaved starts again, "
 		    "as at the next boot; to prevent that, run: "
 		    "systemctl disable weaved";
-	else if (was_set_up_by_weavectl(call, path) &&
-	    programs_control("stop") && remove_password(path)) {
+	else if (may_remove_password(call, path) && programs_control("stop") &&
+	    remove_password(path)) {
 		if (programs_have_systemd())
 			programs_control("disable");
 		outlook =

@@ -8,7 +8,7 @@
 #include "common/sockaddr.h"
 
 #define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
-#define LETTERS \
+#define BASE64_CHARS \
 	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 /* Characters that terminals, mail and quoting insert into a long word. */
 #define BREAKS " \t\r\n\"'\\>"
@@ -160,7 +160,7 @@ token_is_in(const char *text)
 {
 	const char *start = strstr(text, TOKEN_PREFIX);
 
-	return start != NULL && strspn(start, LETTERS) >= SECRET_FROM;
+	return start != NULL && strspn(start, BASE64_CHARS) >= SECRET_FROM;
 }
 
 static bool
@@ -203,7 +203,7 @@ parse_words(struct token *token, const char *text)
 	size_t len = 0, n;
 	bool done = false;
 
-	while (!done && (n = strspn(text, LETTERS)) > 0 &&
+	while (!done && (n = strspn(text, BASE64_CHARS)) > 0 &&
 	    len + n <= sizeof(base64)) {
 		memcpy(base64 + len, text, n);
 		len += n;

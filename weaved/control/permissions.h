@@ -18,7 +18,7 @@ struct request_kind {
 	 * enum imsg_type: the control process passes the request on to "server"
 	 * as a message of this type
 	 */
-	uint32_t relayed;
+	uint32_t relay_type;
 	request_check *check;
 	/* names the request in "permission denied" messages */
 	const char *action;

@@ -47,7 +47,8 @@
 #define LABEL_MAX 63
 #define NAME_LEN_MAX 255 /* longest name on the wire, bytes */
 #define POINTER 0xc0 /* marks the first byte of a compressed name */
-#define RECORD_LEN 12 /* length of our records without their data, bytes */
+#define RECORD_HEADER_LEN \
+	12 /* length of our records without their data, bytes */
 /* length of a record's fields between its name and its data, bytes */
 #define FIELDS_LEN 10
 #define TYPE_CLASS_LEN 4 /* the fields after the name of a question, bytes */
@@ -446,8 +447,8 @@ static void
 answer_addresses(
     struct answers *answers, size_t capacity, const struct dns_found *found)
 {
-	const size_t n = MIN(
-	    found->naddrs, capacity / (RECORD_LEN + sizeof(struct in_addr)));
+	const size_t n = MIN(found->naddrs,
+	    capacity / (RECORD_HEADER_LEN + sizeof(struct in_addr)));
 
 	for (size_t i = 0; i < n; i++)
 		put_ipv4(answers, found->addrs[i]);

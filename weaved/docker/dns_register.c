@@ -2,8 +2,8 @@
  * First collects the container's names and addresses in a list. Then, for each
  * address, a chain of requests to the engine follows:
  *
- *	next_address, owner_found	check that our driver assigned it
- *	ask_names, names_found		remove its stale names, one by one
+ *	next_address, ask_owner_done	check that our driver assigned it
+ *	ask_names, ask_names_done	remove its stale names, one by one
  *	add_next			add its names, one by one
  */
 #include <stdio.h>
@@ -37,7 +37,8 @@ static void collect_network(const json_t *, const json_t *);
 static void find_stale(uint32_t, const void *);
 static bool next_name_has(uint32_t);
 static bool is_current(const struct ctl_name *);
-static request_done next_address, owner_found, ask_names, names_found, add_next;
+static request_done next_address, ask_owner_done, ask_names, ask_names_done,
+    add_next;
 
 /* Adds a name to the list. Skips names that Docker allows but DNS does not. */
 static void
@@ -111,12 +112,12 @@ next_address(struct request *request, const char *error)
 		dns_register.done(error);
 	else
 		queue_lookup(request, dns_register.list[dns_register.next].addr,
-		    owner_found);
+		    ask_owner_done);
 }
 
 /* Skips an address that another driver has given the container. */
 static void
-owner_found(struct request *request, const char *error)
+ask_owner_done(struct request *request, const char *error)
 {
 	if (request->address.id[0] != '\0') {
 		ask_names(request, error);
@@ -137,7 +138,7 @@ ask_names(struct request *request, const char *error)
 	dns_register.stale.addr = 0;
 	request->data.name = (struct ctl_name){.addr = request->address.addr};
 	queue_send(
-	    request, CTL_NAME_LOOKUP, sizeof(struct ctl_name), names_found);
+	    request, CTL_NAME_LOOKUP, sizeof(struct ctl_name), ask_names_done);
 }
 
 /*
@@ -179,7 +180,7 @@ find_stale(uint32_t type, const void *row)
 
 /* Removes one stale name and looks again, until none is left. */
 static void
-names_found(struct request *request, const char *error)
+ask_names_done(struct request *request, const char *error)
 {
 	if (error != NULL || dns_register.stale.addr == 0) {
 		add_next(request, error);

@@ -4,9 +4,9 @@
  * request's callback. These are the longer chains:
  *
  *	RequestAddress	request_address, release_stale_owner, ask_address,
- *			address_granted
+ *			ask_address_done
  *	CreateEndpoint	create_endpoint, prepare_endpoint, reserve_mac,
- *			mac_reserved, make_endpoint, endpoint_made
+ *			reserve_mac_done, make_endpoint, make_endpoint_done
  */
 #include <sys/socket.h>
 
@@ -57,8 +57,8 @@ typedef void call_handler(struct call *);
 static call_handler activate, request_pool, request_address, release_address,
     create_network, create_endpoint, delete_endpoint, join;
 static request_done answer_pool, release_stale_owner, ask_address,
-    address_granted, release_by_owner, check_options, prepare_endpoint,
-    mac_reserved, endpoint_made, reply_outcome;
+    ask_address_done, release_by_owner, check_options, prepare_endpoint,
+    reserve_mac_done, make_endpoint_done, reply_outcome;
 static const char *string_member(const json_t *, const char *);
 static void reply_text(struct call *, int, const char *);
 static void reply(struct call *, json_t *);
@@ -356,11 +356,11 @@ ask_address(struct request *request, const char *error)
 	snprintf(ip->id, sizeof(ip->id), "%s%x", driver.owner_prefix,
 	    driver.owner_serial++);
 	queue_send(request, is_claim ? CTL_IP_CLAIM : CTL_IP_ALLOCATE,
-	    sizeof(*ip), address_granted);
+	    sizeof(*ip), ask_address_done);
 }
 
 static void
-address_granted(struct request *request, const char *error)
+ask_address_done(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
 	const struct ipnet address =
@@ -560,13 +560,14 @@ reserve_mac(struct call *call, uint64_t mac)
 	strlcpy(ip->id, call->endpoint.owner, sizeof(ip->id));
 	if (is_derived && origin != call->endpoint.addr &&
 	    subnet_contains(ipalloc_range, origin))
-		queue_send(request, CTL_IP_CLAIM, sizeof(*ip), mac_reserved);
+		queue_send(
+		    request, CTL_IP_CLAIM, sizeof(*ip), reserve_mac_done);
 	else
 		make_endpoint(call);
 }
 
 static void
-mac_reserved(struct request *request, const char *error)
+reserve_mac_done(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
 	char mac[PEERNAME_STRLEN], addr[IPV4_STRLEN];
@@ -585,7 +586,7 @@ make_endpoint(struct call *call)
 {
 	call->request.data.endpoint = call->endpoint;
 	queue_send(&call->request, CTL_ENDPOINT, sizeof(call->endpoint),
-	    endpoint_made);
+	    make_endpoint_done);
 }
 
 /*
@@ -593,7 +594,7 @@ make_endpoint(struct call *call)
  * address.
  */
 static void
-endpoint_made(struct request *request, const char *error)
+make_endpoint_done(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
 	const json_t *interface = json_object_get(call->input, "Interface");

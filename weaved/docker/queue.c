@@ -42,7 +42,7 @@ static void sent_row(uint32_t, const void *, size_t);
 static void sent_done(const char *);
 static bool async_answer(uint32_t, uint32_t, const void *);
 static void control_gone(enum pipe_end);
-static request_done pair_removed;
+static request_done remove_pair_done;
 
 void
 queue_init(void)
@@ -236,11 +236,11 @@ queue_release(struct request *request, const char *owner, request_done *done)
 	*endpoint = (struct ctl_endpoint){0};
 	strlcpy(endpoint->owner, owner, sizeof(endpoint->owner));
 	request->on_released = done;
-	queue_send(request, CTL_ENDPOINT, sizeof(*endpoint), pair_removed);
+	queue_send(request, CTL_ENDPOINT, sizeof(*endpoint), remove_pair_done);
 }
 
 static void
-pair_removed(struct request *request, const char *error)
+remove_pair_done(struct request *request, const char *error)
 {
 	struct ctl_ip ip = {0};
 

@@ -47,7 +47,7 @@ enum answer_status {
 	ANSWER_PENDING, /* the headers have not ended yet */
 	ANSWER_OK,
 	ANSWER_NOT_FOUND,
-	ANSWER_REFUSED /* any other status */
+	ANSWER_FAILED /* any other status */
 };
 
 /* A request to Docker's API. Only one of each kind is pending at a time. */
@@ -276,7 +276,7 @@ take_headers(struct evbuffer *input)
 	evbuffer_drain(input, (size_t)end.pos + strlen(blank_line));
 	if (strcmp(code, " 200") == 0)
 		return ANSWER_OK;
-	return strcmp(code, " 404") == 0 ? ANSWER_NOT_FOUND : ANSWER_REFUSED;
+	return strcmp(code, " 404") == 0 ? ANSWER_NOT_FOUND : ANSWER_FAILED;
 }
 
 /*

@@ -48,7 +48,7 @@ engine_addrbook_load(struct evbuffer *data)
 }
 
 void
-engine_addrbook_saved(const char *error)
+engine_addrbook_save_done(const char *error)
 {
 	file.saving = false;
 	file.failed = error != NULL;

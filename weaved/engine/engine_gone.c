@@ -79,7 +79,7 @@ record_address(void *arg, uint32_t type, const void *data, size_t len)
 }
 
 void
-engine_gone_evicted(void *arg, struct imsg *imsg)
+engine_gone_handle_eviction(void *arg, struct imsg *imsg)
 {
 	const struct imsg_evicted *message = imsg->data;
 	struct tracked_host *host = find_or_add(message->peer);

@@ -9,7 +9,7 @@
  * A request to add or remove a name changes the table immediately, but its
  * answer waits until the change is on disk. names_changes() numbers the
  * versions of the table. engine_names_tick() starts one save at a time, and
- * engine_names_saved() answers the requests that the saved version covers.
+ * engine_names_save_done() answers the requests that the saved version covers.
  */
 #include <sys/param.h>
 
@@ -52,14 +52,14 @@ static struct {
 	struct log_limit limit;
 } state;
 
-/* Destination for forward_names(); see mesh_names_send(). */
+/* Destination for broadcast_names(); see mesh_names_send(). */
 struct destination {
 	uint64_t source;
 	uint64_t except;
 };
 
 static bool is_known_or_awaited(uint64_t);
-static names_send forward_names;
+static names_send broadcast_names;
 static void channel_send(names_send *, void *);
 static bool channel_receive(
     uint64_t, uint64_t, const uint8_t *, size_t, uint64_t);
@@ -80,7 +80,7 @@ is_known_or_awaited(uint64_t peer)
 }
 
 static void
-forward_names(void *arg, const uint8_t *data, size_t len)
+broadcast_names(void *arg, const uint8_t *data, size_t len)
 {
 	const struct destination *destination = arg;
 
@@ -108,7 +108,7 @@ channel_receive(uint64_t source, uint64_t neighbour, const uint8_t *data,
 	    [NAMES_FULL] = "the mesh has too many names"};
 	struct destination destination = {source, neighbour};
 	enum names_verdict verdict = names_receive(
-	    state.table, data, len, forward_names, &destination, time(NULL));
+	    state.table, data, len, broadcast_names, &destination, time(NULL));
 	char name[PEERNAME_STRLEN];
 	uint32_t suppressed;
 
@@ -203,7 +203,7 @@ save(void)
 }
 
 void
-engine_names_saved(const char *error)
+engine_names_save_done(const char *error)
 {
 	struct reason why = {0};
 	size_t kept = 0;
@@ -369,7 +369,7 @@ engine_names_tick(uint64_t now)
 	if (state.broadcast_at != 0 && now >= state.broadcast_at) {
 		state.broadcast_at = 0;
 		names_send_dirty(
-		    state.table, forward_names, &destination, time(NULL));
+		    state.table, broadcast_names, &destination, time(NULL));
 	}
 	return state.broadcast_at != 0 ? MIN(state.broadcast_at, state.scan_at)
 				       : state.scan_at;

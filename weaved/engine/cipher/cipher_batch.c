@@ -25,10 +25,10 @@
 /* maximum number of packets in a struct group; the struct is on the stack */
 #define GROUP 64
 /* length of the Poly1305 key at the start of the key stream, bytes */
-#define AUTH_KEY 32
+#define AUTH_KEY_LEN 32
 #define STACK_USED 8192 /* maximum stack used to handle a group, bytes */
 
-_Static_assert(AUTH_KEY == crypto_onetimeauth_KEYBYTES, "key of Poly1305");
+_Static_assert(AUTH_KEY_LEN == crypto_onetimeauth_KEYBYTES, "key of Poly1305");
 _Static_assert(
     CIPHER_TAG_LEN == crypto_onetimeauth_BYTES, "result of Poly1305");
 
@@ -114,7 +114,7 @@ static void
 group_add_rest(struct group *group, size_t i)
 {
 	const struct cipher_packet *packet = &group->packets[i];
-	size_t at = CIPHER_BLOCK - AUTH_KEY;
+	size_t at = CIPHER_BLOCK - AUTH_KEY_LEN;
 
 	for (size_t block = 1; at < packet->len; block++) {
 		size_t len = packet->len - at;
@@ -129,9 +129,9 @@ group_add_rest(struct group *group, size_t i)
 static void
 group_xor_first(struct group *group, size_t i)
 {
-	const uint8_t *stream = group->first[i] + AUTH_KEY;
+	const uint8_t *stream = group->first[i] + AUTH_KEY_LEN;
 	struct cipher_packet *packet = &group->packets[i];
-	uint8_t head[CIPHER_BLOCK - AUTH_KEY];
+	uint8_t head[CIPHER_BLOCK - AUTH_KEY_LEN];
 	size_t len = packet->len < sizeof(head) ? packet->len : sizeof(head);
 
 	memcpy(head, packet->text, len);

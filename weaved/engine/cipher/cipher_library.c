@@ -6,12 +6,12 @@
 
 #define NONCE_LEN crypto_stream_salsa20_NONCEBYTES
 /* Bytes of the Poly1305 key, which is the start of the key stream. */
-#define AUTH_KEY crypto_onetimeauth_KEYBYTES
+#define AUTH_KEY_LEN crypto_onetimeauth_KEYBYTES
 /*
  * Bytes of text that the key stream's first block encrypts. The block is
  * longer, but begins with the Poly1305 key.
  */
-#define HEAD (CIPHER_BLOCK - AUTH_KEY)
+#define HEAD (CIPHER_BLOCK - AUTH_KEY_LEN)
 
 _Static_assert(CIPHER_KEY_LEN == crypto_stream_salsa20_KEYBYTES, "subkey");
 _Static_assert(NONCE_LEN == sizeof(uint64_t), "nonce is seqdf");
@@ -39,7 +39,7 @@ xor_stream(const struct cipher_key *key, const struct cipher_packet *packet,
 	size_t head = packet->len < HEAD ? packet->len : HEAD;
 
 	for (size_t i = 0; i < head; i++)
-		packet->text[i] ^= first[AUTH_KEY + i];
+		packet->text[i] ^= first[AUTH_KEY_LEN + i];
 	if (packet->len > HEAD)
 		crypto_stream_salsa20_xor_ic(packet->text + HEAD,
 		    packet->text + HEAD, packet->len - HEAD, nonce, 1,

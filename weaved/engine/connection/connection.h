@@ -62,7 +62,7 @@
 /* longest message body during the handshake, bytes */
 #define CONNECTION_FEATURES_MAX 4096
 /* length of the key by which we recognise our own HELLO, bytes */
-#define CONNECTION_NONCE_KEY 32
+#define CONNECTION_NONCE_KEY_LEN 32
 /* if fewer bytes than this wait for the peer, more gossip is encoded */
 #define CONNECTION_OUTPUT_LOW 65536
 #define CONNECTION_STRLEN (ENDPOINT_STRLEN + PEERNAME_STRLEN + 200)
