@@ -113,7 +113,7 @@ engine_gone_on_removal(uint64_t peer)
 	for (size_t i = 0; i < ntracked_hosts; i++)
 		if (tracked_hosts[i].row.peer == peer)
 			tracked_hosts[i].seen_at = 0;
-	mesh_forget_refusals(engine_mesh(), peer);
+	mesh_forget_failures(engine_mesh(), peer);
 	engine_addrbook_drop(peer);
 }
 

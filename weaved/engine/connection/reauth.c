@@ -23,7 +23,7 @@ enum step {
 	STEP_RESULT
 };
 
-static unsigned send_step(
+static unsigned build_step(
     struct reauth *, enum step, const uint8_t *, size_t, uint64_t);
 static unsigned fail(struct reauth *, uint8_t, bool, uint64_t);
 static unsigned reject(struct reauth *, enum step, uint8_t, uint64_t);
@@ -76,7 +76,7 @@ reauth_running(const struct reauth *reauth)
  * timer.
  */
 static unsigned
-send_step(struct reauth *reauth, enum step step, const uint8_t *data,
+build_step(struct reauth *reauth, enum step step, const uint8_t *data,
     size_t len, uint64_t now)
 {
 	reauth->body[0] = (uint8_t)step;
@@ -114,7 +114,7 @@ reject(struct reauth *reauth, enum step step, uint8_t result, uint64_t now)
 		return REAUTH_CLOSE;
 	if (result > KX3_REJECT_MAX)
 		data[1] = KX3_BUSY;
-	todo = send_step(reauth, step, data, sizeof(data), now);
+	todo = build_step(reauth, step, data, sizeof(data), now);
 	return todo | fail(reauth, result, false, now);
 }
 
@@ -260,7 +260,7 @@ reauth_started(struct reauth *reauth, const struct imsg_reauth_started *started,
 			  reauth, STEP_ANSWER, result_of(started->result), now);
 	reauth->count = started->count;
 	reauth->state = REAUTH_WAITING;
-	return send_step(reauth, reauth->outbound ? STEP_SHARE : STEP_ANSWER,
+	return build_step(reauth, reauth->outbound ? STEP_SHARE : STEP_ANSWER,
 	    started->frame, started->len, now);
 }
 
@@ -280,12 +280,12 @@ reauth_finished(struct reauth *reauth,
 		if (result != KX3_DONE)
 			return reject(reauth, STEP_CONFIRM, result, now);
 		reauth->state = REAUTH_VERDICT;
-		return send_step(
+		return build_step(
 		    reauth, STEP_CONFIRM, finished->frame, finished->len, now);
 	}
 	if (result == KX3_MALFORMED)
 		return REAUTH_CLOSE;
-	todo = send_step(reauth, STEP_RESULT, &result, 1, now);
+	todo = build_step(reauth, STEP_RESULT, &result, 1, now);
 	if (result != KX3_DONE)
 		return todo | fail(reauth, result, false, now);
 	reauth->state = REAUTH_IDLE;

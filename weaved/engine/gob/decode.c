@@ -43,7 +43,7 @@ static bool read_delta(struct gob_decoder *, uint64_t *, uint64_t);
 static const struct gob_type *type_find(const struct gob_decoder *, int64_t);
 static bool define(struct gob_decoder *, int64_t);
 static bool define_as(struct gob_decoder *, struct gob_type *, uint64_t);
-static bool define_common(struct gob_decoder *);
+static bool skip_common(struct gob_decoder *);
 static bool define_part(struct gob_decoder *, struct gob_type *, uint64_t);
 static bool define_members(struct gob_decoder *, struct gob_type *);
 static bool define_member(struct gob_decoder *, struct gob_member *);
@@ -211,7 +211,7 @@ define_as(struct gob_decoder *dec, struct gob_type *type, uint64_t kind)
 		if (number == 0)
 			return true;
 		if (number == DEF_COMMON)
-			ok = define_common(dec);
+			ok = skip_common(dec);
 		else
 			ok = define_part(dec, type, number);
 		if (!ok)
@@ -224,7 +224,7 @@ define_as(struct gob_decoder *dec, struct gob_type *type, uint64_t kind)
  * needed, and the id, which is known.
  */
 static bool
-define_common(struct gob_decoder *dec)
+skip_common(struct gob_decoder *dec)
 {
 	struct gob_member ignored;
 

@@ -120,7 +120,7 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 	ipam->owning = ring_owners(&ipam->ring, &ipam->nowning);
 	ports_start(ipam, now);
 	set_nickname(ipam, conf->name, conf->nickname);
-	ipam->has_peer_ring = conf->host_ranges;
+	ipam->synced = conf->host_ranges;
 	if (!ipam_publish_first(ipam) ||
 	    (conf->host_ranges && !ipam_assign(ipam, NULL, 0, now))) {
 		ipam_free(ipam);
@@ -192,7 +192,7 @@ may_share_ring(const struct ipam *ipam)
 enum cause
 ipam_wait_cause(const struct ipam *ipam, uint64_t now)
 {
-	if (ipam->has_peer_ring || !may_share_ring(ipam))
+	if (ipam->synced || !may_share_ring(ipam))
 		return CAUSE_NONE;
 	if (ipam->refused)
 		return CAUSE_IPAM_SHUT_OUT;
@@ -216,9 +216,9 @@ ipam_set_remembers(struct ipam *ipam, bool remembers)
 }
 
 bool
-ipam_has_peer_ring(const struct ipam *ipam)
+ipam_is_synced(const struct ipam *ipam)
 {
-	return ipam->has_peer_ring;
+	return ipam->synced;
 }
 
 void
@@ -237,9 +237,9 @@ end_ring_wait(struct ipam *ipam, uint64_t now)
 	 * Rewrite the file, so that the next start does not treat it as a
 	 * backup.
 	 */
-	if (ipam->conf.restored && !ipam->has_peer_ring)
+	if (ipam->conf.restored && !ipam->synced)
 		ipam_changed(ipam);
-	ipam->has_peer_ring = true;
+	ipam->synced = true;
 }
 
 /*
@@ -482,7 +482,7 @@ ipam_peer_gone(struct ipam *ipam, uint64_t peer)
  * that was offline at the time.
  */
 void
-ipam_send_removed(struct ipam *ipam)
+ipam_report_removed(struct ipam *ipam)
 {
 	size_t n;
 	uint64_t *owning = ring_owners(&ipam->ring, &n);

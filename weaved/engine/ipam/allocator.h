@@ -183,7 +183,7 @@ void ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now);
 void ipam_set_members(struct ipam *ipam, uint32_t nodes, uint64_t now);
 
 /* Returns true if a peer's ring has come since the start, or none is needed. */
-bool ipam_has_peer_ring(const struct ipam *ipam);
+bool ipam_is_synced(const struct ipam *ipam);
 /*
  * While a peer answers but refuses our password, this host is not alone, so
  * conf.listen does not end the wait for a ring.

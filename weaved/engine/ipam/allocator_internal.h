@@ -201,7 +201,7 @@ struct ipam {
 	uint64_t started; /* when IPAM started, ms */
 	bool refused; /* see ipam_set_refused() */
 	bool remembers; /* see ipam_set_remembers() */
-	bool has_peer_ring; /* a peer's ring has come since the start */
+	bool synced; /* see ipam_is_synced() */
 	/*
 	 * this host was a member of a mesh, and has lost its copy of the ring
 	 */
@@ -309,7 +309,7 @@ bool ipam_sync_space(struct ipam *ipam);
  */
 void ipam_ring_changed(struct ipam *ipam, uint64_t now);
 void ipam_establish(struct ipam *ipam, uint64_t now);
-void ipam_send_removed(struct ipam *ipam);
+void ipam_report_removed(struct ipam *ipam);
 const char *ipam_nickname(const struct ipam *ipam, uint64_t peer);
 /* Returns "NAME(NICKNAME)", safe to print. */
 const char *ipam_peer_text(

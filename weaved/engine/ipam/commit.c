@@ -145,7 +145,7 @@ ipam_saved(struct ipam *ipam, const char *error, uint64_t now)
 		ipam->saved = ipam->saving;
 		publish(ipam);
 		transfer_commit(ipam, now);
-		ipam_send_removed(ipam);
+		ipam_report_removed(ipam);
 	}
 	ipam->saving = 0;
 	ipam_commit(ipam, now);

@@ -90,7 +90,7 @@ static size_t list_candidates(
     struct ipam *, struct ip_range, struct candidate *);
 static int candidate_compare(const void *, const void *);
 static bool hand_over_address(struct ipam *, const struct request *);
-static void take_back_address(struct ipam *, const struct request *);
+static void settle_undelivered(struct ipam *, const struct request *);
 static bool is_default_subnet(const struct ipam *, struct subnet);
 static enum owner_port expected_port(enum ipam_asker);
 static bool promises(const struct request *, const char *, uint32_t);
@@ -255,7 +255,7 @@ finish(struct ipam *ipam, struct request *request, const struct reason *why)
 
 	if (why != NULL && !container_gone) {
 		release_undo(ipam, request);
-		take_back_address(ipam, request);
+		settle_undelivered(ipam, request);
 		request_refuse(ipam, request->id, why);
 	} else {
 		release_done(ipam, request);
@@ -307,7 +307,7 @@ hand_over_address(struct ipam *ipam, const struct request *request)
  * client will never receive it. A release is not undone.
  */
 static void
-take_back_address(struct ipam *ipam, const struct request *request)
+settle_undelivered(struct ipam *ipam, const struct request *request)
 {
 	struct owner *owner;
 
@@ -368,7 +368,7 @@ ipam_cancel(struct ipam *ipam, uint32_t id, uint64_t now)
 	TAILQ_FOREACH_SAFE(request, &ipam->decided, entry, next) {
 		if (request->id != id)
 			continue;
-		take_back_address(ipam, request);
+		settle_undelivered(ipam, request);
 		request_free(ipam, &ipam->decided, request);
 	}
 	ipam_commit(ipam, now);
@@ -382,7 +382,7 @@ ipam_cancel_all(struct ipam *ipam, uint64_t now)
 	while ((request = TAILQ_FIRST(&ipam->waiting)) != NULL)
 		request_free(ipam, &ipam->waiting, request);
 	while ((request = TAILQ_FIRST(&ipam->decided)) != NULL) {
-		take_back_address(ipam, request);
+		settle_undelivered(ipam, request);
 		request_free(ipam, &ipam->decided, request);
 	}
 	ipam_commit(ipam, now);

@@ -15,7 +15,7 @@
  * transfer->step changes as follows, and is TRANSFER_IDLE before and after:
  *
  *   TRANSFER_ASKING      begin_asking() has taken a waiting request
- *   TRANSFER_SAVING      begin_saving(): the wait for the rings is over
+ *   TRANSFER_SAVING      end_asking(): the wait for the rings is over
  *   TRANSFER_WRITING     save() in commit.c has started the write
  *   TRANSFER_WRITTEN     transfer_saved(): the write has succeeded
  *   TRANSFER_CONFIRMING  transfer_commit() has changed ipam->ring;
@@ -46,9 +46,9 @@ static uint64_t choose_successor(const struct ipam *);
 static uint64_t waits_until(const struct transfer *);
 static void finish(struct ipam *, uint64_t, uint32_t);
 static void leave(struct ipam *);
-static void begin_saving(struct ipam *);
+static void end_asking(struct ipam *);
 static void end_confirming(struct ipam *);
-static bool is_unwritten(const struct transfer *);
+static bool is_before_write(const struct transfer *);
 static void begin_asking(struct ipam *, enum cause, uint64_t);
 
 /*
@@ -244,7 +244,7 @@ leave(struct ipam *ipam)
 
 /* Ends the step "asking". Finishes at once if there is nothing to transfer. */
 static void
-begin_saving(struct ipam *ipam)
+end_asking(struct ipam *ipam)
 {
 	struct transfer *transfer = &ipam->transfer;
 	const bool leaves = transfer->from == ipam->conf.name;
@@ -343,7 +343,7 @@ transfer_is_committing(const struct ipam *ipam)
 
 /* Returns true if the write of the new ring has not begun yet. */
 static bool
-is_unwritten(const struct transfer *transfer)
+is_before_write(const struct transfer *transfer)
 {
 	return transfer->step == TRANSFER_IDLE ||
 	    transfer->step == TRANSFER_ASKING ||
@@ -394,15 +394,15 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 	    now >= waits_until(transfer))
 		end_confirming(ipam);
 	/* Drop a transfer whose request has ended before the write. */
-	if (transfer->request == NULL && is_unwritten(transfer))
+	if (transfer->request == NULL && is_before_write(transfer))
 		memset(transfer, 0, sizeof(*transfer));
 	if (was_committing && transfer->step == TRANSFER_IDLE)
 		requests_try(ipam, now);
 	begin_asking(ipam, wait, now);
 	if (transfer->step != TRANSFER_ASKING || now < waits_until(transfer))
 		return;
-	begin_saving(ipam);
-	/* If begin_saving() has ended the request, begin the next transfer. */
+	end_asking(ipam);
+	/* If end_asking() has ended the request, begin the next transfer. */
 	if (transfer->request == NULL)
 		transfer_advance(ipam, now);
 }

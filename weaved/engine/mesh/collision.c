@@ -53,7 +53,7 @@ static void yield_name(
     struct mesh *, struct connection *, const struct reason *, uint64_t);
 static struct connection *find_silent(const struct mesh *, uint64_t);
 static bool shed_for(struct mesh *, const struct connection *, uint64_t);
-static bool any_probed(const struct mesh *);
+static bool any_probe_unanswered(const struct mesh *);
 
 /*
  * Returns true if the new connection, conn, should wait, because the peers of
@@ -182,9 +182,9 @@ set_collision(struct mesh *mesh, struct ipaddr winner, struct ipaddr loser,
 
 	reason_set_detail(reason, CAUSE_NAME_TWICE, "%s and %s",
 	    ipaddr_format(winner, a), ipaddr_format(loser, b));
-	if (now < mesh->collision_due)
+	if (now < mesh->collision_log_due)
 		return;
-	mesh->collision_due = now + LOG_PAUSE;
+	mesh->collision_log_due = now + LOG_PAUSE;
 	log_warn("%s; %s", reason_text(reason, text),
 	    cause_advice(CAUSE_NAME_TWICE));
 }
@@ -373,7 +373,7 @@ mesh_probe(struct mesh *mesh, uint64_t now)
 }
 
 static bool
-any_probed(const struct mesh *mesh)
+any_probe_unanswered(const struct mesh *mesh)
 {
 	struct neighbour_tree tree = mesh->neighbours;
 	struct connection *conn;
@@ -419,7 +419,7 @@ collision_make_room(struct mesh *mesh, struct connection *conn,
 			return true;
 		mesh_probe(mesh, now);
 	}
-	if (any_probed(mesh) && must_wait(conn, now)) {
+	if (any_probe_unanswered(mesh) && must_wait(conn, now)) {
 		reason_set(reason, CAUSE_NONE);
 		return false;
 	}

@@ -33,7 +33,7 @@ mesh_addrbook_record(struct mesh *mesh, struct connection *conn)
 	for (size_t i = 0; i < offered->count && !conn->outbound; i++)
 		if (ipaddr_equal(offered->at[i].addr, at.addr))
 			at.port = offered->at[i].port;
-	if (!mesh->conf.nodes && ipaddr_is_dialable(at.addr))
+	if (!mesh->conf.kubernetes && ipaddr_is_dialable(at.addr))
 		addrbook_record(
 		    &mesh->addrbook, conn->features.name, at, is_absent, mesh);
 }

@@ -17,9 +17,9 @@ mesh_targets_of(const struct mesh *mesh, uint64_t peer, struct endpoint at,
 }
 
 void
-mesh_forget_refusals(struct mesh *mesh, uint64_t peer)
+mesh_forget_failures(struct mesh *mesh, uint64_t peer)
 {
-	for (size_t i = 0; i < MESH_REFUSALS_MAX; i++)
-		if (mesh->refusals[i].peer == peer)
-			mesh->refusals[i] = (struct refusal){0};
+	for (size_t i = 0; i < MESH_FAILURES_MAX; i++)
+		if (mesh->failures[i].peer == peer)
+			mesh->failures[i] = (struct conn_failure){0};
 }

@@ -41,9 +41,9 @@ static void show_relayed(const struct show *);
 static void show_no_range(const struct show *);
 static void show_connection(const struct show *, const struct connection *);
 static void show_dialer_row(void *, const struct dialer_row *);
-static bool refusal_shown(
-    const struct mesh *, const struct refusal *, uint64_t);
-static void show_refusals(const struct show *);
+static bool failure_shown(
+    const struct mesh *, const struct conn_failure *, uint64_t);
+static void show_failures(const struct show *);
 static void show_paths(const struct show *);
 static void show_connections(const struct show *);
 static void show_peer(const struct show *, const struct topology_peer *);
@@ -134,8 +134,8 @@ mesh_show_status(
 			status->connections[state_of(conn, now)]++;
 	dialer_show(
 	    mesh->dialer, count_row, &(struct counting){mesh, status}, now);
-	for (size_t i = 0; i < MESH_REFUSALS_MAX; i++)
-		if (refusal_shown(mesh, &mesh->refusals[i], now))
+	for (size_t i = 0; i < MESH_FAILURES_MAX; i++)
+		if (failure_shown(mesh, &mesh->failures[i], now))
 			status->connections[CTL_FAILED]++;
 	status->peers = (uint32_t)topology_count(mesh->topology);
 	for (peer = topology_first(mesh->topology); peer != NULL;
@@ -275,43 +275,43 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 }
 
 /*
- * Returns true if the status should still list this refusal. A host with a
+ * Returns true if the status should still list this failure. A host with a
  * wrong password redials with a backoff that grows with the time for which it
  * has failed. If its next dial is overdue, it has stopped.
  */
 static bool
-refusal_shown(
-    const struct mesh *mesh, const struct refusal *refusal, uint64_t now)
+failure_shown(
+    const struct mesh *mesh, const struct conn_failure *failure, uint64_t now)
 {
 	const bool stopped =
-	    cause_topic(refusal->reason.cause) == TOPIC_PASSWORD &&
-	    refusal->peer == PEERNAME_UNKNOWN &&
+	    cause_topic(failure->reason.cause) == TOPIC_PASSWORD &&
+	    failure->peer == PEERNAME_UNKNOWN &&
 	    now >
-		refusal->at + REDIAL_SLACK + 2 * (refusal->at - refusal->first);
+		failure->at + REDIAL_SLACK + 2 * (failure->at - failure->first);
 
-	return ipaddr_is_set(refusal->addr) &&
-	    !restart_keeps(mesh, refusal->peer) &&
-	    now <= refusal->at + MESH_REFUSAL_AGE && !stopped;
+	return ipaddr_is_set(failure->addr) &&
+	    !restart_keeps(mesh, failure->peer) &&
+	    now <= failure->at + MESH_FAILURE_AGE && !stopped;
 }
 
 static void
-show_refusals(const struct show *show)
+show_failures(const struct show *show)
 {
 	struct ctl_connection row;
 
-	for (size_t i = 0; i < MESH_REFUSALS_MAX; i++) {
-		const struct refusal *refusal = &show->mesh->refusals[i];
+	for (size_t i = 0; i < MESH_FAILURES_MAX; i++) {
+		const struct conn_failure *failure = &show->mesh->failures[i];
 
-		if (!refusal_shown(show->mesh, refusal, show->now))
+		if (!failure_shown(show->mesh, failure, show->now))
 			continue;
 		memset(&row, 0, sizeof(row));
 		row.state = CTL_FAILED;
-		ipaddr_format(refusal->addr, row.address);
+		ipaddr_format(failure->addr, row.address);
 		strlcpy(row.overlay, "none", sizeof(row.overlay));
-		row.age = (uint32_t)((show->now - refusal->at) / 1000);
-		row.peer = refusal->peer;
+		row.age = (uint32_t)((show->now - failure->at) / 1000);
+		row.peer = failure->peer;
 		row.retry_in = CTL_NEVER;
-		emit_connection(show, &row, &refusal->reason);
+		emit_connection(show, &row, &failure->reason);
 	}
 }
 
@@ -345,7 +345,7 @@ show_connections(const struct show *show)
 		if (conn->added)
 			show_connection(show, conn);
 	dialer_show(show->mesh->dialer, show_dialer_row, &copy, show->now);
-	show_refusals(show);
+	show_failures(show);
 	show_paths(show);
 }
 
@@ -538,7 +538,7 @@ show_counters(const struct show *show)
 	show_counter(show, "mesh.gossip.hostile_versions", mesh->hostile);
 	show_counter(show, "mesh.gossip.dropped", mesh->gossip_dropped);
 	show_counter(show, "mesh.datagrams.dropped", mesh->datagrams_dropped);
-	show_counter(show, "mesh.channels.refused", mesh->channels_refused);
+	show_counter(show, "mesh.channels.refused", mesh->gossip_refused);
 	show_counter(show, "mesh.channels.relayed", mesh->gossip.nchannels);
 }
 

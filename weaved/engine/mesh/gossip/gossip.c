@@ -225,7 +225,7 @@ gossip_find_or_add_channel(struct mesh *mesh, const char *name)
 		if (strcmp(gossip->channels[i].name, name) == 0)
 			return &gossip->channels[i];
 	if (gossip->nchannels == GOSSIP_CHANNELS_MAX) {
-		mesh->channels_refused++;
+		mesh->gossip_refused++;
 		return NULL;
 	}
 	channel = &gossip->channels[gossip->nchannels++];

@@ -41,7 +41,7 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		return false;
 	}
 	if (env.invalid) {
-		mesh->channels_refused++;
+		mesh->gossip_refused++;
 		return true;
 	}
 	if (env.tag == WIRE_GOSSIP_UNICAST) {

@@ -87,7 +87,7 @@ preferred_src_rank(const struct paths *paths, const struct connection *conn)
 	bool given =
 	    dialer_is_target(paths->dialer, path_dial_address(paths, conn));
 	bool has_left = ipaddr_is_set(local) &&
-	    (paths->conf->nodes || !ipaddr_equal(local, conn->local.addr));
+	    (paths->conf->kubernetes || !ipaddr_equal(local, conn->local.addr));
 
 	return address_rank(
 	    given ? ADDRESS_GIVEN : ADDRESS_FOUND, conn->encrypted, has_left);
