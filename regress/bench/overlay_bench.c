@@ -220,7 +220,8 @@ static void
 on_control(struct mesh *mesh, uint32_t conn, uint8_t tag, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	overlay_control(other(node_of(mesh))->overlay, 1, tag, body, len, now);
+	overlay_recv_message(
+	    other(node_of(mesh))->overlay, 1, tag, body, len, now);
 }
 
 static void

@@ -60,7 +60,7 @@ join(struct overlay *overlay, uint32_t peer, bool shortcut)
 	if (overlay_prepare(overlay, peer, &link) != CAUSE_NONE)
 		abort();
 	overlay_confirm(overlay, peer, 0);
-	overlay_control(overlay, peer, WIRE_DATAGRAM, NULL, 0, 0);
+	overlay_recv_message(overlay, peer, WIRE_DATAGRAM, NULL, 0, 0);
 }
 
 int
@@ -78,7 +78,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	memcpy(copy, data, len);
 	join(overlay, 1, false);
 	join(overlay, 3, true);
-	overlay_control(overlay, 1, WIRE_DATAGRAM, copy, len, 10);
+	overlay_recv_message(overlay, 1, WIRE_DATAGRAM, copy, len, 10);
 	if (overlay_rx_count(overlay, 1) != 0 ||
 	    overlay_rx_count(overlay, 3) != 0)
 		abort();

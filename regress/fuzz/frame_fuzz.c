@@ -67,7 +67,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	frame_decode(&frame);
 	if (ping_is_request(&frame))
 		ping_answer(&frame, (uint8_t[PING_MAX]){0});
-	arp_decode(&frame, &(struct arp_request){0});
+	arp_decode_request(&frame, &(struct arp_request){0});
 	mark(&frame);
 	cut_ipv6(&frame, mtu);
 	if (frame.class != FRAME_IPV4)

@@ -84,7 +84,7 @@ op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
 
 static const struct mesh_ops ops = {
     .services.send_parent = op_send_parent,
-    .overlay_control = op_control,
+    .overlay_recv_message = op_control,
     .overlay_rx_count = op_rx_count,
     .overlay_measure = op_measure,
     .overlay_punch = op_punch,

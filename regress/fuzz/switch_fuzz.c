@@ -79,9 +79,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	if (overlay_prepare(overlay, 1, &link) != CAUSE_NONE)
 		return 0;
 	overlay_confirm(overlay, 1, 0);
-	overlay_control(overlay, 1, data[0], data + 1, len - 1, 10);
+	overlay_recv_message(overlay, 1, data[0], data + 1, len - 1, 10);
 	overlay_tick(overlay, 1000);
-	overlay_control(overlay, 1, data[0], data + 1, len - 1, 2000);
+	overlay_recv_message(overlay, 1, data[0], data + 1, len - 1, 2000);
 	overlay_stop(overlay, 1);
 	return 0;
 }

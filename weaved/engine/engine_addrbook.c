@@ -155,7 +155,7 @@ static const struct addrbook_entry *
 find_refusing(const struct addrbook *book)
 {
 	for (size_t i = 0; i < book->count; i++)
-		if (book->entries[i].answered &&
+		if (book->entries[i].identified &&
 		    cause_topic(book->entries[i].cause) == TOPIC_PASSWORD)
 			return &book->entries[i];
 	return NULL;

@@ -316,9 +316,9 @@ engine_multicast_tick(uint64_t now)
 	announce_if_due(now);
 	/* Empty the cache of is_path_uncertain(). */
 	state.last.source = PEERNAME_UNKNOWN;
-	state.unsettled = now < mesh_routes_settled(engine.mesh);
+	state.unsettled = now < mesh_routes_settled_at(engine.mesh);
 	if (state.unsettled)
-		next = MIN(next, mesh_routes_settled(engine.mesh));
+		next = MIN(next, mesh_routes_settled_at(engine.mesh));
 	return MIN(next, state.announce_due);
 }
 

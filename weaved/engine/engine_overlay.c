@@ -10,7 +10,7 @@ static void overlay_op_yield(struct mesh *);
 const struct overlay_ops engine_overlay_ops = {
     .control = mesh_overlay_send,
     .established = mesh_overlay_established,
-    .suspect = mesh_overlay_suspect,
+    .suspect = mesh_overlay_set_suspicion,
     .silent = mesh_overlay_probe,
     .paused = mesh_overlay_paused,
     .failed = mesh_overlay_failed,

@@ -346,7 +346,7 @@ converge_control(void)
 	if (world.head == world.tail || world.tcp_stuck)
 		return false;
 	m = world.queue[world.head++ % 256];
-	overlay_control(
+	overlay_recv_message(
 	    world.nodes[m.to].overlay, m.conn, m.tag, m.body, m.len, world.now);
 	return true;
 }

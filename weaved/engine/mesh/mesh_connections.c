@@ -271,7 +271,7 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	case WIRE_FRAGMENTATION:
 	case WIRE_PMTU:
 	case WIRE_OVERLAY:
-		mesh->ops->overlay_control(
+		mesh->ops->overlay_recv_message(
 		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
 		return true;
 	case WIRE_REFLEXIVE:

@@ -53,7 +53,7 @@ mesh_overlay_established(struct mesh *mesh, uint32_t conn, uint64_t now)
 }
 
 void
-mesh_overlay_suspect(
+mesh_overlay_set_suspicion(
     struct mesh *mesh, uint32_t conn, enum cause cause, uint64_t now)
 {
 	struct connection *found;
@@ -157,7 +157,7 @@ mesh_any_relayed(const struct mesh *mesh, uint64_t source,
 }
 
 uint64_t
-mesh_routes_settled(const struct mesh *mesh)
+mesh_routes_settled_at(const struct mesh *mesh)
 {
 	return (mesh->routes_due != 0 ? mesh->routes_due : mesh->routes_last) +
 	    ROUTES_SPREAD;

@@ -37,13 +37,13 @@ static void show_blocked(const struct show *);
 static bool has_other_password(
     const struct mesh *, const struct connection *, struct reason *);
 static void show_mismatches(const struct show *);
-static void show_relayed(const struct show *);
+static void show_crowded(const struct show *);
 static void show_no_range(const struct show *);
 static void show_connection(const struct show *, const struct connection *);
 static void show_dialer_row(void *, const struct dialer_row *);
-static bool failure_shown(
+static bool failure_is_listed(
     const struct mesh *, const struct conn_failure *, uint64_t);
-static void show_failures(const struct show *);
+static void show_inbound_failures(const struct show *);
 static void show_paths(const struct show *);
 static void show_connections(const struct show *);
 static void show_peer(const struct show *, const struct topology_peer *);
@@ -135,7 +135,7 @@ mesh_show_status(
 	dialer_show(
 	    mesh->dialer, count_row, &(struct counting){mesh, status}, now);
 	for (size_t i = 0; i < MESH_FAILURES_MAX; i++)
-		if (failure_shown(mesh, &mesh->failures[i], now))
+		if (failure_is_listed(mesh, &mesh->failures[i], now))
 			status->connections[CTL_FAILED]++;
 	status->peers = (uint32_t)topology_count(mesh->topology);
 	for (peer = topology_first(mesh->topology); peer != NULL;
@@ -280,7 +280,7 @@ show_dialer_row(void *arg, const struct dialer_row *from)
  * has failed. If its next dial is overdue, it has stopped.
  */
 static bool
-failure_shown(
+failure_is_listed(
     const struct mesh *mesh, const struct conn_failure *failure, uint64_t now)
 {
 	const bool stopped =
@@ -295,14 +295,14 @@ failure_shown(
 }
 
 static void
-show_failures(const struct show *show)
+show_inbound_failures(const struct show *show)
 {
 	struct ctl_connection row;
 
 	for (size_t i = 0; i < MESH_FAILURES_MAX; i++) {
 		const struct conn_failure *failure = &show->mesh->failures[i];
 
-		if (!failure_shown(show->mesh, failure, show->now))
+		if (!failure_is_listed(show->mesh, failure, show->now))
 			continue;
 		memset(&row, 0, sizeof(row));
 		row.state = CTL_FAILED;
@@ -345,7 +345,7 @@ show_connections(const struct show *show)
 		if (conn->added)
 			show_connection(show, conn);
 	dialer_show(show->mesh->dialer, show_dialer_row, &copy, show->now);
-	show_failures(show);
+	show_inbound_failures(show);
 	show_paths(show);
 }
 
@@ -702,7 +702,7 @@ show_mismatches(const struct show *show)
  * as a warning, because it is no problem.
  */
 static void
-show_relayed(const struct show *show)
+show_crowded(const struct show *show)
 {
 	const struct mesh *mesh = show->mesh;
 	struct reason reason;
@@ -751,7 +751,7 @@ mesh_findings(
 	show_by_tcp(&show);
 	show_losses(&show);
 	show_proving(&show);
-	show_relayed(&show);
+	show_crowded(&show);
 	show_no_range(&show);
 }
 

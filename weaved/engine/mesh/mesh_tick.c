@@ -21,7 +21,8 @@
 
 static uint64_t earlier(uint64_t a, uint64_t b);
 static void mark_due(struct mesh *, uint64_t);
-static uint64_t tick_neighbour(struct mesh *, struct connection *, uint64_t);
+static uint64_t tick_tcp_connection(
+    struct mesh *, struct connection *, uint64_t);
 static void tick_connection(struct mesh *, struct connection *, uint64_t);
 static uint64_t tick_connections(struct mesh *mesh, uint64_t now);
 static uint64_t tick_collect(struct mesh *mesh, uint64_t now);
@@ -94,7 +95,7 @@ mark_due(struct mesh *mesh, uint64_t now)
  * fallback works, and suspended while UDP is suspect.
  */
 static uint64_t
-tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
+tick_tcp_connection(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
 	uint64_t due = UINT64_MAX;
 
@@ -133,7 +134,7 @@ static void
 tick_connection(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
 	uint64_t due = conn->shortcut ? shortcut_tick(&mesh->paths, conn, now)
-				      : tick_neighbour(mesh, conn, now);
+				      : tick_tcp_connection(mesh, conn, now);
 
 	due = earlier(due, connection_tick(conn, now));
 	/* A shortcut has no socket that would have to linger. */
@@ -219,10 +220,10 @@ tick_routes(struct mesh *mesh, uint64_t now)
 	mesh->routes_version++;
 	mesh->paths.offer.stale = mesh->urgent = true;
 	gossip_flush_deferred(mesh);
-	shortcuts_check_restarts(&mesh->paths);
+	shortcuts_handle_restarts(&mesh->paths);
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
 		neighbour_update_from_peer(mesh, conn, now);
-		if (path_udp_is_down(conn))
+		if (path_needs_fallback(conn))
 			mesh_connection_changed(mesh, conn);
 	}
 	return UINT64_MAX;

@@ -51,7 +51,7 @@ struct names {
 	struct queue dirty; /* own entries to broadcast */
 	size_t nown; /* own entries; this and "nothers" include deleted ones */
 	size_t nothers;
-	size_t nlive; /* own entries that are not deleted */
+	size_t nown_live; /* own entries that are not deleted */
 	uint64_t changes;
 };
 
@@ -219,14 +219,14 @@ set_tombstone(struct names *names, struct node *node, int64_t tombstone)
 		RB_INSERT(addr_tree, &names->by_addr, node);
 		RB_INSERT(ending_tree, &names->by_ending, node);
 		if (own) {
-			names->nlive++;
+			names->nown_live++;
 			names->changes++;
 		}
 	} else if (node->entry.tombstone == 0 && tombstone != 0) {
 		RB_REMOVE(addr_tree, &names->by_addr, node);
 		RB_REMOVE(ending_tree, &names->by_ending, node);
 		if (own) {
-			names->nlive--;
+			names->nown_live--;
 			names->changes++;
 		}
 	}
@@ -277,7 +277,7 @@ names_add(struct names *names, const struct ctl_name *name, int64_t wall)
 	strlcpy(entry.name, name->name, sizeof(entry.name));
 	node = find(names, &entry);
 	if (node == NULL || node->entry.tombstone != 0) {
-		if (names->nlive == NAMES_OWN_MAX)
+		if (names->nown_live == NAMES_OWN_MAX)
 			return false;
 		if (node == NULL && (node = insert(names, &entry)) == NULL)
 			return false;
@@ -355,7 +355,7 @@ names_has_pods(const struct names *names)
 size_t
 names_own(const struct names *names)
 {
-	return names->nlive;
+	return names->nown_live;
 }
 
 uint64_t
@@ -636,7 +636,7 @@ names_sweep(struct names *names, int64_t wall)
 		bool gone = tombstone_expired(&node->entry, wall);
 
 		if (node->entry.origin == names->self) {
-			size_t ndeleted = names->nown - names->nlive;
+			size_t ndeleted = names->nown - names->nown_live;
 
 			if (node->entry.tombstone != 0 &&
 			    ndeleted > NAMES_OWN_MAX)

@@ -16,7 +16,7 @@
 static const uint8_t request_head[] = {8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
 
 bool
-arp_decode(const struct frame *frame, struct arp_request *request)
+arp_decode_request(const struct frame *frame, struct arp_request *request)
 {
 	static const uint8_t all[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 

@@ -36,7 +36,7 @@ struct arp_history {
  * pod. Returns false for announcements and probes (RFC 5227), because all pods
  * must see them.
  */
-bool arp_decode(const struct frame *frame, struct arp_request *request);
+bool arp_decode_request(const struct frame *frame, struct arp_request *request);
 /*
  * Remembers the request. Returns false if the request is a repetition, or if
  * its slot in the table is taken.

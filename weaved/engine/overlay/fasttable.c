@@ -95,7 +95,7 @@ fasttable_remove(struct fast *fast, const uint8_t mac[6])
 }
 
 uint64_t
-fasttable_used(const struct fast *fast, const uint8_t mac[6])
+fasttable_last_used(const struct fast *fast, const uint8_t mac[6])
 {
 	const struct fast_mac *m =
 	    slot_for_mac((struct fast *)(uintptr_t)fast, mac_number(mac));

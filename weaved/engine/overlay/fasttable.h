@@ -32,7 +32,7 @@ void fasttable_remove(struct fast *fast, const uint8_t mac[6]);
  * Returns when the kernel last forwarded a frame from this MAC address, ms, or
  * 0 if it has forwarded none.
  */
-uint64_t fasttable_used(const struct fast *fast, const uint8_t mac[6]);
+uint64_t fasttable_last_used(const struct fast *fast, const uint8_t mac[6]);
 
 /*
  * Lets the kernel exchange frames with the peer that has this short id, between

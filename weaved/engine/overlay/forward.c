@@ -252,7 +252,7 @@ forward_arp_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
 	struct arp_request request;
 	uint64_t owner;
 
-	if (!arp_decode(frame, &request))
+	if (!arp_decode_request(frame, &request))
 		return false;
 	owner = forward->ops->address_owner(forward->arg, request.target);
 	if (owner == forward->ours)

@@ -56,7 +56,7 @@ struct overlay_conf {
 struct overlay_ops {
 	/*
 	 * What the overlay reports to the mesh layer: see mesh_overlay_send(),
-	 * mesh_overlay_established(), mesh_overlay_suspect(),
+	 * mesh_overlay_established(), mesh_overlay_set_suspicion(),
 	 * mesh_overlay_probe() and mesh_overlay_failed().
 	 */
 	void (*control)(struct mesh *mesh, uint32_t conn, uint8_t tag,
@@ -178,7 +178,7 @@ void overlay_fast_problem(
 enum cause overlay_prepare(
     struct overlay *overlay, uint32_t conn, const struct mesh_link *link);
 void overlay_confirm(struct overlay *overlay, uint32_t conn, uint64_t now);
-void overlay_control(struct overlay *overlay, uint32_t conn, uint8_t tag,
+void overlay_recv_message(struct overlay *overlay, uint32_t conn, uint8_t tag,
     const uint8_t *body, size_t len, uint64_t now);
 void overlay_stop(struct overlay *overlay, uint32_t conn);
 void overlay_rekey(struct overlay *overlay, uint32_t conn,

@@ -20,7 +20,7 @@ static struct conn_list *peer_bucket(struct overlay *, uint64_t);
 static void on_control(void *, uint8_t, const uint8_t *, size_t, uint64_t);
 static void on_established(void *, uint64_t);
 static void on_suspect(void *, enum cause, uint64_t);
-static bool on_silent(void *, uint64_t *, uint64_t);
+static bool on_probe(void *, uint64_t *, uint64_t);
 static void on_failed(void *, enum cause, uint64_t);
 static void on_frame(void *, struct frame *, uint64_t);
 static uint64_t on_clock(void *, uint64_t);
@@ -39,7 +39,7 @@ const struct sleeve_ops overlay_sleeve_ops = {
     .control = on_control,
     .established = on_established,
     .suspect = on_suspect,
-    .silent = on_silent,
+    .silent = on_probe,
     .failed = on_failed,
     .frame = on_frame,
     .clock = on_clock,
@@ -220,7 +220,7 @@ overlay_confirm(struct overlay *overlay, uint32_t id, uint64_t now)
 }
 
 void
-overlay_control(struct overlay *overlay, uint32_t id, uint8_t tag,
+overlay_recv_message(struct overlay *overlay, uint32_t id, uint8_t tag,
     const uint8_t *body, size_t len, uint64_t now)
 {
 	struct overlay_conn *conn = overlay_conn_find(overlay, id);
@@ -434,7 +434,7 @@ on_suspect(void *arg, enum cause cause, uint64_t now)
 }
 
 static bool
-on_silent(void *arg, uint64_t *reached, uint64_t now)
+on_probe(void *arg, uint64_t *reached, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 

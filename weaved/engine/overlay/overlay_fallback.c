@@ -59,7 +59,7 @@ static bool relay_has_failed(struct overlay_conn *, const struct estimates *);
 static void use_udp_or_tcp(struct overlay_conn *, uint64_t);
 static void choose_for_neighbour(struct overlay_conn *, uint64_t);
 static bool relays_may_read(const struct overlay *, const struct frame *);
-static struct overlay_conn *choose_for_distant(
+static struct overlay_conn *choose_for_peer_behind(
     struct overlay_conn *, const struct frame *, uint64_t);
 
 /*
@@ -249,7 +249,7 @@ relays_may_read(const struct overlay *overlay, const struct frame *frame)
  * NULL if the frame must be dropped.
  */
 static struct overlay_conn *
-choose_for_distant(
+choose_for_peer_behind(
     struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = hop->overlay;
@@ -290,7 +290,7 @@ fallback_choose(
 		return hop;
 	}
 	use_udp_or_tcp(hop, now);
-	return own ? choose_for_distant(hop, frame, now) : hop;
+	return own ? choose_for_peer_behind(hop, frame, now) : hop;
 }
 
 /*

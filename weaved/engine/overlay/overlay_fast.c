@@ -53,7 +53,7 @@ struct overlay_fast {
 
 static bool mirror_put(void *, const uint8_t *, uint64_t);
 static void mirror_remove(void *, const uint8_t *);
-static uint64_t mirror_used(void *, const uint8_t *);
+static uint64_t mirror_last_used(void *, const uint8_t *);
 static void update_table(struct overlay *, uint64_t);
 static void update_hop(struct overlay_conn *, uint64_t);
 static void send_heartbeat(struct overlay_conn *, uint64_t);
@@ -71,7 +71,7 @@ static void recv_frame(struct overlay *, struct frame *, uint32_t, uint64_t);
 static const struct mactable_mirror mirror = {
     .put = mirror_put,
     .remove = mirror_remove,
-    .used = mirror_used,
+    .used = mirror_last_used,
 };
 
 bool
@@ -146,11 +146,11 @@ mirror_remove(void *arg, const uint8_t *mac)
 }
 
 static uint64_t
-mirror_used(void *arg, const uint8_t *mac)
+mirror_last_used(void *arg, const uint8_t *mac)
 {
 	const struct overlay *overlay = arg;
 
-	return fasttable_used(overlay->fast->table, mac);
+	return fasttable_last_used(overlay->fast->table, mac);
 }
 
 /*

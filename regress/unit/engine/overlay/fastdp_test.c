@@ -59,7 +59,7 @@ TEST(entries_are_added_and_removed)
 	ATF_CHECK_EQ(7, lookup(fast, mac));
 	ATF_CHECK(fasttable_put(fast, mac, 4095));
 	ATF_CHECK_EQ(4095, lookup(fast, mac));
-	ATF_CHECK_EQ(0, fasttable_used(fast, mac));
+	ATF_CHECK_EQ(0, fasttable_last_used(fast, mac));
 	fasttable_remove(fast, mac);
 	ATF_CHECK_EQ(-1, lookup(fast, mac));
 	fasttable_close(fast);

@@ -191,10 +191,11 @@ TEST(esp_messages_pass_between_parents)
 	ATF_CHECK_EQ(sizeof(message), last_reported.sent_len);
 	ATF_CHECK(memcmp(message, last_reported.sent, sizeof(message)) == 0);
 
-	overlay_control(
+	overlay_recv_message(
 	    overlay, CONN, SWITCH_TAG, message, sizeof(message) - 1, 0);
 	ATF_CHECK_EQ_MSG(0, last_reported.messages, "too short");
-	overlay_control(overlay, CONN, SWITCH_TAG, message, sizeof(message), 0);
+	overlay_recv_message(
+	    overlay, CONN, SWITCH_TAG, message, sizeof(message), 0);
 	ATF_CHECK_EQ(1, last_reported.messages);
 	ATF_CHECK(
 	    memcmp(message + 2, last_reported.received, FASTDP_ESP_LEN) == 0);
@@ -278,7 +279,8 @@ overlay_on_fast_path(void)
 	receive(overlay, IMSG_ESP_READY, NULL);
 	overlay_tick(overlay, 0);
 	recv_heartbeat(overlay, 0);
-	overlay_control(overlay, CONN, SWITCH_TAG, report, sizeof(report), 0);
+	overlay_recv_message(
+	    overlay, CONN, SWITCH_TAG, report, sizeof(report), 0);
 	ATF_REQUIRE(is_fast(overlay));
 	return overlay;
 }

@@ -340,7 +340,7 @@ allow_sealing(void)
 {
 	for (int a = 1; a <= NODES; a++)
 		for (uint32_t b = 1; b <= NODES; b++)
-			overlay_control(world.nodes[a].overlay, b,
+			overlay_recv_message(world.nodes[a].overlay, b,
 			    WIRE_DATAGRAM, NULL, 0, world.now);
 }
 

@@ -141,7 +141,7 @@ OVERLAY_TEST(random_packets_are_harmless,
 		sendto(
 		    attacker, junk, len, 0, (struct sockaddr *)&to, sizeof(to));
 		converge();
-		overlay_control(world.nodes[2].overlay, i % 4, junk[0],
+		overlay_recv_message(world.nodes[2].overlay, i % 4, junk[0],
 		    junk + 1, len % 8, world.now);
 	}
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));

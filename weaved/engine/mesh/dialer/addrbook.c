@@ -5,7 +5,7 @@
 
 #include <sys/param.h>
 
-#define LINE_MAX_LEN (PEERNAME_STRLEN + ENDPOINT_STRLEN)
+#define LINE_SIZE (PEERNAME_STRLEN + ENDPOINT_STRLEN)
 
 static size_t index_of(const struct addrbook *, uint64_t);
 static void drop_at(struct addrbook *, size_t);
@@ -116,7 +116,7 @@ addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
 			continue;
 		entry->cause = why->cause;
 		strlcpy(entry->detail, why->detail, sizeof(entry->detail));
-		entry->answered = addrbook_find(book, peer) != NULL;
+		entry->identified = addrbook_find(book, peer) != NULL;
 		if (refused && peer == PEERNAME_UNKNOWN)
 			entry->refusals++;
 		if (why->cause == CAUSE_NAME_UNKNOWN ||
@@ -190,7 +190,7 @@ addrbook_parse(
 	for (size_t at = 0, n; at < len && book->count < ADDRBOOK_MAX;
 	    at += n + 1) {
 		const char *end = memchr(text + at, '\n', len - at);
-		char line[LINE_MAX_LEN] = "";
+		char line[LINE_SIZE] = "";
 
 		if (end == NULL) /* truncated, perhaps in a port number */
 			return;

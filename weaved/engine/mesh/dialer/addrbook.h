@@ -46,7 +46,7 @@ struct addrbook {
 		/* The last failure, and whether the peer had shown its ID. */
 		enum cause cause;
 		char detail[80];
-		bool answered;
+		bool identified;
 	} entries[ADDRBOOK_MAX]; /* the latest first */
 	size_t count;
 	uint64_t changes; /* grows whenever the file would change */

@@ -166,7 +166,7 @@ attempt_clear_failure(struct attempt *attempt, uint64_t now)
 }
 
 struct attempt *
-attempt_get(struct dialer *dialer, struct endpoint at, uint64_t now)
+attempt_find_or_add(struct dialer *dialer, struct endpoint at, uint64_t now)
 {
 	struct attempt *attempt = dialer_attempt_at(dialer, at);
 
@@ -201,7 +201,7 @@ void
 dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
     uint32_t wait, uint64_t now)
 {
-	struct attempt *attempt = attempt_get(dialer, at, now);
+	struct attempt *attempt = attempt_find_or_add(dialer, at, now);
 
 	if (attempt == NULL || attempt_is_self(attempt) ||
 	    (attempt->state != ATTEMPT_WAITING &&
@@ -212,7 +212,7 @@ dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
 		attempt_clear_failure(attempt, now);
 	attempt->state = ATTEMPT_WAITING;
 	attempt->redial_pending = true;
-	attempt->recalled = false;
+	attempt->recalled_or_invited = false;
 	attempt->redial_peer = peer;
 	attempt->redial_next = now + REDIAL_PAUSE;
 	attempt->try_at = now + wait;
@@ -232,8 +232,8 @@ dialer_recall(
 			attempt->interval =
 			    MIN(attempt->interval, DIALER_BACKOFF_RECALLED);
 		}
-	} else if ((attempt = attempt_get(dialer, at, now)) != NULL) {
-		attempt->redial_pending = attempt->recalled = true;
+	} else if ((attempt = attempt_find_or_add(dialer, at, now)) != NULL) {
+		attempt->redial_pending = attempt->recalled_or_invited = true;
 		attempt->redial_peer = peer;
 	}
 }
@@ -243,14 +243,15 @@ dialer_is_recalling(const struct dialer *dialer, struct endpoint at)
 {
 	const struct attempt *attempt = dialer_attempt_at(dialer, at);
 
-	return attempt != NULL && attempt->recalled && !attempt->wanted;
+	return attempt != NULL && attempt->recalled_or_invited &&
+	    !attempt->wanted;
 }
 
 void
 dialer_invite(
     struct dialer *dialer, struct endpoint at, bool anybody, uint64_t now)
 {
-	struct attempt *attempt = attempt_get(dialer, at, now);
+	struct attempt *attempt = attempt_find_or_add(dialer, at, now);
 
 	if (attempt == NULL || attempt->state == ATTEMPT_CONNECTED)
 		return;
@@ -262,7 +263,7 @@ dialer_invite(
 	}
 	attempt->invited_until = now + CTL_INVITE_MS;
 	attempt->invites_anybody = anybody;
-	attempt->recalled = true;
+	attempt->recalled_or_invited = true;
 }
 
 bool
@@ -662,7 +663,7 @@ dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 	dialer_drop_unwanted(dialer);
 	if (view->alone)
 		cap_backoff(dialer, now);
-	next = dialer_lookup_new(dialer, now);
+	next = dialer_lookup_unresolved(dialer, now);
 	if (dialer->invitations > 0)
 		next = MIN(next, now + CTL_INVITE_MS);
 	at = run_due_dials(dialer, view, true, now);

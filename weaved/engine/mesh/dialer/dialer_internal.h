@@ -91,7 +91,8 @@ struct attempt {
 	bool second;
 	uint64_t after_second_at; /* when to dial if both passwords fail */
 	bool redial_pending; /* dial once, even if "wanted" is false */
-	bool recalled; /* dialer_recall() or dialer_invite() has added it */
+	/* dialer_recall() or dialer_invite() has added it */
+	bool recalled_or_invited;
 	uint64_t redial_peer; /* the peer that this dial expects, if any */
 	uint64_t redial_next; /* ignore dialer_redial() until this time */
 	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
@@ -143,7 +144,7 @@ struct attempt *dialer_attempt_at(
 /*
  * Finds or creates the entry of this address. Returns NULL if there is no room.
  */
-struct attempt *attempt_get(
+struct attempt *attempt_find_or_add(
     struct dialer *dialer, struct endpoint at, uint64_t now);
 void attempt_drop(struct dialer *dialer, struct attempt *attempt);
 /*
@@ -182,6 +183,6 @@ void dialer_lookup(
  * Looks up the names of the targets that have no address yet. Returns when
  * to call again.
  */
-uint64_t dialer_lookup_new(struct dialer *dialer, uint64_t now);
+uint64_t dialer_lookup_unresolved(struct dialer *dialer, uint64_t now);
 
 #endif

@@ -31,7 +31,7 @@ show_attempt(
 
 	if (attempt->state == ATTEMPT_CONNECTED ||
 	    attempt->state == ATTEMPT_SUSPENDED || attempt->identify_at != 0 ||
-	    (attempt->recalled && !attempt->wanted))
+	    (attempt->recalled_or_invited && !attempt->wanted))
 		return;
 	/*
 	 * Hide discovered addresses whose first dial is still to come, and

@@ -257,7 +257,7 @@ target_tick(struct dialer *dialer, struct dialer_target *target, uint64_t now)
 }
 
 uint64_t
-dialer_lookup_new(struct dialer *dialer, uint64_t now)
+dialer_lookup_unresolved(struct dialer *dialer, uint64_t now)
 {
 	struct dialer_target *target;
 	uint64_t at, next = DIALER_NEVER;

@@ -75,7 +75,7 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 
 		at.addr = target->addrs[i];
 		at.port = target->port != 0 ? target->port : dialer->port;
-		attempt = attempt_get(dialer, at, now);
+		attempt = attempt_find_or_add(dialer, at, now);
 		if (attempt == NULL)
 			continue;
 		attempt->targeted = true;
@@ -146,7 +146,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 		if (dialer->nattempts >= DIALER_FOUND_MAX &&
 		    !evict_unwanted(dialer, cursor))
 			return;
-		attempt = attempt_get(dialer, found->at, now);
+		attempt = attempt_find_or_add(dialer, found->at, now);
 		if (attempt == NULL)
 			return;
 		/* Round up, so that dials fall due together. */

@@ -38,7 +38,7 @@ next_channel(struct gob_decoder *dec, struct envelope *env)
 	if (!next_value(dec, &gob_string) ||
 	    !gob_decode_bytes(dec, &text, &len))
 		return false;
-	if (len >= ENVELOPE_CHANNEL_MAX || memchr(text, '\0', len) != NULL)
+	if (len >= ENVELOPE_CHANNEL_SIZE || memchr(text, '\0', len) != NULL)
 		env->invalid = true;
 	else
 		memcpy(env->channel, text, len);

@@ -13,7 +13,7 @@
 #include "weaved/engine/gob/gob.h"
 
 /* maximum size of a channel's name with NUL, bytes */
-#define ENVELOPE_CHANNEL_MAX 64
+#define ENVELOPE_CHANNEL_SIZE 64
 
 struct envelope {
 	/* WIRE_GOSSIP, WIRE_GOSSIP_UNICAST or WIRE_GOSSIP_BROADCAST */
@@ -22,7 +22,7 @@ struct envelope {
 	 * the message has an impossible peer or channel name, so do not use it
 	 */
 	bool invalid;
-	char channel[ENVELOPE_CHANNEL_MAX];
+	char channel[ENVELOPE_CHANNEL_SIZE];
 	uint64_t source;
 	uint64_t destination; /* peer that a unicast is for, otherwise 0 */
 	const uint8_t *data; /* payload; points into the parsed message */

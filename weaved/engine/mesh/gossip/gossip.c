@@ -103,7 +103,7 @@ item_new(struct channel *channel, uint8_t tag, uint64_t source, uint64_t except)
 static void
 item_free(struct gossip_item *item)
 {
-	struct gossip_blob *link;
+	struct blob_link *link;
 
 	while ((link = TAILQ_FIRST(&item->blobs)) != NULL) {
 		TAILQ_REMOVE(&item->blobs, link, entry);
@@ -137,7 +137,7 @@ item_find(const struct gossip_queue *queue, const struct channel *channel,
 static size_t
 item_add(struct gossip_item *item, const struct payload *payload)
 {
-	struct gossip_blob *link;
+	struct blob_link *link;
 	size_t before = item->names.count;
 
 	if (payload->blob == NULL) {
@@ -390,7 +390,7 @@ pass_deferred(struct mesh *mesh, struct gossip_item *item)
 {
 	struct payload payload = {
 	    .names = item->names.names, .nnames = item->names.count};
-	struct gossip_blob *link;
+	struct blob_link *link;
 
 	if (TAILQ_EMPTY(&item->blobs)) {
 		pass_now(mesh, item->channel, item->tag, item->source,
@@ -738,7 +738,7 @@ send_state(
 static bool
 send_blob(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
 {
-	struct gossip_blob *link = TAILQ_FIRST(&item->blobs);
+	struct blob_link *link = TAILQ_FIRST(&item->blobs);
 
 	if (link == NULL)
 		return true;

@@ -57,7 +57,7 @@
 struct mesh;
 
 struct channel {
-	char name[ENVELOPE_CHANNEL_MAX];
+	char name[ENVELOPE_CHANNEL_SIZE];
 	bool topology;
 	/* handled by a struct mesh_channel of this host, not just passed on */
 	bool local;
@@ -70,11 +70,11 @@ struct blob {
 	uint8_t data[];
 };
 
-struct gossip_blob {
-	TAILQ_ENTRY(gossip_blob) entry;
+struct blob_link {
+	TAILQ_ENTRY(blob_link) entry;
 	struct blob *blob;
 };
-TAILQ_HEAD(gossip_blobs, gossip_blob);
+TAILQ_HEAD(gossip_blobs, blob_link);
 
 struct gossip_item {
 	TAILQ_ENTRY(gossip_item) entry;

@@ -24,7 +24,7 @@ LIST_HEAD(seen_chain, seen);
 struct surrogate {
 	struct seen_list list; /* all entries, the oldest first */
 	struct seen_chain chains[BUCKETS];
-	size_t entries;
+	size_t count;
 	/*
 	 * random key of the hash, so that nobody can fill one chain on purpose
 	 */
@@ -90,7 +90,7 @@ forget(struct surrogate *sur, struct seen *seen)
 {
 	TAILQ_REMOVE(&sur->list, seen, age);
 	LIST_REMOVE(seen, chain);
-	sur->entries--;
+	sur->count--;
 	free(seen);
 }
 
@@ -107,7 +107,7 @@ surrogate_test_and_add(struct surrogate *sur, const char *channel,
 	LIST_FOREACH(seen, chain_of(sur, digest), chain)
 		if (memcmp(seen->hash, digest, sizeof(digest)) == 0)
 			return true;
-	if (sur->entries == SURROGATE_ENTRIES_MAX)
+	if (sur->count == SURROGATE_ENTRIES_MAX)
 		forget(sur, TAILQ_FIRST(&sur->list));
 	if ((seen = malloc(sizeof(*seen))) == NULL)
 		return true;
@@ -115,6 +115,6 @@ surrogate_test_and_add(struct surrogate *sur, const char *channel,
 	memcpy(seen->hash, digest, sizeof(digest));
 	TAILQ_INSERT_TAIL(&sur->list, seen, age);
 	LIST_INSERT_HEAD(chain_of(sur, digest), seen, chain);
-	sur->entries++;
+	sur->count++;
 	return false;
 }

@@ -28,7 +28,7 @@
  * peer, so that a shortcut can search for a direct path. That does not apply to
  * older peers, which would not notice the end.
  */
-#define STALL_MAX 10000
+#define STALL_LONG 10000
 
 #define STAGGER 100 /* between two dials of one peer */
 /*
@@ -199,7 +199,7 @@ is_relayed(const struct paths *paths, uint64_t peer)
  *    longer has the keys for our sealed frames.
  * 2. Frames use the TCP fallback and the probe has timed out. No UDP test would
  *    take this connection out of the routes.
- * 3. The stall has lasted STALL_MAX, and other hosts reach the peer.
+ * 3. The stall has lasted STALL_LONG, and other hosts reach the peer.
  */
 static bool
 must_end(const struct paths *paths, struct connection *conn, uint64_t now)
@@ -212,7 +212,7 @@ must_end(const struct paths *paths, struct connection *conn, uint64_t now)
 		return true;
 	if (conn->by_tcp && connection_silent(conn, now))
 		return true;
-	return path->sends_addresses && now >= path->stalled + STALL_MAX &&
+	return path->sends_addresses && now >= path->stalled + STALL_LONG &&
 	    is_relayed(paths, conn->features.name);
 }
 
@@ -385,7 +385,7 @@ dial_next(struct paths *paths, struct failover *failover, uint64_t now)
 		paths->ops->services.send_parent(
 		    paths->arg, TO_PARENT(IMSG_DIAL, dial));
 	} else if (is_relayed(paths, failover->peer) &&
-	    now >= failover->began + STALL_MAX)
+	    now >= failover->began + STALL_LONG)
 		failover->due = now + PAUSE_RELAYED;
 	else if (now < failover->began + FAST_RETRY_AGE)
 		failover->due = now + PAUSE_FIRST;

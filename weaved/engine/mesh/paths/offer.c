@@ -288,7 +288,7 @@ offer_tick(struct paths *paths, uint64_t now)
 		if (conn->state != CONNECTION_UP)
 			continue;
 		offer_send(paths, conn);
-		punch_reset(conn);
+		punch_reset_backoff(conn);
 		paths->calls->changed(paths->mesh, conn);
 	}
 	return UINT64_MAX;
@@ -330,5 +330,5 @@ offer_recv(struct paths *paths, struct connection *conn, const uint8_t *body,
 		return;
 	peer->sends_addresses = true;
 	peer->reached_mask = 0;
-	punch_reset(conn);
+	punch_reset_backoff(conn);
 }

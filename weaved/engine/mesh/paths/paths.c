@@ -70,7 +70,7 @@ static enum cause why_not_direct(
 static bool will_reopen(const struct shortcut *);
 
 bool
-path_udp_is_down(struct connection *conn)
+path_needs_fallback(struct connection *conn)
 {
 	return conn->added && path_of(conn)->has_fallback &&
 	    (!conn->overlay_up || conn->suspicion == CAUSE_UDP_SENT ||
@@ -225,7 +225,7 @@ path_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	uint64_t hop = paths->calls->next_hop(paths->mesh, conn->features.name);
 	char buf[CONNECTION_STRLEN];
 
-	if (!path_udp_is_down(conn)) {
+	if (!path_needs_fallback(conn)) {
 		if (conn->by_tcp && conn->suspicion == CAUSE_NONE)
 			log_info("%s: UDP packets pass, so frames leave TCP",
 			    connection_format(conn, buf));

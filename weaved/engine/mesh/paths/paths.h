@@ -258,7 +258,7 @@ bool punch_pair_equal(struct punch_pair a, struct punch_pair b);
 /* Returns true if NATs hide both ends of the path that we last used. */
 bool punch_is_between_nats(const struct paths *paths, struct connection *conn);
 /* Call this when an address of either host has changed. */
-void punch_reset(struct connection *conn);
+void punch_reset_backoff(struct connection *conn);
 /* Returns true if the shortcut to this peer may send UDP to this address. */
 bool punch_may_answer(
     const struct paths *paths, uint64_t peer, struct endpoint from);
@@ -336,11 +336,11 @@ void failovers_cancel_unconnected(struct paths *paths);
 void failover_cancel(struct paths *paths, uint64_t peer);
 
 /*
- * In paths.c. path_udp_is_down() returns true for a neighbour whose frames
+ * In paths.c. path_needs_fallback() returns true for a neighbour whose frames
  * could go by TCP, and cannot go by UDP. path_tick() sets conn->by_tcp, and
  * returns when to call it again; also call it after the routes have changed.
  */
-bool path_udp_is_down(struct connection *conn);
+bool path_needs_fallback(struct connection *conn);
 uint64_t path_tick(struct paths *paths, struct connection *conn, uint64_t now);
 /* Returns false if the peer is too old, so that nothing is measured. */
 bool path_measure(const struct paths *paths, const struct connection *conn,

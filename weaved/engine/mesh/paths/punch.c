@@ -103,7 +103,7 @@ enum nat_rating {
 };
 
 static bool is_running(const struct punch *);
-static bool has_no_path(struct connection *);
+static bool lacks_udp_path(struct connection *);
 static bool is_nat_address(struct connection *, struct endpoint);
 static void report_round(
     struct connection *, unsigned, const struct addresses *);
@@ -163,11 +163,11 @@ punch_pair_equal(struct punch_pair a, struct punch_pair b)
 }
 
 static bool
-has_no_path(struct connection *conn)
+lacks_udp_path(struct connection *conn)
 {
 	if (conn->shortcut)
 		return !conn->overlay_up || conn->suspicion != CAUSE_NONE;
-	return path_udp_is_down(conn);
+	return path_needs_fallback(conn);
 }
 
 /* Returns true if this address of the peer is that of a NAT. */
@@ -451,7 +451,7 @@ give_up(
 	if (conn->shortcut) {
 		conn->overlay_up = false;
 		conn->suspicion = CAUSE_NONE;
-	} else if (!has_no_path(conn) || !punch_is_between_nats(paths, conn))
+	} else if (!lacks_udp_path(conn) || !punch_is_between_nats(paths, conn))
 		return;
 	paths->ops->overlay_forget_path(paths->overlay, conn->id, now);
 }
@@ -662,7 +662,7 @@ punch_message(struct paths *paths, struct connection *conn, const uint8_t *body,
 }
 
 void
-punch_reset(struct connection *conn)
+punch_reset_backoff(struct connection *conn)
 {
 	struct punch *punch = &path_of(conn)->punch;
 
@@ -746,7 +746,7 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	const bool peer_began = punch->reports != 0;
 	const bool peer_lacks_path = peer_began && !punch->peer_evaluates;
 
-	if (!peer_began && !has_no_path(conn)) {
+	if (!peer_began && !lacks_udp_path(conn)) {
 		punch->due = punch->misses = 0;
 		if (!conn->features.pings)
 			return try_without_nat(paths, conn, now);
@@ -756,7 +756,7 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	/*
 	 * Evaluations have their own rate limit, so that they delay no repair.
 	 */
-	if (!has_no_path(conn) && !peer_lacks_path) {
+	if (!lacks_udp_path(conn) && !peer_lacks_path) {
 		if (!ratelimit_take(
 			&punch->path_evals_ratelimit, ATTEMPT_PAUSE, 0, now))
 			return punch->path_evals_ratelimit;
@@ -852,7 +852,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	uint64_t due = UINT64_MAX;
 
 	if (punch->path_eval != NULL &&
-	    (has_no_path(conn) ||
+	    (lacks_udp_path(conn) ||
 		(punch->state == PUNCH_CLIMBING && now >= punch->due))) {
 		report_round(conn, ROUND_PATH_EVAL_DONE, NULL);
 		end_path_eval(punch, now);
@@ -863,7 +863,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 			return due;
 	}
 	if (conn->shortcut && punch->state == PUNCH_DIRECT &&
-	    !punch_has_checks(conn) && has_no_path(conn))
+	    !punch_has_checks(conn) && lacks_udp_path(conn))
 		why = CAUSE_PATH_BROKEN;
 	else if (!is_running(punch))
 		due = begin_when_due(paths, conn, now);

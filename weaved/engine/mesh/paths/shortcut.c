@@ -52,7 +52,7 @@
 /* ms between two visits of one peer; the parent remembers a peer for a day */
 #define VISIT_AGAIN 21600000
 
-static struct shortcut *shortcut_get(struct paths *, uint64_t);
+static struct shortcut *shortcut_find_or_add(struct paths *, uint64_t);
 static struct shortcut *shortcut_need(struct paths *, uint64_t, uint64_t);
 static bool is_nearly_up(const struct shortcut *, uint64_t);
 static void shortcut_open(
@@ -91,7 +91,7 @@ shortcuts_possible(const struct paths *paths)
  * Finds or creates the peer's state. Returns NULL if no shortcut is possible.
  */
 static struct shortcut *
-shortcut_get(struct paths *paths, uint64_t peer)
+shortcut_find_or_add(struct paths *paths, uint64_t peer)
 {
 	const struct topology_peer *known;
 	struct shortcut *shortcut;
@@ -117,7 +117,7 @@ shortcut_get(struct paths *paths, uint64_t peer)
 static struct shortcut *
 shortcut_need(struct paths *paths, uint64_t peer, uint64_t now)
 {
-	struct shortcut *shortcut = shortcut_get(paths, peer);
+	struct shortcut *shortcut = shortcut_find_or_add(paths, peer);
 
 	if (shortcut == NULL)
 		return NULL;
@@ -238,7 +238,7 @@ visit_distant(struct paths *paths, uint64_t now)
 	for (peer = topology_first(paths->topology); peer != NULL;
 	    peer = topology_next(peer))
 		if ((shortcut = shortcut_find(paths, peer->name)) == NULL)
-			shortcut_get(paths, peer->name);
+			shortcut_find_or_add(paths, peer->name);
 		else if (shortcut->conn == NULL && !shortcut->waits &&
 		    now >= shortcut->visit_at &&
 		    shortcut_need(paths, peer->name, now) != NULL)
@@ -267,7 +267,7 @@ shortcuts_tick(struct paths *paths, uint64_t now)
 		shortcut->waits = false;
 		all->waiting--;
 		if (shortcut->conn != NULL || all->open == SHORTCUTS_MAX ||
-		    shortcut_get(paths, shortcut->peer) == NULL)
+		    shortcut_find_or_add(paths, shortcut->peer) == NULL)
 			continue;
 		ratelimit_spend(&all->ratelimit, OPEN_PAUSE, now);
 		randombytes_buf(&stream, sizeof(stream));
@@ -280,7 +280,7 @@ struct shortcut *
 shortcut_accept(
     struct paths *paths, uint64_t peer, uint64_t stream, uint64_t now)
 {
-	struct shortcut *shortcut = shortcut_get(paths, peer);
+	struct shortcut *shortcut = shortcut_find_or_add(paths, peer);
 	struct connection *old = shortcut == NULL ? NULL : shortcut->conn;
 
 	/*
@@ -450,7 +450,7 @@ shortcut_forget(struct paths *paths, uint64_t peer)
 }
 
 void
-shortcuts_check_restarts(struct paths *paths)
+shortcuts_handle_restarts(struct paths *paths)
 {
 	const struct topology_peer *known;
 	struct shortcut *shortcut;

@@ -85,7 +85,7 @@ void shortcut_close(struct paths *paths, uint64_t peer, uint64_t now);
 /* Forgets a peer that has left the topology. */
 void shortcut_forget(struct paths *paths, uint64_t peer);
 /* Call this after the topology has changed; notices restarted peers. */
-void shortcuts_check_restarts(struct paths *paths);
+void shortcuts_handle_restarts(struct paths *paths);
 /* These two do what is due, and return when to call them again. */
 uint64_t shortcuts_tick(struct paths *paths, uint64_t now);
 uint64_t shortcut_tick(

@@ -115,7 +115,7 @@ TEST(overlong_names_are_flagged)
 {
 	struct gob_encoder enc;
 	struct envelope env;
-	char channel[ENVELOPE_CHANNEL_MAX + 1];
+	char channel[ENVELOPE_CHANNEL_SIZE + 1];
 
 	for (int i = 0; i < 3; i++) {
 		memset(channel, 'x', sizeof(channel));
@@ -123,7 +123,7 @@ TEST(overlong_names_are_flagged)
 		gob_encode_raw(&enc, "\4", 1);
 		gob_encode_begin(&enc, &gob_string);
 		gob_encode_bytes(&enc, i == 1 ? "a\0b" : channel,
-		    i == 0       ? ENVELOPE_CHANNEL_MAX
+		    i == 0       ? ENVELOPE_CHANNEL_SIZE
 			: i == 1 ? 3
 				 : 4);
 		gob_encode_end(&enc);

@@ -191,7 +191,7 @@ TEST(udp_failure_is_announced_once)
 	version = topology_self(net.nodes[1].mesh->topology)->version;
 	for (size_t i = 0; i < 2; i++) {
 		mesh = net.nodes[i].mesh;
-		mesh_overlay_suspect(mesh,
+		mesh_overlay_set_suspicion(mesh,
 		    mesh_connection_to(mesh, net.nodes[!i].conf.name)->id,
 		    CAUSE_UDP_SENT, net.now);
 	}

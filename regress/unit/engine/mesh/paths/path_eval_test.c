@@ -172,7 +172,7 @@ fail(void)
 {
 	links[used[0]].loss = 1;
 	for (size_t i = 0; i < 2; i++)
-		mesh_overlay_suspect(
+		mesh_overlay_set_suspicion(
 		    net.nodes[i].mesh, conn_of(i)->id, CAUSE_UDP_SENT, net.now);
 	run(1);
 }

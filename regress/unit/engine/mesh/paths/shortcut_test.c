@@ -353,7 +353,7 @@ link_to(size_t node)
 static void
 suspect(size_t node, enum cause cause)
 {
-	mesh_overlay_suspect(
+	mesh_overlay_set_suspicion(
 	    net.nodes[0].mesh, link_to(node)->id, cause, net.now);
 	meshes_run(&net, 1000);
 }
