@@ -574,6 +574,8 @@ step_upgrade() {
 	system delete daemonset weave-net --cascade=orphan >/dev/null
 	install_chart
 	prints '"maxSurge":1' system get daemonset weave-net -o 'jsonpath={.spec.updateStrategy}'
+	! prints 'pod-to-node|snooping' system get daemonset weave-net -o yaml ||
+	    fail "the upgrade was taken for a first installation"
 	rolled_out
 	end_traffic
 	[ "$(password)" = "$before" ] || fail "the upgrade replaced the password"

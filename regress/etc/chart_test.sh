@@ -359,11 +359,11 @@ new_release_gets_pod_to_node_body() {
 	says encryption-scope=node-to-node "$scope"
 	render --is-upgrade --set encryptionScope=
 	says '' "$scope"
-	# The option overrides a scope that WEAVED_DEFAULTS has from before.
+	# The variable remembers the scope, and the option overrides it.
 	for values in encryption=false settings.encryption=none; do
 		render --is-upgrade --set $values
 		says encryption-scope=pod-to-pod "$scope"
-		says null 'variable("WEAVED_DEFAULTS")'
+		says '-o encryption-scope=pod-to-node' 'variable("WEAVED_DEFAULTS").value'
 	done
 }
 

@@ -14,7 +14,7 @@ no cluster, and then "service" is empty.
   podCIDR    then also some node's part of the range for pods
   down       then also the names of the nodes that cannot run the check: those
              that are not Ready or, if none is, whose kubelet does not answer
-  snooping   whether this is a first installation, or the DaemonSet has
+  snooping   whether this is a first installation, or the running pods have
              multicast-snooping; an update must not switch that on
   podToNode  the same for encryption-scope=pod-to-node
   apiPort    with "listNodes" and "findApi", the API server's port if a node has it
@@ -91,11 +91,19 @@ no cluster, and then "service" is empty.
 {{- range lookup "v1" "Service" "kube-system" "kube-dns" | dig "spec" "clusterIPs" list }}
 {{- if ne . "None" }}{{ $dns = append $dns (print . (contains ":" . | ternary "/128" "/32")) }}{{ end }}
 {{- end }}
+{{- /* After "kubectl delete daemonset --cascade=orphan", only the pods show what ran. */}}
+{{- $running := dig "spec" dict $daemonSet }}
+{{- if not $installed }}
+{{- range (lookup "v1" "Pod" "kube-system" "").items }}
+{{- if and (eq (dig "metadata" "labels" "name" "" .) "weave-net") (not .metadata.ownerReferences) }}{{ $running = .spec }}{{ end }}
+{{- end }}
+{{- end }}
+{{- $first := and (ne $service "") (empty $running) }}
 {{- dict "dns" $dns "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
   "service" $service "rollback" ($rollback | default $previous) "previous" $previous "apiPort" $apiPort
   "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
-  "snooping" (ternary (dig "spec" dict $daemonSet | toJson | contains "multicast-snooping=yes") (ne $service "") $installed)
-  "podToNode" (ternary (dig "spec" dict $daemonSet | toJson | contains "encryption-scope=pod-to-node") (ne $service "") $installed)
+  "snooping" (or $first (toJson $running | contains "multicast-snooping=yes"))
+  "podToNode" (or $first (toJson $running | contains "encryption-scope=pod-to-node"))
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}
 {{- end }}

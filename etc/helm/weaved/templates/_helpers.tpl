@@ -86,12 +86,14 @@ that it does not have itself. An option of the command overrides the variable.
 */}}
 {{- define "weaved.chosen" -}}
 {{- $chosen := list }}
+{{- /* Also without encryption, so that the scope returns with it. */}}
+{{- if and (include "weaved.cluster" . | fromJson).podToNode
+  (not (or (has "encryptionScope" .Values.given) (hasKey .Values.settings "encryption-scope"))) }}
+{{- $chosen = append $chosen "-o encryption-scope=pod-to-node" }}
+{{- end }}
 {{- range include "weaved.options" . | fromYamlArray }}
 {{- $key := splitList "=" . | first }}
-{{- $given := or (has (print "settings." $key) $.Values.given)
-  (and (eq $key "encryption-scope") (has "encryptionScope" $.Values.given)) }}
-{{- if and (has $key (list "encryption-scope" "multicast-snooping" "policy-dns")) (not $given)
-  (ne . "encryption-scope=pod-to-pod") }}
+{{- if and (has $key (list "multicast-snooping" "policy-dns")) (not (has (print "settings." $key) $.Values.given)) }}
 {{- $chosen = append $chosen (print "-o " .) }}
 {{- end }}
 {{- end }}
