@@ -151,7 +151,8 @@ control(unsigned what)
 		membership_snapshot_done(it.membership, what & 1, it.now);
 	} else if (it.taking) {
 		it.taking = false;
-		membership_taken(it.membership, what & 1 ? NULL : "no", it.now);
+		membership_takeover_done(
+		    it.membership, what & 1 ? NULL : "no", it.now);
 	} else
 		membership_abort(it.membership, it.now);
 }

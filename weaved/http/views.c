@@ -203,7 +203,7 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 	const struct ctl_connection *row, *failed = NULL;
 	char clean[TEXT_CLEAN_MAX], address[TEXT_CLEAN_MAX];
 	size_t ourself = 0, others = 0;
-	bool only_target_is_self;
+	bool no_other_targets;
 
 	if (fault != NULL) {
 		strlcpy(why, text_clean(fault, clean), READY_WHY_MAX);
@@ -227,8 +227,8 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 		if (failed == NULL && row->cause[0] != '\0')
 			failed = row;
 	}
-	only_target_is_self = status->targets <= ourself && others == 0;
-	if (status->connections[CTL_ESTABLISHED] > 0 || only_target_is_self)
+	no_other_targets = status->targets <= ourself && others == 0;
+	if (status->connections[CTL_ESTABLISHED] > 0 || no_other_targets)
 		return true;
 	/*
 	 * The chart's ready.sh matches this text, and relies on this check

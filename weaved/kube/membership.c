@@ -3,15 +3,15 @@
  * steps, which wait for answers in these states (MEMBERSHIP_*):
  *
  *   1. read_map()       reads the ConfigMap: READING; CREATING if missing
- *   2. handle_map()     puts this host into the list: CLEARING, ADDING
+ *   2. handle_map()     puts this host into the list: CLEARING, UPDATING
  *   3. next_peer()      finds each listed peer that is gone: SNAPSHOTTING
  *      take_peer()      takes over its ranges: ANNOTATING, ASKING, TAKING
  *      handle_map()     removes it from the list: READING, REMOVING
- *   4. review_owners()  records outsiders and orphans: SNAPSHOTTING, ADDING
+ *   4. review_owners()  records outsiders and orphans: SNAPSHOTTING, UPDATING
  *
  * The server answers each write with the new ConfigMap. After CREATING and
- * ADDING, the pass goes on at step 2. A pass ends in IDLE, by wait_until(); so
- * does any failure, and the next pass begins at step 1.
+ * UPDATING, the pass goes on at step 2. A pass ends in IDLE, by wait_until();
+ * so does any failure, and the next pass begins at step 1.
  */
 #include <sys/param.h>
 
@@ -60,7 +60,7 @@ enum membership_state {
 	MEMBERSHIP_CREATING,
 	/* the parent gives up our ranges if other peers have taken them */
 	MEMBERSHIP_CLEARING,
-	MEMBERSHIP_ADDING, /* adds a peer to the list, or updates OUTSIDERS */
+	MEMBERSHIP_UPDATING, /* adds a peer to the list, or updates OUTSIDERS */
 	MEMBERSHIP_SNAPSHOTTING,
 	MEMBERSHIP_ANNOTATING, /* writes our takeover annotation */
 	MEMBERSHIP_ASKING, /* asks if the node of the peer in "taking" exists */
@@ -94,7 +94,7 @@ struct membership {
 	 * the peer in "taking" is certainly gone: its node has left the
 	 * cluster, or the peer was this host under a previous name
 	 */
-	bool node_is_gone;
+	bool peer_is_gone;
 	/* this pass has skipped a peer whose ranges cannot be taken yet */
 	bool takeover_deferred;
 	/*
@@ -105,7 +105,7 @@ struct membership {
 	/* when to list the orphans that were seen, or 0 */
 	uint64_t orphans_due;
 	uint64_t not_ready_delay; /* last delay of wait_not_ready(), or 0 */
-	bool node_deleted; /* a node has gone during this pass */
+	bool node_may_be_gone; /* a node has gone during this pass */
 	size_t peer_index; /* index in "peers" of the next peer to check */
 	struct log_limit limit;
 };
@@ -132,7 +132,7 @@ static bool is_left_to_other(const struct membership *, uint64_t);
 static void ask_node(struct membership *);
 static void handle_node_answer(
     struct membership *, const char *, size_t, uint64_t);
-static void handle_refusal(
+static void handle_failed_request(
     struct membership *, unsigned, const char *, uint64_t);
 
 struct membership *
@@ -196,7 +196,7 @@ membership_tick(struct membership *membership, bool complete, uint64_t now)
 	if (membership->state == MEMBERSHIP_IDLE && membership->due <= now) {
 		membership->snapshot_done = false;
 		membership->takeover_deferred = false;
-		membership->node_deleted = false;
+		membership->node_may_be_gone = false;
 		membership->peer_index = 0;
 		read_map(membership);
 	}
@@ -213,7 +213,7 @@ membership_check_soon(struct membership *membership, uint64_t now)
 {
 	uint64_t due = now + membership->ops->random(membership->arg, SOON_MS);
 
-	membership->node_deleted = true;
+	membership->node_may_be_gone = true;
 	if (due < membership->due && due >= membership->not_before)
 		membership->due = due;
 }
@@ -312,7 +312,7 @@ handle_map(struct membership *membership, uint64_t now)
 		    peers_add(
 			peers, membership->own_peer, membership->own_node);
 
-		put_map(membership, MEMBERSHIP_ADDING, edited, now);
+		put_map(membership, MEMBERSHIP_UPDATING, edited, now);
 		return;
 	}
 	membership->cleared = false;
@@ -384,7 +384,7 @@ static void
 wait_not_ready(struct membership *membership, uint64_t now)
 {
 	const bool urgent =
-	    membership->node_deleted || membership->takeover_deferred;
+	    membership->node_may_be_gone || membership->takeover_deferred;
 	uint64_t delay = NOT_READY_MS;
 
 	if (membership->not_ready_delay != 0)
@@ -481,7 +481,7 @@ add_orphan_to_list(struct membership *membership, uint64_t orphan, uint64_t now)
 	else if (!lists_all_nodes(membership))
 		wait_not_ready(membership, now);
 	else
-		put_map(membership, MEMBERSHIP_ADDING,
+		put_map(membership, MEMBERSHIP_UPDATING,
 		    peers_add(&membership->peers, orphan, ORPHAN_NODE), now);
 }
 
@@ -497,7 +497,7 @@ review_owners(struct membership *membership, uint64_t now)
 		return;
 	}
 	if (update_outsiders(membership)) {
-		put_map(membership, MEMBERSHIP_ADDING, true, now);
+		put_map(membership, MEMBERSHIP_UPDATING, true, now);
 		return;
 	}
 	if ((orphan = find_orphan(membership)) != PEERNAME_UNKNOWN) {
@@ -506,7 +506,7 @@ review_owners(struct membership *membership, uint64_t now)
 	}
 	membership->orphans_due = membership->not_ready_delay = 0;
 	/* After a node's deletion, run again within SOON_MS. */
-	if (membership->node_deleted)
+	if (membership->node_may_be_gone)
 		period = SOON_MS / 2;
 	wait_until(membership,
 	    now + period + membership->ops->random(membership->arg, period));
@@ -546,7 +546,7 @@ next_peer(struct membership *membership, uint64_t now)
 		strlcpy(membership->taking_node, entry.node,
 		    sizeof(membership->taking_node));
 		/* Our own previous peer name needs no ask_node(). */
-		membership->node_is_gone =
+		membership->peer_is_gone =
 		    strcmp(entry.node, membership->own_node) == 0;
 		take_peer(membership, now);
 		return;
@@ -584,7 +584,7 @@ handle_node_answer(
 		return;
 	}
 	if (count == 0) {
-		membership->node_is_gone = true;
+		membership->peer_is_gone = true;
 		take_peer(membership, now);
 		return;
 	}
@@ -611,7 +611,7 @@ take_peer(struct membership *membership, uint64_t now)
 		    now);
 		return;
 	}
-	if (!membership->node_is_gone) {
+	if (!membership->peer_is_gone) {
 		ask_node(membership);
 		return;
 	}
@@ -646,7 +646,8 @@ membership_snapshot_done(
 }
 
 void
-membership_taken(struct membership *membership, const char *error, uint64_t now)
+membership_takeover_done(
+    struct membership *membership, const char *error, uint64_t now)
 {
 	if (membership->state != MEMBERSHIP_TAKING)
 		return;
@@ -668,7 +669,7 @@ membership_abort(struct membership *membership, uint64_t now)
 
 /* Handles a request that has failed. "error" says why, or is NULL. */
 static void
-handle_refusal(struct membership *membership, unsigned status,
+handle_failed_request(struct membership *membership, unsigned status,
     const char *error, uint64_t now)
 {
 	const struct membership_ops *ops = membership->ops;
@@ -703,7 +704,7 @@ membership_done(struct membership *membership, unsigned status,
 	if (state == MEMBERSHIP_IDLE)
 		return;
 	if (status != HTTP_OK && status != HTTP_CREATED) {
-		handle_refusal(membership, status, error, now);
+		handle_failed_request(membership, status, error, now);
 		return;
 	}
 	if (state == MEMBERSHIP_ASKING) {

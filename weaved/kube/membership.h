@@ -54,7 +54,8 @@ struct membership_ops {
 	bool (*alive)(void *arg, uint64_t peer);
 	bool (*owns)(void *arg, uint64_t peer);
 	/*
-	 * Takes over the peer's ranges. Then membership_taken() must be called.
+	 * Takes over the peer's ranges. Then membership_takeover_done() must be
+	 * called.
 	 */
 	void (*take)(void *arg, uint64_t peer);
 	uint32_t (*random)(void *arg, uint32_t bound);
@@ -108,7 +109,7 @@ void membership_cleared(struct membership *membership, uint64_t now);
 void membership_snapshot_done(
     struct membership *membership, bool ready, uint64_t now);
 /* "error" says why the ranges were not taken, or is NULL if they were. */
-void membership_taken(
+void membership_takeover_done(
     struct membership *membership, const char *error, uint64_t now);
 /*
  * Call this when the control process has ended. Abandons a pending snapshot or

@@ -126,7 +126,7 @@ set_self(struct topology *topo, const json_t *peer)
 		    vectors_text(conn, "remote_tcp_addr"),
 		    is_true(conn, "outbound")));
 		if (is_true(conn, "established"))
-			ATF_REQUIRE(topology_establish(topo, name, true));
+			ATF_REQUIRE(topology_set_established(topo, name, true));
 	}
 	while (topology_self(topo)->version < vectors_u64(peer, "version"))
 		topology_set_nickname(topo, vectors_text(peer, "nickname"));

@@ -352,7 +352,8 @@ answer_take(struct member *m, bool lost)
 
 	member_forget(m);
 	if (other->alive && other->joined && other->cleared) {
-		membership_taken(m->membership, "it can be reached", w.now);
+		membership_takeover_done(
+		    m->membership, "it can be reached", w.now);
 		return;
 	}
 	ATF_REQUIRE_MSG(!other->alive || !other->joined,
@@ -361,7 +362,7 @@ answer_take(struct member *m, bool lost)
 		if (w.owner[i] == from)
 			w.owner[i] = to;
 	w.takes++;
-	membership_taken(m->membership, lost ? "cut off" : NULL, w.now);
+	membership_takeover_done(m->membership, lost ? "cut off" : NULL, w.now);
 }
 
 static void

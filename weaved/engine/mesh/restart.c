@@ -194,7 +194,7 @@ withdraw(struct mesh *mesh, struct awaited *awaited, uint64_t now)
 		gossip_delta_digest(mesh, conn);
 		if (conn->established)
 			return;
-		topology_establish(mesh->topology, awaited->peer, false);
+		topology_set_established(mesh->topology, awaited->peer, false);
 	}
 	mesh_routes_changed(mesh, now);
 	mesh_announce(mesh, PEERNAME_UNKNOWN, now);

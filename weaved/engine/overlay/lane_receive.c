@@ -80,9 +80,9 @@ lane_write(void *arg, const struct iovec *iov, int count, size_t frames)
 		lane->drop[DROP_TAP_ERROR] += frames;
 	else
 		lane->tap_frames_out += frames;
-	lane->written += buffers_of(iov[0].iov_base, frames);
-	if (lane->written >= YIELD_BUFFERS) {
-		lane->written = 0;
+	lane->buffers_filled += buffers_of(iov[0].iov_base, frames);
+	if (lane->buffers_filled >= YIELD_BUFFERS) {
+		lane->buffers_filled = 0;
 		lane->overlay->ops->yield(lane->overlay->mesh);
 	}
 }

@@ -307,7 +307,7 @@ overlay_test_one(struct overlay *overlay, uint32_t id, uint64_t now)
 
 	if (conn == NULL)
 		return;
-	sleeve_probe_small(conn->sleeve, now);
+	sleeve_quick_test(conn->sleeve, now);
 	overlay_conn_mark_dirty(conn);
 }
 
@@ -339,7 +339,7 @@ overlay_key_confirmed(struct overlay *overlay, uint32_t id)
 {
 	const struct overlay_conn *conn = overlay_conn_find(overlay, id);
 
-	return conn == NULL || sleeve_key_confirmed(conn->sleeve);
+	return conn == NULL || sleeve_rekey_settled(conn->sleeve);
 }
 
 uint64_t

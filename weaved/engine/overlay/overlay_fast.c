@@ -20,7 +20,7 @@
  * When heartbeats stop, two more flags apply:
  *
  *   fast_kept   only the peer's daemon is silent, so the kernel forwards on
- *   fast_failed the failure is logged; cleared when heartbeats pass again
+ *   fast_warned the failure is logged; cleared when heartbeats pass again
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -369,7 +369,7 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	 * whether the peer's daemon or the path has failed.
 	 */
 	if (conn->fastdp.unreported == 2)
-		sleeve_probe_small(conn->sleeve, now);
+		sleeve_quick_test(conn->sleeve, now);
 	conn->fastdp.mtu_exceeded = VXLAN_HEADER_LEN + len > UDP_DATA_MAX;
 	if (conn->fastdp.mtu_exceeded || to_id >= FAST_IDS ||
 	    from_id >= FAST_IDS || !overlay->fast->on)
@@ -425,7 +425,7 @@ overlay_fast_problem(
 }
 
 /*
- * Updates conn->fast_failed. Logs the reason once when the fast path to a
+ * Updates conn->fast_warned. Logs the reason once when the fast path to a
  * neighbour begins to fail, and logs a message when it works again.
  */
 static void
@@ -434,15 +434,15 @@ track_failure(struct overlay_conn *conn, uint64_t now)
 	char text[CAUSE_TEXT_MAX], peer[PEERNAME_STRLEN];
 	struct reason why;
 
-	if (conn->fast_works && conn->fast_failed)
+	if (conn->fast_works && conn->fast_warned)
 		log_info("the fast path to %s works again",
 		    peername_format(conn->peer, peer));
 	if (conn->fast_works)
-		conn->fast_failed = false;
-	if (conn->fast_failed || !conn->overlay->fast->on ||
+		conn->fast_warned = false;
+	if (conn->fast_warned || !conn->overlay->fast->on ||
 	    !fastdp_fails(&conn->fastdp, now))
 		return;
-	conn->fast_failed = true;
+	conn->fast_warned = true;
 	explain_failure(conn, &why);
 	log_info("%s", reason_text(&why, text));
 }
@@ -459,11 +459,11 @@ request_keys_on_failure(struct overlay_conn *conn, uint64_t now)
 {
 	uint64_t received = sleeve_stats(conn->sleeve)->packets_received;
 
-	if (!conn->fast_failed) {
-		conn->fast_received = received;
-	} else if (conn->has_key && received > conn->fast_received) {
+	if (!conn->fast_warned) {
+		conn->sleeve_rx_at_failure = received;
+	} else if (conn->has_key && received > conn->sleeve_rx_at_failure) {
 		/* No count exceeds this, so we ask only once. */
-		conn->fast_received = UINT64_MAX;
+		conn->sleeve_rx_at_failure = UINT64_MAX;
 		conn->overlay->ops->reauth(conn->overlay->mesh, conn->id, now);
 	}
 }

@@ -117,13 +117,13 @@ struct overlay_conn {
 	bool fast_ready;
 	bool fast_works; /* what fastdp_works() returned last */
 	bool fast_kept; /* it is in use only because the peer's daemon pauses */
-	bool fast_failed; /* we have logged why the fast path does not work */
+	bool fast_warned; /* we have logged why the fast path does not work */
 	/*
 	 * how many packets the overlay "sleeve" had received when the fast path
 	 * began to fail, or UINT64_MAX after renew_keys() has asked for new
 	 * keys
 	 */
-	uint64_t fast_received;
+	uint64_t sleeve_rx_at_failure;
 	/*
 	 * the peer's short id if the kernel passes frames to the peer,
 	 * otherwise FAST_IDS
@@ -199,7 +199,7 @@ struct lane {
 	 * pods. This is how many buffers they have filled since ops->yield()
 	 * last let the pods run, so that they could empty their sockets.
 	 */
-	size_t written;
+	size_t buffers_filled;
 	struct packet_pool *pool;
 	/* Buffers for received packets. */
 	struct packet *in[OVERLAY_PACKETS_IN];

@@ -44,7 +44,7 @@ enum dest {
 struct ends {
 	uint32_t from, to;
 	/* this is a neighbour solicitation from a link-local address */
-	bool sourceless;
+	bool link_local_ns;
 };
 
 static bool is_link_local(const uint8_t *);
@@ -95,7 +95,7 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 	target = ip6_extract(&overlay->conf.ip6map,
 	    icmp + offsetof(struct nd_neighbor_solicit, nd_ns_target));
 	if (icmp[0] == ND_NEIGHBOR_SOLICIT) {
-		ends->sourceless = is_link_local(source);
+		ends->link_local_ns = is_link_local(source);
 		ends->to = target;
 		return DEST_OWNER;
 	}
@@ -189,7 +189,7 @@ overlay_set_ranges(struct overlay *overlay, const struct ranges *table)
  * Outer frames pass, because their contents are checked when they are unsealed.
  * Any other frame must go from this peer to this host. Unless it is a test
  * frame, the peer must own its source, and we must own a DEST_OWNER
- * destination. For a sourceless frame, it is enough that the peer has any
+ * destination. For a link_local_ns frame, it is enough that the peer has any
  * range.
  */
 bool
@@ -213,7 +213,7 @@ ranged_admit(struct overlay_conn *conn, const struct frame *frame, uint64_t now)
 	dest = read_ends(overlay, frame, &ends);
 	if (dest == DEST_NONE)
 		return bench_is_frame(frame->data, frame->len);
-	if (ends.sourceless)
+	if (ends.link_local_ns)
 		source_valid = conn->holder.range != NULL;
 	else
 		source_valid = owns(overlay, &conn->holder, ends.from);
@@ -307,7 +307,7 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 	 * it, and report us as misconfigured.
 	 */
 	if (dest == DEST_NONE ||
-	    !(ends.sourceless || owns(overlay, own, ends.from))) {
+	    !(ends.link_local_ns || owns(overlay, own, ends.from))) {
 		overlay_drop(overlay, DROP_LOCAL_SOURCE);
 		if (ends.from != 0 && dest != DEST_NONE)
 			own->dropped =

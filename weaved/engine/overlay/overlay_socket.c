@@ -56,7 +56,7 @@ static void socket_submit(struct overlay *, struct overlay_socket *,
 static bool socket_send_outgoing(const struct lane_outgoing *);
 static int socket_retry_run(struct overlay *, int, const struct packet *,
     unsigned, size_t, int, uint64_t);
-static bool is_refusal(int);
+static bool is_send_error(int);
 static void socket_advance(
     struct packet *, unsigned, size_t, int, struct sleeve_result *);
 
@@ -308,7 +308,7 @@ socket_run_max(const struct overlay *overlay)
 
 /* Returns true for any error except a full socket. */
 static bool
-is_refusal(int error)
+is_send_error(int error)
 {
 	return error != 0 && error != EAGAIN;
 }
@@ -355,21 +355,21 @@ socket_push(struct overlay *overlay, const struct overlay_socket *sock,
 		count = packet_run(
 		    packet, singly == 0 ? socket_run_max(overlay) : 1, &len);
 		error = udp_send(fd, packet, count, len);
-		if (is_refusal(error) && own) {
+		if (is_send_error(error) && own) {
 			fd = sockets[sock->df ? LANE_DF : LANE_NODF].fd;
 			own = false;
 			continue;
 		}
-		if (is_refusal(error) && count > 1)
+		if (is_send_error(error) && count > 1)
 			error = socket_retry_run(
 			    overlay, fd, packet, count, len, error, now);
 		/* The retry has failed too, so send the run singly. */
-		if (is_refusal(error) && count > 1) {
+		if (is_send_error(error) && count > 1) {
 			socket_run_refused(overlay, error);
 			singly = count;
 			continue;
 		}
-		if (is_refusal(error) && error != ENOBUFS)
+		if (is_send_error(error) && error != ENOBUFS)
 			error = socket_retry_datagram(
 			    overlay, fd, packet, error, &result->path_mtu, now);
 		/* A packet can wait only in the queue of its own socket. */

@@ -102,7 +102,7 @@ replay_accept(struct replay *replay, uint64_t seq)
 }
 
 bool
-replay_seen(const struct replay *replay, uint64_t seq)
+replay_would_refuse(const struct replay *replay, uint64_t seq)
 {
 	uint64_t window = seq >> REPLAY_HALF_BITS, index = seq & (HALF - 1);
 	const uint64_t *bits;

@@ -28,7 +28,7 @@ struct replay {
  */
 bool replay_accept(struct replay *replay, uint64_t seq);
 /* Returns true if replay_accept() would refuse seq. Changes nothing. */
-bool replay_seen(const struct replay *replay, uint64_t seq);
+bool replay_would_refuse(const struct replay *replay, uint64_t seq);
 /* Forgets all numbers and frees the memory. */
 void replay_clear(struct replay *replay);
 

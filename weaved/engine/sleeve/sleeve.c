@@ -179,7 +179,7 @@ sleeve_heartbeat(struct sleeve *sleeve, uint64_t now)
 	if (sleeve->established) {
 		sleeve->heartbeat_due = now + SLEEVE_HEARTBEAT;
 		if (sleeve->conf.pings)
-			sleeve_ping_idle(sleeve, now);
+			sleeve_ping_on_heartbeat(sleeve, now);
 		else
 			liveness_heartbeat(
 			    &sleeve->liveness, sleeve_received(sleeve), now);
@@ -719,7 +719,7 @@ sleeve_hold(struct sleeve *sleeve)
 }
 
 bool
-sleeve_key_confirmed(const struct sleeve *sleeve)
+sleeve_rekey_settled(const struct sleeve *sleeve)
 {
 	return !sleeve->conf.has_key || !sleeve->has_rx ||
 	    sleeve_cipher_confirmed(&sleeve->cipher);
@@ -790,11 +790,11 @@ void
 sleeve_test(struct sleeve *sleeve, uint64_t now)
 {
 	sleeve->pings.full_test_wanted = true;
-	sleeve_probe_small(sleeve, now);
+	sleeve_quick_test(sleeve, now);
 }
 
 void
-sleeve_probe_small(struct sleeve *sleeve, uint64_t now)
+sleeve_quick_test(struct sleeve *sleeve, uint64_t now)
 {
 	sleeve->pings.asked = true;
 	if (sleeve->established)

@@ -206,7 +206,7 @@ void sleeve_rekey(
 void sleeve_switch(struct sleeve *sleeve, uint64_t now);
 void sleeve_hold(struct sleeve *sleeve);
 /* Returns false while the peer still sends packets with the previous keys. */
-bool sleeve_key_confirmed(const struct sleeve *sleeve);
+bool sleeve_rekey_settled(const struct sleeve *sleeve);
 
 /*
  * Gives packets with frames to ops->send_fallback() from now on, and limits the
@@ -259,7 +259,7 @@ bool sleeve_established(const struct sleeve *sleeve);
 void sleeve_test(struct sleeve *sleeve, uint64_t now);
 bool sleeve_tested(const struct sleeve *sleeve);
 /* Like sleeve_test(), but leaves out the large packets if it can. */
-void sleeve_probe_small(struct sleeve *sleeve, uint64_t now);
+void sleeve_quick_test(struct sleeve *sleeve, uint64_t now);
 /* Returns false if the peer answers no pings, so that nothing is measured. */
 bool sleeve_estimates(
     const struct sleeve *sleeve, struct estimates *estimates, uint64_t now);

@@ -262,7 +262,7 @@ key_of(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
 	    (epoch = epoch_of(cipher, field)) == NULL)
 		return NULL;
 	df = (field & SLEEVE_DF) != 0;
-	if (!replay_seen(&epoch->replay[df], field & COUNTER_MASK))
+	if (!replay_would_refuse(&epoch->replay[df], field & COUNTER_MASK))
 		return &opening->keys[epoch->number & 1][df];
 	opening->opened[i] = SLEEVE_REPLAYED;
 	return NULL;

@@ -152,7 +152,7 @@ void sleeve_ping_start(struct sleeve *sleeve, uint64_t now);
 bool sleeve_ping_receive(struct sleeve *sleeve,
     const struct sleeve_frame *frame, bool fallback, uint64_t now);
 /* Call this with each heartbeat of an established connection. */
-void sleeve_ping_idle(struct sleeve *sleeve, uint64_t now);
+void sleeve_ping_on_heartbeat(struct sleeve *sleeve, uint64_t now);
 /* Tests whether fragments arrive. */
 void sleeve_ping_fragments(struct sleeve *sleeve, uint64_t now);
 /* See sleeve_tick() and sleeve_tested(). */

@@ -95,7 +95,7 @@ enum ping_purpose {
  * If MTU tests have been repeated more often than this, a test of the minimum
  * MTU precedes each ping.
  */
-#define MTU_RETRIES_MAX 2
+#define MTU_RETRIES_NORMAL 2
 #define RECOVER_PINGS 3 /* confirmed pings until the path is up again */
 /*
  * Large tests run only while large frames are sent: after LARGE_PAUSE, or with
@@ -244,7 +244,7 @@ detect_tiny_path(struct sleeve *sleeve, uint64_t now)
 	struct pings *pings = &sleeve->pings;
 	bool loaded = now < pings->loaded_until;
 
-	if (pings->retries <= MTU_RETRIES_MAX ||
+	if (pings->retries <= MTU_RETRIES_NORMAL ||
 	    estimate_congested(&pings->direct, loaded))
 		return;
 	pings->tiny++;
@@ -490,7 +490,7 @@ ping_regular(struct sleeve *sleeve, uint64_t now)
 
 	record_load(sleeve, now);
 	pings->unanswered_since = now;
-	if (pings->retries > MTU_RETRIES_MAX)
+	if (pings->retries > MTU_RETRIES_NORMAL)
 		send_ping(
 		    sleeve, false, FOR_MTU, 0, FRAME_ETHERNET + least_mtu, now);
 	send_ping(sleeve, false, FOR_ESTIMATE,
@@ -558,7 +558,7 @@ ping_due(const struct sleeve *sleeve)
 
 /* The peer sends heartbeats as often as we do, so ping if they stop. */
 void
-sleeve_ping_idle(struct sleeve *sleeve, uint64_t now)
+sleeve_ping_on_heartbeat(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 

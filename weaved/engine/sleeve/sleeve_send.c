@@ -38,7 +38,7 @@ struct layout {
 };
 
 static bool sleeve_fragments_arrive(const struct sleeve *);
-static bool sleeve_fits_pods(
+static bool sleeve_pod_mtu_allows(
     const struct sleeve *, const struct frame *, size_t);
 static uint32_t sleeve_limit(const struct sleeve *, const struct frame *);
 static bool sleeve_kernel_may_fragment(
@@ -96,7 +96,7 @@ sleeve_fragments_arrive(const struct sleeve *sleeve)
  * mesh.
  */
 static bool
-sleeve_fits_pods(
+sleeve_pod_mtu_allows(
     const struct sleeve *sleeve, const struct frame *frame, size_t len)
 {
 	return frame->first != sleeve->conf.ours ||
@@ -112,7 +112,8 @@ sleeve_limit(const struct sleeve *sleeve, const struct frame *frame)
 {
 	uint32_t path_mtu = sleeve_mtu(sleeve);
 
-	if (sleeve_fits_pods(sleeve, frame, path_mtu + (size_t)FRAME_ETHERNET))
+	if (sleeve_pod_mtu_allows(
+		sleeve, frame, path_mtu + (size_t)FRAME_ETHERNET))
 		return path_mtu;
 	return *sleeve->conf.pod_mtu;
 }
@@ -125,7 +126,7 @@ sleeve_kernel_may_fragment(
     const struct sleeve *sleeve, const struct frame *frame, size_t len)
 {
 	return !frame->df && sleeve_fragments_arrive(sleeve) &&
-	    sleeve_fits_pods(sleeve, frame, len);
+	    sleeve_pod_mtu_allows(sleeve, frame, len);
 }
 
 size_t

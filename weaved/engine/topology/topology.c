@@ -277,7 +277,7 @@ topology_connect(
 }
 
 bool
-topology_establish(struct topology *topo, uint64_t peer, bool established)
+topology_set_established(struct topology *topo, uint64_t peer, bool established)
 {
 	struct topology_conn *conn = topology_peer_conn(topo->self, peer);
 

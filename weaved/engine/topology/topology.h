@@ -158,7 +158,8 @@ const struct topology_conn *topology_conn_find(
  */
 bool topology_connect(
     struct topology *topo, uint64_t peer, const char *addr, bool outbound);
-bool topology_establish(struct topology *topo, uint64_t peer, bool established);
+bool topology_set_established(
+    struct topology *topo, uint64_t peer, bool established);
 bool topology_disconnect(struct topology *topo, uint64_t peer);
 void topology_set_nickname(struct topology *topo, const char *nickname);
 

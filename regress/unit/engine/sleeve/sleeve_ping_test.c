@@ -527,7 +527,7 @@ TEST(late_answers_do_not_count_for_new_path)
 {
 	begin();
 	b->delay = 900;
-	sleeve_probe_small(a->sleeve, now);
+	sleeve_quick_test(a->sleeve, now);
 	run(600);
 	a->loss = 100;
 	sleeve_use_path(a->sleeve, address(a).addr, address(b), now);

@@ -63,7 +63,7 @@ change(struct topology **node, uint64_t *uid)
 		    addr);
 		topology_connect(*node, peer, addr, chance(NULL, 2) == 0);
 	} else if (chance(NULL, 2) == 0) {
-		topology_establish(*node, peer, chance(NULL, 4) > 0);
+		topology_set_established(*node, peer, chance(NULL, 4) > 0);
 	} else {
 		topology_disconnect(*node, peer);
 	}
@@ -294,7 +294,7 @@ TEST(large_record_needs_only_short_messages)
 	compare_peers(topology_self(node), topology_find(other, NAME));
 	bytes = 0;
 	topology_tick(node, 60000);
-	ATF_REQUIRE(topology_establish(node, NAME + 7, true));
+	ATF_REQUIRE(topology_set_established(node, NAME + 7, true));
 	ATF_REQUIRE(topology_disconnect(node, NAME + 9));
 	ATF_CHECK(!delta(node, other, &name, 1, &bytes));
 	ATF_CHECK_MSG(bytes < 100, "%zu", bytes);

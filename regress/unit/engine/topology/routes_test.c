@@ -225,7 +225,7 @@ change(struct topology *node, struct topology *hub)
 	if (peer == name ||
 	    (!topology_connect(node, peer, "", true) &&
 		(chance(NULL, 3) == 0 ? !topology_disconnect(node, peer)
-				      : !topology_establish(
+				      : !topology_set_established(
 					    node, peer, chance(NULL, 4) > 0))))
 		return;
 	if (node == hub || chance(NULL, 3) == 0)
@@ -349,8 +349,8 @@ TEST(detour_avoids_unusable_connections)
 		ATF_REQUIRE(routes_compute(routes, nodes[0]));
 		detour = routes_detour(routes, peer, all_but, &bad);
 		found += detour;
-		topology_establish(nodes[0], peer, false);
-		topology_establish(nodes[0], bad, false);
+		topology_set_established(nodes[0], peer, false);
+		topology_set_established(nodes[0], bad, false);
 		ATF_REQUIRE(routes_compute(routes, nodes[0]));
 		ATF_CHECK_EQ(
 		    routes_reaches(routes, ROUTES_ESTABLISHED, peer), detour);

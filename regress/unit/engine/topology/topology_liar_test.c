@@ -253,7 +253,8 @@ start(void)
 			ATF_REQUIRE(topology_hold(nodes[i], name));
 			ATF_REQUIRE(topology_connect(
 			    nodes[i], name, "10.0.0.1:6783", i < j));
-			ATF_REQUIRE(topology_establish(nodes[i], name, true));
+			ATF_REQUIRE(
+			    topology_set_established(nodes[i], name, true));
 		}
 	}
 	for (size_t i = 0; i < NODES; i++) {

@@ -525,11 +525,11 @@ TEST(own_record_follows_connections)
 	ATF_REQUIRE(topology_connect(topo, 3, "10.0.0.3:6783", true));
 	ATF_REQUIRE(topology_connect(topo, 2, "10.0.0.2:6783", false));
 	ATF_CHECK(!topology_connect(topo, 2, "10.0.0.2:6783", false));
-	ATF_REQUIRE(topology_establish(topo, 3, true));
+	ATF_REQUIRE(topology_set_established(topo, 3, true));
 	ATF_CHECK_EQ(topology_self(topo)->version, 3);
 	ATF_REQUIRE(topology_disconnect(topo, 2));
 	ATF_CHECK(!topology_disconnect(topo, 2));
-	ATF_CHECK(!topology_establish(topo, 2, true));
+	ATF_CHECK(!topology_set_established(topo, 2, true));
 	ATF_CHECK_EQ(topology_collect(topo, &removed), 0);
 	topology_release(topo, 2);
 	ATF_REQUIRE_EQ(topology_collect(topo, &removed), 1);
@@ -671,7 +671,8 @@ link_peer(struct topology *topo, uint64_t name, uint64_t a, uint64_t b)
 
 	ATF_REQUIRE(of != NULL && topology_connect(of, a, "", true) &&
 	    topology_connect(of, b, "", true) &&
-	    topology_establish(of, a, true) && topology_establish(of, b, true));
+	    topology_set_established(of, a, true) &&
+	    topology_set_established(of, b, true));
 	copy_all(of, topo);
 	topology_free(of);
 }
@@ -692,7 +693,7 @@ TEST(only_redundant_connections_may_go)
 	link_peer(topo, 5, SELF, 6);
 	for (uint64_t i = 1; i <= 5; i += i == 1 ? 3 : 1)
 		ATF_REQUIRE(topology_connect(topo, i, "", true) &&
-		    topology_establish(topo, i, true));
+		    topology_set_established(topo, i, true));
 	topology_measure(topo);
 	ATF_CHECK_EQ(0, topology_self(topo)->hops);
 	ATF_CHECK_EQ(1, topology_find(topo, 4)->hops);
