@@ -242,7 +242,7 @@ refused(const uint8_t *data, size_t size)
 	char text[256];
 
 	answer_add(&answer, data, size, 4096);
-	answer_refusal(&answer, 500, text, sizeof(text));
+	answer_describe_error(&answer, 500, text, sizeof(text));
 	require(strncmp(text, "the API server answered 500", 23) == 0);
 	answer_clear(&answer);
 }

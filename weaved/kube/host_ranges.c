@@ -22,7 +22,7 @@ static struct {
 	void (*reconcile)(void);
 	struct event *timer;
 	/* "PEER-ID HOST-KEY", for our annotation */
-	char identity[NODE_HOST_MAX];
+	char identity[NODE_HOST_SIZE];
 	uint64_t name; /* our peer ID */
 	char *text; /* table last sent to the parent, unless saving it failed */
 	bool saving; /* a save is in progress */
@@ -119,7 +119,7 @@ write_node(const struct node_info *node, const char *detail, void *out)
 	const struct subnet all = child_settings()->ipalloc_range;
 	const struct ipnet *cidr = &node->cidrs[0];
 	char net[IPNET_STRLEN], name[PEERNAME_STRLEN];
-	char owner[NODE_HOST_MAX + 1] = "";
+	char owner[NODE_HOST_SIZE + 1] = "";
 	uint64_t peer;
 
 	if (cidr->family == 0 || cidr->len < all.len ||

@@ -304,7 +304,7 @@ handle_map(struct membership *membership, uint64_t now)
 	if (must_give_up_ranges && !membership->cleared) {
 		membership->state = MEMBERSHIP_CLEARING;
 		membership->ops->member(
-		    membership->arg, true, uid, peers_capacity(peers));
+		    membership->arg, true, uid, peers_capacity_if_tight(peers));
 		return;
 	}
 	if (must_add_self) {
@@ -319,7 +319,7 @@ handle_map(struct membership *membership, uint64_t now)
 	membership->joined = true;
 	membership->backoff = 0;
 	membership->ops->member(
-	    membership->arg, false, uid, peers_capacity(peers));
+	    membership->arg, false, uid, peers_capacity_if_tight(peers));
 	next_peer(membership, now);
 }
 

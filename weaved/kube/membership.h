@@ -40,8 +40,9 @@ struct membership_ops {
 	    void *arg, const char *method, const char *path, const char *body);
 	/*
 	 * Reports to the parent whether this host is in the cluster's list of
-	 * peers, and the result of peers_capacity(). If "missing" is true,
-	 * membership_cleared() must be called when the parent has answered.
+	 * peers, and the result of peers_capacity_if_tight(). If "missing" is
+	 * true, membership_cleared() must be called when the parent has
+	 * answered.
 	 */
 	void (*member)(
 	    void *arg, bool missing, const char *uid, uint32_t capacity);

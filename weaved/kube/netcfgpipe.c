@@ -60,7 +60,7 @@ static void
 netcfgpipe_handle(void *arg, struct imsg *imsg)
 {
 	if (policy_valid(imsg->hdr.type, imsg->data, imsg->len))
-		netcfg.ops->answer(imsg->hdr.type, imsg->data);
+		netcfg.ops->recv(imsg->hdr.type, imsg->data);
 	else
 		netcfgpipe_ended(NULL, PIPE_BROKEN);
 }

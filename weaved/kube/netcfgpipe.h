@@ -18,7 +18,7 @@ struct netcfgpipe_ops {
 	 */
 	void (*gone)(enum pipe_end end);
 	/* Called for each message that policy_valid() accepts. */
-	void (*answer)(uint32_t type, const void *data);
+	void (*recv)(uint32_t type, const void *data);
 	/* Called when the send queue has become empty. */
 	void (*drained)(void);
 };

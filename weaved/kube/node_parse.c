@@ -317,7 +317,7 @@ node_parse(const json_t *object, struct node_info *info)
 		NODE_COVERS_FIRST) == 0;
 	strlcpy(info->exempt, node_annotation(meta, NODE_EXEMPT_ANNOTATION),
 	    sizeof(info->exempt));
-	if (strlen(host) == NODE_HOST_MAX - 1)
+	if (strlen(host) == NODE_HOST_SIZE - 1)
 		strlcpy(info->host, host, sizeof(info->host));
 	strlcpy(info->created, created != NULL ? created : "",
 	    sizeof(info->created));

@@ -85,7 +85,7 @@ static void node_forget(struct nodes *, struct node *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
 static enum tcp_probe node_tcp_probe(struct node *, const struct nodes_view *);
-static bool node_is_in_other_network(const struct node *, enum tcp_probe,
+static bool should_dial_all(const struct node *, enum tcp_probe,
     const struct node_info *, const struct nodes_view *);
 static void store_begin(void *);
 static void store_end(void *);
@@ -303,7 +303,7 @@ nodes_own(const struct nodes *nodes)
 }
 
 bool
-nodes_own_network_available(const struct nodes *nodes)
+nodes_own_available_or_unknown(const struct nodes *nodes)
 {
 	const struct node_info *own = nodes_own(nodes);
 
@@ -387,7 +387,8 @@ nodes_connected(struct nodes *nodes, const char *name, struct ipaddr addr)
 }
 
 bool
-nodes_set_version(struct nodes *nodes, const char *name, const char *version)
+nodes_update_rolled_back(
+    struct nodes *nodes, const char *name, const char *version)
 {
 	static const char old[] = "0.6.";
 	struct node *node = nodes_find(nodes, name);
@@ -428,7 +429,7 @@ node_tcp_probe(struct node *node, const struct nodes_view *view)
  * suggest a shared network.
  */
 static bool
-node_is_in_other_network(const struct node *node, enum tcp_probe result,
+should_dial_all(const struct node *node, enum tcp_probe result,
     const struct node_info *own, const struct nodes_view *view)
 {
 	if (view->now >= node->failing_since + FIRST_TIMEOUT_MS)
@@ -465,7 +466,7 @@ node_choose(struct node *node, const struct node_info *own,
 			const enum tcp_probe result =
 			    node_tcp_probe(node, view);
 
-			if (node_is_in_other_network(node, result, own, view))
+			if (should_dial_all(node, result, own, view))
 				node->dialled = DIAL_ALL;
 		}
 	}

@@ -33,7 +33,7 @@
 #define NODE_EXEMPT_MAX 200 /* size of that text with NUL, bytes */
 /* has "NAME KEY" of the node's daemon, for the setting host-ranges */
 #define NODE_HOST_ANNOTATION "weaved/host"
-#define NODE_HOST_MAX 62 /* size of that text with NUL, bytes */
+#define NODE_HOST_SIZE 62 /* size of that text with NUL, bytes */
 
 struct node_info {
 	char name[NODE_NAME_MAX];
@@ -55,8 +55,9 @@ struct node_info {
 	bool covers_first; /* from NODE_COVERS_ANNOTATION */
 	char
 	    exempt[NODE_EXEMPT_MAX]; /* from NODE_EXEMPT_ANNOTATION, or empty */
-	bool rolled_back; /* it runs 0.6 again; see nodes_set_version() */
-	char host[NODE_HOST_MAX]; /* from NODE_HOST_ANNOTATION, or empty */
+	bool
+	    rolled_back; /* it runs 0.6 again; see nodes_update_rolled_back() */
+	char host[NODE_HOST_SIZE]; /* from NODE_HOST_ANNOTATION, or empty */
 	/* families of its podCIDRs or, without any, of its InternalIPs */
 	bool ipv4, ipv6;
 	struct ipnet cidrs[2]; /* its podCIDRs for IPv4 and IPv6, if any */
@@ -129,7 +130,7 @@ const struct node_info *nodes_own(const struct nodes *nodes);
  * Returns true if the condition NetworkUnavailable of our own node is False, or
  * if nodes_put() has not added our own node yet.
  */
-bool nodes_own_network_available(const struct nodes *nodes);
+bool nodes_own_available_or_unknown(const struct nodes *nodes);
 /*
  * Writes the sorted addresses at which to dial the other nodes that are not
  * foreign, without duplicates. Returns their number, at most max.
@@ -158,7 +159,7 @@ void nodes_choose(struct nodes *nodes, const struct nodes_view *view);
  * node is rolled back to 0.6, so only the version shows that. Returns true if
  * "rolled_back" has changed.
  */
-bool nodes_set_version(
+bool nodes_update_rolled_back(
     struct nodes *nodes, const char *name, const char *version);
 /* Returns true if a node has been seen with more than one address. */
 bool nodes_have_choice(const struct nodes *nodes);

@@ -149,7 +149,7 @@ scope_is_due(void)
 static bool
 write_is_due(void)
 {
-	return !nodes_own_network_available(own_node.nodes) ||
+	return !nodes_own_available_or_unknown(own_node.nodes) ||
 	    bridge_is_due() || identity_is_due() || scope_is_due();
 }
 

@@ -6,10 +6,10 @@
 
 #define PREFIX "kube-peers.weave.works/"
 #define LIST_KEY PREFIX "peers"
-#define KEY_MAX (sizeof(PREFIX) + PEERNAME_STRLEN)
+#define KEY_SIZE (sizeof(PREFIX) + PEERNAME_STRLEN)
 
 static json_t *annotations(const struct peers *);
-static void new_owner_key(uint64_t, char[KEY_MAX]);
+static void new_owner_key(uint64_t, char[KEY_SIZE]);
 static bool entry_is(const json_t *, uint64_t);
 static void remove_entries(struct peers *, uint64_t);
 static bool store(struct peers *);
@@ -24,11 +24,11 @@ annotations(const struct peers *peers)
 }
 
 static void
-new_owner_key(uint64_t peer, char key[KEY_MAX])
+new_owner_key(uint64_t peer, char key[KEY_SIZE])
 {
 	char name[PEERNAME_STRLEN];
 
-	snprintf(key, KEY_MAX, PREFIX "%s", peername_format(peer, name));
+	snprintf(key, KEY_SIZE, PREFIX "%s", peername_format(peer, name));
 	for (char *c = key + sizeof(PREFIX) - 1; *c != '\0'; c++)
 		if (*c == ':')
 			*c = '_';
@@ -108,7 +108,7 @@ peers_count(const struct peers *peers)
  * to a multiple of 100, so that the result seldom changes.
  */
 uint32_t
-peers_capacity(const struct peers *peers)
+peers_capacity_if_tight(const struct peers *peers)
 {
 	const char *key;
 	json_t *value;
@@ -171,7 +171,7 @@ peers_has_peer(const struct peers *peers, uint64_t peer)
 bool
 peers_new_owner(const struct peers *peers, uint64_t peer, uint64_t *new_owner)
 {
-	char key[KEY_MAX];
+	char key[KEY_SIZE];
 	const char *text;
 
 	new_owner_key(peer, key);
@@ -229,7 +229,7 @@ peers_add(struct peers *peers, uint64_t peer, const char *node)
 bool
 peers_set_new_owner(struct peers *peers, uint64_t peer, uint64_t new_owner)
 {
-	char key[KEY_MAX], name[PEERNAME_STRLEN];
+	char key[KEY_SIZE], name[PEERNAME_STRLEN];
 
 	new_owner_key(peer, key);
 	return json_object_set_new(annotations(peers), key,
@@ -249,7 +249,7 @@ bool
 peers_remove(struct peers *peers, uint64_t peer)
 {
 	json_t *object = annotations(peers), *value;
-	char key[KEY_MAX], name[PEERNAME_STRLEN];
+	char key[KEY_SIZE], name[PEERNAME_STRLEN];
 	const char *annotation;
 	void *next;
 

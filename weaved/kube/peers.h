@@ -52,7 +52,7 @@ size_t peers_count(const struct peers *peers);
  * soon be full. Returns 0 as long as the ConfigMap's annotations, which contain
  * the list, take at most three quarters of the space that Kubernetes allows.
  */
-uint32_t peers_capacity(const struct peers *peers);
+uint32_t peers_capacity_if_tight(const struct peers *peers);
 /*
  * Returns false if the entry cannot be read. Such an entry stays in the list.
  */

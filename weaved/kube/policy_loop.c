@@ -2,7 +2,7 @@
  * Runs the enforcer in the kube process, and serves three pipes:
  *
  *   netcfg    gets the enforcer's changes; sends results, ports, its state, and
- *             refused connections (netcfg_answer())
+ *             refused connections (netcfg_recv())
  *   service   requests of the control process; also carries the pods'
  *             addresses that nodes announce
  *   learner   DNS answers, which here only give names to addresses
@@ -93,9 +93,9 @@ static void policies_timer(evutil_socket_t, short, void *);
 static struct watcher *list_watch(
     void *, const struct watch_kind *, void *, watch_listener *, void *);
 static bool netcfg_send(void *, uint32_t, const void *, size_t);
-static void pod_bound(void *, uint32_t, bool);
+static void pod_bind_done(void *, uint32_t, bool);
 static void pod_announce(void *, const struct pod_address *);
-static bool node_has_address(const struct pod_address *);
+static bool node_may_have_address(const struct pod_address *);
 static void no_memory(void *);
 static void service_ended(void *, enum pipe_end);
 static void service_row(void *, uint32_t, const void *, size_t);
@@ -109,7 +109,7 @@ static void update_names_problem(void);
 static void warn_of_limits(struct finding_slot *);
 static void netcfg_gone(enum pipe_end);
 static void handle_netcfg_state(const struct policy_state *);
-static void netcfg_answer(uint32_t, const void *);
+static void netcfg_recv(uint32_t, const void *);
 static void netcfg_drained(void);
 static bool service_has_room(void);
 static bool is_filtering(uint32_t);
@@ -117,7 +117,7 @@ static bool is_filtering(uint32_t);
 static const struct enforcer_ops enforcer_ops = {
     .watch = list_watch,
     .send = netcfg_send,
-    .bound = pod_bound,
+    .bind_done = pod_bind_done,
     .announce = pod_announce,
     .no_memory = no_memory,
 };
@@ -140,7 +140,7 @@ static const struct dispatch_entry learner_table[] = {
 
 static const struct netcfgpipe_ops netcfgpipe_ops = {
     .gone = netcfg_gone,
-    .answer = netcfg_answer,
+    .recv = netcfg_recv,
     .drained = netcfg_drained,
 };
 
@@ -233,7 +233,7 @@ static void
 netcfg_gone(enum pipe_end end)
 {
 	policies.connected = false;
-	recorder_connected(false);
+	recorder_set_connected(false);
 	denied_end(REASON(POLICIES_READING));
 	if (policies.enforcer != NULL)
 		enforcer_disconnected(policies.enforcer);
@@ -256,14 +256,14 @@ handle_netcfg_state(const struct policy_state *state)
 	/* netcfg sends its first state after it has reported all ports. */
 	if (!policies.connected) {
 		enforcer_connected(policies.enforcer, proc_now());
-		recorder_connected(true);
+		recorder_set_connected(true);
 	}
 	policies.connected = true;
 	denied_ask();
 }
 
 static void
-netcfg_answer(uint32_t type, const void *data)
+netcfg_recv(uint32_t type, const void *data)
 {
 	if (type == POLICY_NODES_READY || type == POLICY_NODES_FAILED)
 		encryption_scope_set_ready(type == POLICY_NODES_READY);
@@ -413,7 +413,7 @@ handle_pod(void *arg, struct imsg *imsg)
 }
 
 static void
-pod_bound(void *arg, uint32_t id, bool done)
+pod_bind_done(void *arg, uint32_t id, bool done)
 {
 	service_end(id, done ? REASON(NONE) : REASON(POLICIES_READING));
 }
@@ -432,7 +432,7 @@ pod_announce(void *arg, const struct pod_address *pod)
  * any node's name. With host ranges, the node's podCIDR disproves that.
  */
 static bool
-node_has_address(const struct pod_address *pod)
+node_may_have_address(const struct pod_address *pod)
 {
 	const struct node_info *node = nodes_get(policies.nodes, pod->node);
 
@@ -449,7 +449,7 @@ handle_pod_address(void *arg, struct imsg *imsg)
 
 	if (!pod_address_valid(pod))
 		child_protocol_error(PROC_CONTROL);
-	else if (policies.enforcer != NULL && node_has_address(pod)) {
+	else if (policies.enforcer != NULL && node_may_have_address(pod)) {
 		enforcer_announced(policies.enforcer, pod, proc_now());
 		policies_reconcile();
 	}

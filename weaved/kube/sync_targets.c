@@ -12,7 +12,7 @@
 
 #define STUCK_S 3 /* seconds of dialling until an address counts as stuck */
 
-static size_t index_of(const struct ipaddr *, size_t, struct ipaddr);
+static size_t lower_bound(const struct ipaddr *, size_t, struct ipaddr);
 static bool *find_stuck(struct sync_targets *, struct ipaddr);
 static bool is_stuck(void *, struct ipaddr);
 static bool contains(const struct ipaddr *, size_t, struct ipaddr);
@@ -21,7 +21,7 @@ static bool contains(const struct ipaddr *, size_t, struct ipaddr);
  * Returns the index of addr in a sorted array, or the index where it belongs.
  */
 static size_t
-index_of(const struct ipaddr *list, size_t n, struct ipaddr addr)
+lower_bound(const struct ipaddr *list, size_t n, struct ipaddr addr)
 {
 	size_t low = 0;
 
@@ -39,7 +39,7 @@ index_of(const struct ipaddr *list, size_t n, struct ipaddr addr)
 static bool
 contains(const struct ipaddr *list, size_t n, struct ipaddr addr)
 {
-	const size_t at = index_of(list, n, addr);
+	const size_t at = lower_bound(list, n, addr);
 
 	return at < n && ipaddr_equal(list[at], addr);
 }
@@ -56,7 +56,7 @@ static bool *
 find_stuck(struct sync_targets *sync_targets, struct ipaddr addr)
 {
 	size_t at =
-	    index_of(sync_targets->applied, sync_targets->napplied, addr);
+	    lower_bound(sync_targets->applied, sync_targets->napplied, addr);
 
 	return at < sync_targets->napplied &&
 		ipaddr_equal(sync_targets->applied[at], addr)
@@ -150,7 +150,7 @@ sync_targets_applied(
     struct sync_targets *sync_targets, struct ipaddr addr, bool add)
 {
 	size_t at =
-	    index_of(sync_targets->applied, sync_targets->napplied, addr);
+	    lower_bound(sync_targets->applied, sync_targets->napplied, addr);
 	bool present = at < sync_targets->napplied &&
 	    ipaddr_equal(sync_targets->applied[at], addr);
 	struct ipaddr *slot = sync_targets->applied + at;

@@ -29,8 +29,8 @@ static struct {
 
 static void list_begin(void *);
 static void list_end(void *);
-static enum watch_result list_put(void *, const json_t *);
-static bool list_remove(void *, const json_t *);
+static enum watch_result begin_leaving(void *, const json_t *);
+static bool ignore_removal(void *, const json_t *);
 static void restore_scope(evutil_socket_t, short, void *);
 
 static const struct watch_kind kind = {
@@ -44,8 +44,8 @@ static const struct watch_kind kind = {
     .page_size = 1,
     .begin = list_begin,
     .end = list_end,
-    .put = list_put,
-    .remove = list_remove,
+    .put = begin_leaving,
+    .remove = ignore_removal,
 };
 
 static void
@@ -61,7 +61,7 @@ list_end(void *store)
 }
 
 static enum watch_result
-list_put(void *store, const json_t *object)
+begin_leaving(void *store, const json_t *object)
 {
 	if (uninstall.listing)
 		return WATCH_SAME;
@@ -72,7 +72,7 @@ list_put(void *store, const json_t *object)
 }
 
 static bool
-list_remove(void *store, const json_t *object)
+ignore_removal(void *store, const json_t *object)
 {
 	return true;
 }

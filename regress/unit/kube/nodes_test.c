@@ -157,13 +157,13 @@ TEST(node_set_follows_changes)
 
 	ATF_REQUIRE(nodes != NULL);
 	/* our own node counts as available until the server says otherwise */
-	ATF_CHECK(nodes_own_network_available(nodes));
+	ATF_CHECK(nodes_own_available_or_unknown(nodes));
 	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
 	ATF_CHECK_EQ(WATCH_SAME, nodes_put(nodes, &info));
-	ATF_CHECK(!nodes_own_network_available(nodes));
+	ATF_CHECK(!nodes_own_available_or_unknown(nodes));
 	info.available = true;
 	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
-	ATF_CHECK(nodes_own_network_available(nodes));
+	ATF_CHECK(nodes_own_available_or_unknown(nodes));
 	ATF_CHECK_EQ(1, nodes_count(nodes));
 	/*
 	 * This node itself is not a target. Two nodes with the same address are
@@ -425,14 +425,14 @@ TEST(only_a_node_with_the_annotation_counts_as_rolled_back)
 	struct node_info info = info_of(1, ADDR(10, 0, 0, 1));
 
 	nodes_put(nodes, &info);
-	ATF_CHECK(!nodes_set_version(nodes, "n1", "0.6.0+1a2b3c4d"));
+	ATF_CHECK(!nodes_update_rolled_back(nodes, "n1", "0.6.0+1a2b3c4d"));
 	info.covers_first = true;
 	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
-	ATF_CHECK(nodes_set_version(nodes, "n1", "0.6.0+1a2b3c4d"));
+	ATF_CHECK(nodes_update_rolled_back(nodes, "n1", "0.6.0+1a2b3c4d"));
 	nodes_put(nodes, &info);
 	ATF_CHECK(nodes_get(nodes, "n1")->rolled_back);
-	ATF_CHECK(nodes_set_version(nodes, "n1", "0.60.0"));
-	ATF_CHECK(!nodes_set_version(nodes, "unknown", "0.6.0"));
+	ATF_CHECK(nodes_update_rolled_back(nodes, "n1", "0.60.0"));
+	ATF_CHECK(!nodes_update_rolled_back(nodes, "unknown", "0.6.0"));
 	nodes_free(nodes);
 }
 

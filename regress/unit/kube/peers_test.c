@@ -242,9 +242,9 @@ TEST(only_own_annotations_are_removed)
 }
 
 /*
- * Until the annotations are nearly full, peers_capacity() returns 0, which
- * means that there is enough room. From then on, it returns about how many
- * peers the list can hold in total.
+ * Until the annotations are nearly full, peers_capacity_if_tight() returns 0,
+ * which means that there is enough room. From then on, it returns about how
+ * many peers the list can hold in total.
  */
 TEST(capacity_is_reported_when_nearly_full)
 {
@@ -252,7 +252,7 @@ TEST(capacity_is_reported_when_nearly_full)
 	char name[201];
 
 	require_list(&peers, "{}");
-	ATF_CHECK_EQ(0, peers_capacity(&peers));
+	ATF_CHECK_EQ(0, peers_capacity_if_tight(&peers));
 	memset(name, 'n', sizeof(name) - 1);
 	name[sizeof(name) - 1] = '\0';
 	/*
@@ -262,10 +262,10 @@ TEST(capacity_is_reported_when_nearly_full)
 	 */
 	for (unsigned i = 0; i < 700; i++)
 		ATF_REQUIRE(peers_add(&peers, P1 + i, name));
-	ATF_CHECK_EQ(0, peers_capacity(&peers));
+	ATF_CHECK_EQ(0, peers_capacity_if_tight(&peers));
 	for (unsigned i = 700; i < 900; i++)
 		ATF_REQUIRE(peers_add(&peers, P1 + i, name));
-	ATF_CHECK_EQ(1000, peers_capacity(&peers));
+	ATF_CHECK_EQ(1000, peers_capacity_if_tight(&peers));
 	peers_clear(&peers);
 }
 
@@ -310,16 +310,16 @@ TEST(overlong_answer_is_dropped_whole)
 	ATF_CHECK(!answer_add(&answer, text, SIZE_MAX, 100));
 	answer_clear(&answer);
 
-	answer_refusal(&answer, 503, text, sizeof(text));
+	answer_describe_error(&answer, 503, text, sizeof(text));
 	ATF_CHECK_STREQ("the API server answered 503", text);
 	ATF_CHECK(answer_add(&answer, "{\"message\":7}", 13, 100));
-	answer_refusal(&answer, 400, text, sizeof(text));
+	answer_describe_error(&answer, 400, text, sizeof(text));
 	ATF_CHECK_STREQ("the API server answered 400", text);
 	answer_clear(&answer);
 	ATF_CHECK(answer_add(&answer, "{\"message\":\"no\"}", 16, 100));
-	answer_refusal(&answer, 403, text, sizeof(text));
+	answer_describe_error(&answer, 403, text, sizeof(text));
 	ATF_CHECK_STREQ("the API server answered 403: no", text);
-	answer_refusal(&answer, 403, text, 10);
+	answer_describe_error(&answer, 403, text, 10);
 	ATF_CHECK_STREQ("the API s", text);
 	answer_clear(&answer);
 }

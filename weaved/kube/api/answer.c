@@ -42,7 +42,7 @@ answer_clear(struct answer *answer)
 }
 
 void
-answer_refusal(
+answer_describe_error(
     const struct answer *answer, unsigned status, char *text, size_t size)
 {
 	json_t *root = json_loadb(answer_text(answer), answer->len, 0, NULL);

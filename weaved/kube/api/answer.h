@@ -30,7 +30,7 @@ void answer_clear(struct answer *answer);
  * Writes one line about an answer that is not 2xx, with the message of the
  * Status object if the server sent one.
  */
-void answer_refusal(
+void answer_describe_error(
     const struct answer *answer, unsigned status, char *text, size_t size);
 
 #endif

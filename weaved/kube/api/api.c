@@ -6,7 +6,7 @@
  *
  *  1. api_start() sets it up and hands it to libcurl.
  *  2. write_cb() passes a 2xx body to ops->data(), and stores any other body as
- *     the "refusal".
+ *     the "error_body".
  *  3. call_finish() frees the call, and then calls ops->done().
  *
  * api_cancel() ends a call early. It clears "ops", so that no callback follows.
@@ -38,7 +38,7 @@
  * retransmission backoff would delay what it sent meanwhile.
  */
 #define UNANSWERED_MS 30000
-#define REFUSAL_MAX 4096 /* bytes kept of a reply whose status is not 2xx */
+#define ERROR_BODY_MAX 4096 /* bytes kept of a reply whose status is not 2xx */
 #define RESOLVE_MAX 8 /* maximum number of the API server's addresses to try */
 #define URL_MAX 8192
 #define HTTP_UNAUTHORIZED 401
@@ -71,7 +71,7 @@ struct api_call {
 	struct curl_slist *headers;
 	struct curl_slist *resolve;
 	char *body;
-	struct answer refusal; /* the body, if the status is not 2xx */
+	struct answer error_body; /* the body, if the status is not 2xx */
 	char error[CURL_ERROR_SIZE];
 };
 
@@ -349,7 +349,7 @@ call_finish(struct api_call *call, CURLcode result)
 	/*
 	 * If write_cb() has cut a long refusal, its HTTP status still counts.
 	 */
-	if (result != CURLE_OK && !call->refusal.cut) {
+	if (result != CURLE_OK && !call->error_body.cut) {
 		strlcpy(error,
 		    call->error[0] != '\0'
 			? call->error
@@ -357,8 +357,8 @@ call_finish(struct api_call *call, CURLcode result)
 		    sizeof(error));
 		status = 0;
 	} else if (status < 200 || status > 299) {
-		answer_refusal(
-		    &call->refusal, (unsigned)status, error, sizeof(error));
+		answer_describe_error(
+		    &call->error_body, (unsigned)status, error, sizeof(error));
 		call->api->curl.easy_getinfo(
 		    call->easy, CURLINFO_RETRY_AFTER, &wait);
 		if (wait < 0 || wait > API_WAIT_MAX)
@@ -385,7 +385,7 @@ call_free(struct api_call *call)
 		explicit_bzero(h->data, strlen(h->data));
 	curl->slist_free_all(call->headers);
 	curl->slist_free_all(call->resolve);
-	answer_clear(&call->refusal);
+	answer_clear(&call->error_body);
 	free(call->body);
 	free(call);
 }
@@ -404,8 +404,9 @@ write_cb(char *data, size_t size, size_t n, void *arg)
 	call->api->curl.easy_getinfo(
 	    call->easy, CURLINFO_RESPONSE_CODE, &status);
 	if (status < 200 || status > 299)
-		return answer_add(&call->refusal, data, len, REFUSAL_MAX) ? len
-									  : 0;
+		return answer_add(&call->error_body, data, len, ERROR_BODY_MAX)
+		    ? len
+		    : 0;
 	if (call->ops != NULL)
 		call->ops->data(call->arg, data, len);
 	return call->ops == NULL ? 0 : len;

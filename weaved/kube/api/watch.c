@@ -41,12 +41,12 @@
 #define BACKOFF_UNREACHABLE_MS 4000
 #define RELIST_MS 180000 /* after this long without the server, list again */
 #define STEADY_MS 10000 /* a watch that lasts this long has worked */
-#define NAME_MAX_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
+#define OBJECT_NAME_SIZE 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
 #define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
 /* size of the URL-escaped token that requests a list's next page, bytes */
 #define CONTINUE_MAX 4096
 #define SELECTOR_MAX 320 /* size of the part of a URL that names a node */
-#define PATH_MAX_LEN (CONTINUE_MAX + 512)
+#define PATH_SIZE (CONTINUE_MAX + 512)
 #define GET_SECONDS 30 /* time limit for one page of a list, s */
 /* A list with this many times the objects that we can store may be endless. */
 #define ENDLESS_FACTOR 4
@@ -63,7 +63,7 @@ enum watcher_state {
 
 /* The objects of the server that this process has not stored. */
 struct omission {
-	char first[NAME_MAX_LEN]; /* empty if there are none */
+	char first[OBJECT_NAME_SIZE]; /* empty if there are none */
 	bool more; /* further objects were left out */
 };
 
@@ -132,8 +132,8 @@ static void watcher_fail(struct watcher *, const char *, uint64_t, uint64_t);
 static void watcher_reject(struct watcher *, const char *, uint64_t);
 static void watcher_expire(struct watcher *, const char *, uint64_t);
 static void watcher_note_rx(struct watcher *, uint64_t);
-static void object_name(const json_t *, char[NAME_MAX_LEN]);
-static void watcher_clear_omitted(struct watcher *, const json_t *);
+static void object_name(const json_t *, char[OBJECT_NAME_SIZE]);
+static void watcher_update_omitted(struct watcher *, const json_t *);
 static bool watcher_put(struct watcher *, const json_t *);
 static bool version_take(struct watcher *, const json_t *);
 static const char *version_check(struct watcher *, const json_t *);
@@ -336,7 +336,7 @@ watcher_get(struct watcher *watcher, uint64_t now)
 static void
 request_version(struct watcher *watcher)
 {
-	char path[PATH_MAX_LEN];
+	char path[PATH_SIZE];
 
 	watcher->state = WATCH_LISTING;
 	watcher->objects_read = 0;
@@ -348,7 +348,7 @@ request_version(struct watcher *watcher)
 static void
 request_watch(struct watcher *watcher, uint64_t now)
 {
-	char path[PATH_MAX_LEN];
+	char path[PATH_SIZE];
 	unsigned seconds;
 
 	watcher->state = WATCH_WATCHING;
@@ -365,7 +365,7 @@ request_watch(struct watcher *watcher, uint64_t now)
 static void
 request_page(struct watcher *watcher)
 {
-	char path[PATH_MAX_LEN];
+	char path[PATH_SIZE];
 	const char *start = "";
 
 	watcher->state = WATCH_LISTING;
@@ -454,14 +454,14 @@ watcher_note_rx(struct watcher *watcher, uint64_t now)
 }
 
 static void
-object_name(const json_t *object, char text[NAME_MAX_LEN])
+object_name(const json_t *object, char text[OBJECT_NAME_SIZE])
 {
 	const json_t *meta = json_object_get(object, "metadata");
 	const char *namespace =
 	    json_string_value(json_object_get(meta, "namespace"));
 	const char *name = json_string_value(json_object_get(meta, "name"));
 
-	snprintf(text, NAME_MAX_LEN, "%.63s%s%.253s",
+	snprintf(text, OBJECT_NAME_SIZE, "%.63s%s%.253s",
 	    namespace == NULL ? "" : namespace, namespace == NULL ? "" : "/",
 	    name == NULL || name[0] == '\0' ? "one of them" : name);
 }
@@ -472,9 +472,9 @@ object_name(const json_t *object, char text[NAME_MAX_LEN])
  * left out too, only a new read of the list can show that.
  */
 static void
-watcher_clear_omitted(struct watcher *watcher, const json_t *object)
+watcher_update_omitted(struct watcher *watcher, const json_t *object)
 {
-	char name[NAME_MAX_LEN];
+	char name[OBJECT_NAME_SIZE];
 
 	if (watcher->omitted.first[0] == '\0')
 		return;
@@ -505,11 +505,11 @@ watcher_put(struct watcher *watcher, const json_t *object)
 	    ? WATCH_LEFT_OUT
 	    : kind->put(watcher->store, object);
 	struct reason stuck = {0}, ignored = {0};
-	char name[NAME_MAX_LEN], text[CAUSE_TEXT_MAX];
+	char name[OBJECT_NAME_SIZE], text[CAUSE_TEXT_MAX];
 
 	if (result != WATCH_LEFT_OUT) {
 		if (!listing)
-			watcher_clear_omitted(watcher, object);
+			watcher_update_omitted(watcher, object);
 		return result == WATCH_CHANGED;
 	}
 	kind->remove(watcher->store, object);
@@ -670,7 +670,7 @@ event_take(struct watcher *watcher, const json_t *event, uint64_t now)
 	if (strcmp(type, "DELETED") == 0) {
 		if (!watcher_complete(watcher) && watcher->kind->refill)
 			watcher->refill_due = true;
-		watcher_clear_omitted(watcher, object);
+		watcher_update_omitted(watcher, object);
 		if (watcher->kind->remove(watcher->store, object))
 			watcher_notify(watcher, WATCH_DELETED, now);
 	} else if (strcmp(type, "ADDED") == 0 ||
@@ -738,7 +738,7 @@ watcher_data(
 	} else if (error != NULL)
 		watcher_reject(watcher, error, now);
 	else if (!listing && watcher->version[0] == '\0')
-		/* watcher_clear_omitted() wants the list read again. */
+		/* watcher_update_omitted() wants the list read again. */
 		watcher->retry_at = now;
 }
 

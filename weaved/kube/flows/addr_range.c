@@ -118,7 +118,7 @@ addr_range_covers(struct addr_range outer, struct addr_range inner)
 }
 
 struct ipaddr
-addr_range_next(struct ipaddr addr)
+addr_after(struct ipaddr addr)
 {
 	for (size_t i = sizeof(addr.bytes); i-- > 0;)
 		if (++addr.bytes[i] != 0)

@@ -40,6 +40,6 @@ const char *addr_range_format(
 struct addr_range addr_range_join(struct addr_range a, struct addr_range b);
 bool addr_range_covers(struct addr_range outer, struct addr_range inner);
 /* Returns the address after this one. The last one is followed by ::. */
-struct ipaddr addr_range_next(struct ipaddr addr);
+struct ipaddr addr_after(struct ipaddr addr);
 
 #endif

@@ -165,7 +165,7 @@ static void
 mark_addr_range(struct evaluator *evaluator, struct addr_range addr_range)
 {
 	MARK(evaluator, addrs, addr_range.low);
-	MARK(evaluator, addrs, addr_range_next(addr_range.high));
+	MARK(evaluator, addrs, addr_after(addr_range.high));
 }
 
 /*

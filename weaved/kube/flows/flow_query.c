@@ -26,7 +26,8 @@
 
 /* approximate size of a listed flow without its server's name, bytes */
 #define FLOW_OVERHEAD 200
-#define NAMES_MAX 32 /* most entries in the JSON lists Selects and Doubts */
+#define LIST_ENTRIES_MAX \
+	32 /* most entries in the JSON lists Selects and Doubts */
 
 struct query {
 	struct flows *flows;
@@ -252,7 +253,8 @@ try_flow(struct query *query, const struct flow *flow)
 		if (strcmp(client, server) != 0)
 			count_passing(query, client);
 	}
-	if (outcome == OUTCOME_UNCERTAIN && query->uncertain++ < NAMES_MAX)
+	if (outcome == OUTCOME_UNCERTAIN &&
+	    query->uncertain++ < LIST_ENTRIES_MAX)
 		json_array_append_new(
 		    query->uncertain_flows, show_flow(query, flow, true));
 	if (outcome == OUTCOME_BREAKS || outcome == OUTCOME_BREAKS_SOME) {
@@ -269,7 +271,7 @@ try_flow(struct query *query, const struct flow *flow)
 static bool
 should_name(const struct selection *selection, const struct pod *pod)
 {
-	if (json_object_size(selection->names) == NAMES_MAX)
+	if (json_object_size(selection->names) == LIST_ENTRIES_MAX)
 		return false;
 	if (selection->tiered != NULL)
 		return peers_have(selection->tiered->spec.maybe, pod);

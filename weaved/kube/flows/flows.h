@@ -180,7 +180,8 @@ void flows_retry(struct flows *flows, int64_t now);
 const char *flows_waiting_namespace(
     const struct flows *flows, const struct waiting *waiting);
 /* Call this before a pod loses its address. */
-void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
+void flows_pod_unclaimed(
+    struct flows *flows, const struct pod *pod, int64_t now);
 /* Call this when a node has gone. */
 void flows_node_ends(
     struct flows *flows, const struct node_addresses *node, int64_t now);

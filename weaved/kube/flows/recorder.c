@@ -11,7 +11,7 @@
  * the latest connections. The file of a dry run first arrives in parts, which
  * take_part() collects in "upload"; the last part turns it into a query.
  *
- * A save: save() sets "saving", and on_file_saved() clears it. A save appends
+ * A save: save() sets "saving", and on_save_done() clears it. A save appends
  * to the file while "may_append" is set. A new record or a failed save clears
  * that flag, so that the next save replaces the file.
  */
@@ -77,11 +77,11 @@ static struct {
 } recorder;
 
 static void on_file_loaded(struct evbuffer *);
-static void on_file_saved(const char *);
+static void on_save_done(const char *);
 static void save(int64_t);
-static replicas_send send_copy;
+static replicas_send send_to_node;
 static void start_record(struct cluster *);
-static void pod_ends(const struct pod *);
+static void pod_unclaimed(const struct pod *);
 static void node_ends(const struct node_addresses *);
 static void apply_setting(void);
 static bool knows_all_pods(void);
@@ -101,7 +101,7 @@ recorder_init(struct pipe *const *control, void (*reconcile)(void))
 	recorder.reconcile = reconcile;
 	recorder.control = control;
 	recorder.timer = timer_new(child_base(), tick, NULL);
-	child_on_file(STATE_FILE_FLOWS, on_file_loaded, on_file_saved);
+	child_on_file(STATE_FILE_FLOWS, on_file_loaded, on_save_done);
 }
 
 void
@@ -122,7 +122,7 @@ on_file_loaded(struct evbuffer *file)
 }
 
 static void
-on_file_saved(const char *error)
+on_save_done(const char *error)
 {
 	recorder.saving = false;
 	if (error == NULL) {
@@ -159,9 +159,9 @@ save(int64_t now)
 }
 
 static void
-pod_ends(const struct pod *pod)
+pod_unclaimed(const struct pod *pod)
 {
-	flows_pod_ends(recorder.flows, pod, time(NULL));
+	flows_pod_unclaimed(recorder.flows, pod, time(NULL));
 }
 
 static void
@@ -175,7 +175,7 @@ _Static_assert(
     "a message fits");
 
 static void
-send_copy(void *arg, const char *node, const uint8_t *data, size_t len)
+send_to_node(void *arg, const char *node, const uint8_t *data, size_t len)
 {
 	struct imsg_flows_copy message = {.len = (uint32_t)len};
 	struct pipe *control = *recorder.control;
@@ -215,7 +215,7 @@ start_record(struct cluster *cluster)
 	}
 	if ((recorder.flows = flows) == NULL ||
 	    (recorder.replicas = replicas_new(
-		 flows, recorder.nodes, send_copy, NULL)) == NULL)
+		 flows, recorder.nodes, send_to_node, NULL)) == NULL)
 		fatalx("no memory for the record of flows");
 	if (flows->id == 0)
 		flows->id = 1 + randombytes_uniform(UINT32_MAX);
@@ -241,7 +241,7 @@ apply_setting(void)
 	if (on && recorder.flows == NULL)
 		start_record(cluster);
 	evbuffer_drain(recorder.loaded, len);
-	cluster->on_unclaim = recorder.flows != NULL ? pod_ends : NULL;
+	cluster->on_unclaim = recorder.flows != NULL ? pod_unclaimed : NULL;
 	cluster->on_node_gone = recorder.flows != NULL ? node_ends : NULL;
 	if (cluster->wants_all != on) {
 		cluster->wants_all = on;
@@ -304,7 +304,7 @@ tick(evutil_socket_t fd, short what, void *arg)
 }
 
 void
-recorder_connected(bool connected)
+recorder_set_connected(bool connected)
 {
 	recorder.connected = connected;
 	recorder.polling = recorder.stop_sent = false;

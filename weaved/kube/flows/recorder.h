@@ -19,7 +19,7 @@ void recorder_init(struct pipe *const *control, void (*reconcile)(void));
 /* Call this if network policies are on. */
 void recorder_start(struct enforcer *enforcer, const struct nodes *nodes);
 /* Call this when netcfg has connected or gone. */
-void recorder_connected(bool connected);
+void recorder_set_connected(bool connected);
 /* Handles netcfg's POLICY_FLOW_LOG and POLICY_FLOW_LOG_END. */
 void recorder_recv(uint32_t type, const void *data);
 dispatch_handler recorder_handle_request, recorder_handle_copy;

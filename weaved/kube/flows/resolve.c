@@ -55,7 +55,7 @@ static bool is_vain_wait(
     const struct flows *, const struct holder *, struct ipaddr);
 
 void
-flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now)
+flows_pod_unclaimed(struct flows *flows, const struct pod *pod, int64_t now)
 {
 	const size_t i = flows->next_ended++ % FLOWS_ENDED_MAX;
 

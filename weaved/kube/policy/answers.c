@@ -11,7 +11,7 @@
  * If a bucket is full, a client with this many entries in it replaces one of
  * its own.
  */
-#define OWN_MAX 4
+#define CLIENT_QUOTA 4
 
 static struct dns_answer answers[BUCKETS * WAYS];
 
@@ -30,8 +30,8 @@ bucket_of(struct ipaddr client, struct ipaddr addr)
 
 /*
  * Returns the entry to overwrite: one with the same client, address and name,
- * else a free one, else the client's own oldest if it has OWN_MAX entries in
- * the bucket, else the oldest of all. A free entry has "at" 0.
+ * else a free one, else the client's own oldest if it has CLIENT_QUOTA entries
+ * in the bucket, else the oldest of all. A free entry has "at" 0.
  */
 static struct dns_answer *
 slot_for(const struct learned *learned, struct ipaddr addr)
@@ -52,7 +52,7 @@ slot_for(const struct learned *learned, struct ipaddr addr)
 		if (n++ == 0 || entry->at < own->at)
 			own = entry;
 	}
-	return oldest->at != 0 && n >= OWN_MAX ? own : oldest;
+	return oldest->at != 0 && n >= CLIENT_QUOTA ? own : oldest;
 }
 
 void

@@ -4,7 +4,7 @@
  * that round, and _end() deletes the objects with an older stamp.
  *
  * A namespace's entry exists while anything needs it: the Namespace object, a
- * pod or a policy. namespace_get() adds the entry on demand, without a
+ * pod or a policy. namespace_find_or_add() adds the entry on demand, without a
  * reference count, and namespace_free_if_unused() follows each removal.
  *
  * A deleted pod leaves the tree at once. But while ports hold it (pod_ports.h),
@@ -34,7 +34,7 @@ static int policy_compare(const struct policy *, const struct policy *);
 static int namespace_compare(
     const struct namespace *, const struct namespace *);
 static void namespace_mark_dirty(struct cluster *, struct namespace *);
-static struct namespace *namespace_get(struct cluster *, const char *);
+static struct namespace *namespace_find_or_add(struct cluster *, const char *);
 static void namespace_free_if_unused(struct cluster *, struct namespace *);
 static void namespace_set_labels(
     struct cluster *, struct namespace *, struct intern *);
@@ -45,7 +45,7 @@ static struct policy *policy_new(
 static void policy_forget(struct cluster *, struct policy *);
 static struct pod *pod_new(struct cluster *, struct namespace *, const char *);
 static bool pod_is_replaced(const struct pod *, const struct pod *);
-static struct pod *pod_get(
+static struct pod *pod_find_or_add(
     struct cluster *, struct namespace *, const char *, const struct pod *);
 static bool pod_ended_unseen(
     const struct cluster *, const struct pod *, const struct pod *);
@@ -65,7 +65,7 @@ static void policies_end(void *);
 static enum watch_result policies_put(void *, const json_t *);
 static bool policies_remove(void *, const json_t *);
 static void policies_skipped(void *, const json_t *);
-static struct policy *policy_get(
+static struct policy *policy_find_or_add(
     struct cluster *, struct namespace *, const char *);
 
 const struct watch_kind pods_watch = {
@@ -221,7 +221,7 @@ namespace_find(const struct cluster *cluster, const char *name)
 
 /* Finds or adds a namespace. Returns NULL if a limit is reached. */
 static struct namespace *
-namespace_get(struct cluster *cluster, const char *name)
+namespace_find_or_add(struct cluster *cluster, const char *name)
 {
 	struct namespace *namespace = namespace_find(cluster, name);
 
@@ -378,8 +378,8 @@ pod_is_replaced(const struct pod *pod, const struct pod *parsed)
  * is reached.
  */
 static struct pod *
-pod_get(struct cluster *cluster, struct namespace *namespace, const char *name,
-    const struct pod *parsed)
+pod_find_or_add(struct cluster *cluster, struct namespace *namespace,
+    const char *name, const struct pod *parsed)
 {
 	struct pod *pod =
 	    cluster_pod(cluster, intern_string(namespace->name), name);
@@ -488,10 +488,12 @@ pods_put(void *store, const json_t *object)
 	struct pod *pod, parsed;
 
 	if (namespace_name == NULL || name == NULL ||
-	    (namespace = namespace_get(cluster, namespace_name)) == NULL)
+	    (namespace = namespace_find_or_add(cluster, namespace_name)) ==
+		NULL)
 		return WATCH_LEFT_OUT;
 	if (!pod_parse(cluster, object, &parsed) ||
-	    (pod = pod_get(cluster, namespace, name, &parsed)) == NULL) {
+	    (pod = pod_find_or_add(cluster, namespace, name, &parsed)) ==
+		NULL) {
 		pod_clear(cluster->interns, &parsed);
 		namespace_free_if_unused(cluster, namespace);
 		return WATCH_LEFT_OUT;
@@ -567,7 +569,8 @@ namespaces_put(void *store, const json_t *object)
 	struct intern *labels;
 	bool same;
 
-	if (name == NULL || (namespace = namespace_get(cluster, name)) == NULL)
+	if (name == NULL ||
+	    (namespace = namespace_find_or_add(cluster, name)) == NULL)
 		return WATCH_LEFT_OUT;
 	labels = labels_parse(cluster->interns,
 	    json_object_get(json_object_get(object, "metadata"), "labels"));
@@ -628,7 +631,7 @@ policy_new(
 
 /* Finds or adds a policy. Returns NULL if a limit is reached. */
 static struct policy *
-policy_get(
+policy_find_or_add(
     struct cluster *cluster, struct namespace *namespace, const char *name)
 {
 	struct policy *policy = policy_find(namespace, name);
@@ -690,11 +693,12 @@ policies_put(void *store, const json_t *object)
 	struct spec spec;
 
 	if (namespace_name == NULL || name == NULL ||
-	    (namespace = namespace_get(cluster, namespace_name)) == NULL)
+	    (namespace = namespace_find_or_add(cluster, namespace_name)) ==
+		NULL)
 		return WATCH_LEFT_OUT;
 	if (!spec_parse(cluster->interns, namespace->name,
 		json_object_get(object, "spec"), &spec) ||
-	    (policy = policy_get(cluster, namespace, name)) == NULL) {
+	    (policy = policy_find_or_add(cluster, namespace, name)) == NULL) {
 		spec_clear(cluster->interns, &spec);
 		policies_skipped(store, object);
 		return WATCH_LEFT_OUT;
@@ -742,7 +746,8 @@ policies_skipped(void *store, const json_t *object)
 	struct namespace *namespace;
 
 	if (namespace_name == NULL || object_name(object, "name") == NULL ||
-	    (namespace = namespace_get(cluster, namespace_name)) == NULL)
+	    (namespace = namespace_find_or_add(cluster, namespace_name)) ==
+		NULL)
 		return;
 	namespace->incomplete = true;
 	namespace->incomplete_round = cluster->policies_round;

@@ -515,7 +515,7 @@ enforcer_bind(struct enforcer *enforcer, uint32_t id, const struct ctl_pod *pod,
 	 */
 	if (enforcer->forbidden && !enforcer_synced(enforcer)) {
 		free(wait);
-		enforcer->ops->bound(enforcer->arg, id, false);
+		enforcer->ops->bind_done(enforcer->arg, id, false);
 		return;
 	}
 	wait->id = id;
@@ -574,7 +574,7 @@ wait_announce(const struct enforcer *enforcer, struct wait *wait)
 static void
 wait_end(struct enforcer *enforcer, struct wait *wait, bool done)
 {
-	enforcer->ops->bound(enforcer->arg, wait->id, done);
+	enforcer->ops->bind_done(enforcer->arg, wait->id, done);
 	TAILQ_REMOVE(&enforcer->waits, wait, entry);
 	free(wait);
 }

@@ -67,7 +67,7 @@ struct enforcer_ops {
 	 * Answers enforcer_bind(). done is true if the pod's policies are in
 	 * force, and false if that took too long.
 	 */
-	void (*bound)(void *arg, uint32_t id, bool done);
+	void (*bind_done)(void *arg, uint32_t id, bool done);
 	/*
 	 * Called if there is no memory for a change. Must end the process,
 	 * because the netcfg process may have received only a part of the
@@ -107,7 +107,7 @@ void enforcer_result(struct enforcer *enforcer,
     const struct policy_result *result, uint64_t now);
 /*
  * Records which pod has got or lost an address on this node. Reports the result
- * within ENFORCE_BIND_MS, by calling ops->bound() with the same id.
+ * within ENFORCE_BIND_MS, by calling ops->bind_done() with the same id.
  */
 void enforcer_bind(struct enforcer *enforcer, uint32_t id,
     const struct ctl_pod *pod, uint64_t now);

@@ -90,7 +90,7 @@ slot_take(struct cluster *cluster, struct address *address)
 }
 
 struct address *
-address_get(struct cluster *cluster, uint32_t addr)
+address_find_or_add(struct cluster *cluster, uint32_t addr)
 {
 	struct address key = {.addr = addr}, *address;
 
@@ -239,7 +239,7 @@ pod_claim(struct cluster *cluster, struct pod *pod)
 
 	if (addr == 0 || POLICY_IS_PORT(addr) || pod->host_network || pod->done)
 		return true;
-	if ((pod->address = address_get(cluster, addr)) == NULL)
+	if ((pod->address = address_find_or_add(cluster, addr)) == NULL)
 		return false;
 	pod->next_claim = pod->address->claims;
 	pod->address->claims = pod;

@@ -9,7 +9,7 @@
 
 struct address *address_find(const struct cluster *cluster, uint32_t addr);
 /* Finds or adds an address. Returns NULL if there is no memory. */
-struct address *address_get(struct cluster *cluster, uint32_t addr);
+struct address *address_find_or_add(struct cluster *cluster, uint32_t addr);
 /* Adds the address to cluster->changed, unless it is NULL. */
 void address_mark_dirty(struct cluster *cluster, struct address *address);
 void binding_forget(struct cluster *cluster, struct binding *binding);

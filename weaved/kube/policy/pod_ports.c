@@ -324,7 +324,8 @@ static bool
 port_take_keys(struct cluster *cluster, struct attached_port *port)
 {
 	for (size_t i = 0; key_at(port, i) != 0; i++) {
-		struct address *key = address_get(cluster, key_at(port, i));
+		struct address *key =
+		    address_find_or_add(cluster, key_at(port, i));
 
 		if (key == NULL)
 			return false;

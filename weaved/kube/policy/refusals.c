@@ -12,7 +12,7 @@
 
 #define RECORDS_MAX 4096
 /* If the table is full, a client with this many replaces one of its own. */
-#define CLIENT_RECORDS_MAX 256
+#define CLIENT_QUOTA 256
 #define ROWS_MAX 16 /* rows stored with one connection */
 #define KEEP_MS 600000 /* a record is listed this long after its last packet */
 /*
@@ -73,7 +73,7 @@ static void end_period(uint64_t);
 static bool charge_log_line(struct ipaddr, uint64_t);
 static uint64_t new_packets(
     const struct record *, const struct policy_denied *);
-static bool has_same_pods(const struct record *, const struct ctl_denial *);
+static bool has_same_ends(const struct record *, const struct ctl_denial *);
 static struct evaluation *copy_evaluation(const struct evaluation *);
 static void set_evaluation(struct record *, struct evaluation *);
 static void add_packets(struct record *, uint64_t, bool, uint64_t);
@@ -132,7 +132,7 @@ record_reset(struct record *record)
 
 /*
  * Returns an empty record. Reuses an expired one if there is any; in a full
- * table, the oldest one. See CLIENT_RECORDS_MAX.
+ * table, the oldest one. See CLIENT_QUOTA.
  */
 static struct record *
 record_alloc(struct ipaddr client, uint64_t now)
@@ -155,8 +155,7 @@ record_alloc(struct ipaddr client, uint64_t now)
 	if (nrecords < RECORDS_MAX)
 		return &records[nrecords++];
 	/* Spare a recent record, because the kernel would report it again. */
-	if (nclient >= CLIENT_RECORDS_MAX &&
-	    client_oldest->last + PAUSE_MS < now)
+	if (nclient >= CLIENT_QUOTA && client_oldest->last + PAUSE_MS < now)
 		return record_reset(client_oldest);
 	return record_reset(oldest);
 }
@@ -322,7 +321,7 @@ new_packets(const struct record *record, const struct policy_denied *denied)
 }
 
 static bool
-has_same_pods(const struct record *record, const struct ctl_denial *denial)
+has_same_ends(const struct record *record, const struct ctl_denial *denial)
 {
 	return strcmp(record->evaluation->denial.client, denial->client) == 0 &&
 	    strcmp(record->evaluation->denial.server, denial->server) == 0;
@@ -404,7 +403,7 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
 		if ((copy = copy_evaluation(&evaluation)) == NULL)
 			return;
 		other_pods =
-		    known != NULL && !has_same_pods(known, &evaluation.denial);
+		    known != NULL && !has_same_ends(known, &evaluation.denial);
 		/* record_find() must prefer the new record from now on. */
 		if (other_pods)
 			known->last = MIN(known->last, at - 1);

@@ -63,7 +63,7 @@ put_pod(const char *namespace, const char *name, const char *app, unsigned n)
 static void
 pod_ends(const struct pod *pod)
 {
-	flows_pod_ends(flows, pod, NOW);
+	flows_pod_unclaimed(flows, pod, NOW);
 }
 
 static void
