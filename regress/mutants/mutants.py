@@ -157,7 +157,7 @@ def kyua(verb, *arguments):
 
 def list_cases():
     slow = output(top + "/regress/run/slow.sh").splitlines()
-    cases = output(*kyua("list", *option("ONLY", "privsep net interop fuzz unit").split())).split()
+    cases = output(*kyua("list", *option("ONLY", "privsep net interop setup fuzz unit").split())).split()
     return [c for c in cases if option("SLOW") or not re.fullmatch("|".join(slow), c)]
 
 
