@@ -117,7 +117,7 @@ static const struct {
 	"password finish is never run by an abbreviation: type it in full"},
 };
 
-TEST(command_lines_parse)
+TEST(each_line_gives_its_command_or_error)
 {
 	char error[PARSE_ERROR_MAX];
 
