@@ -110,7 +110,7 @@ WRAP_weave_api = connect send
 $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)
 
-WRAP_flow_log = denied_count denied_read nft_commit pipe_send proc_now
+WRAP_flow_log = denied_sum_counters denied_read nft_commit pipe_send proc_now
 $(OUT)/regress/unit/netcfg/policy/flow_log_test: private ALL_LDFLAGS += \
 	  $(foreach f,$(WRAP_flow_log),-Wl,--wrap=$f)
 

@@ -24,7 +24,7 @@
 #define CHAIN_MAX 16 /* most names in a CNAME chain */
 #define POINTERS_MAX 32 /* compression pointers in one name */
 #define RECORDS_MAX 1024 /* further records of the answer section are ignored */
-#define POINTER_OFFSET 0x3fff /* these bits of a compression pointer */
+#define POINTER_OFFSET_MASK 0x3fff /* these bits of a compression pointer */
 
 struct cursor {
 	const uint8_t *data;
@@ -40,7 +40,7 @@ struct record {
 
 struct chain {
 	struct cursor first; /* start of the answer section */
-	size_t records; /* how many records of that section count */
+	size_t nanswers; /* how many records of that section count */
 	char name[DOMAIN_SIZE]; /* last name of the chain so far */
 	struct matches matches; /* patterns that match a name of the chain */
 	struct learned found; /* addresses that are not reported yet */
@@ -82,7 +82,7 @@ read_name(struct cursor *in, char name[DOMAIN_SIZE])
 		}
 		if (label >= NS_CMPRSFLGS && at < in->len &&
 		    pointers++ < POINTERS_MAX) {
-			at = be16dec(in->data + at - 1) & POINTER_OFFSET;
+			at = be16dec(in->data + at - 1) & POINTER_OFFSET_MASK;
 			continue;
 		}
 		if (label > NS_MAXLABEL || at + label > in->len ||
@@ -175,7 +175,7 @@ follow(struct chain *chain)
 
 	chain->work += BUDGET_HASH *
 	    patterns_match(chain->name, chain->reader->now, &chain->matches);
-	for (size_t i = 0; i < chain->records && read_record(&in, &record);
+	for (size_t i = 0; i < chain->nanswers && read_record(&in, &record);
 	    i++) {
 		struct ipaddr *addr = &found->addrs[found->naddrs];
 
@@ -235,7 +235,7 @@ read_message(struct cursor in, struct chain *chain)
 	}
 	copy_name(chain->name, chain->found.name);
 	chain->first = in;
-	chain->records = MIN(ntohs(header.ancount), RECORDS_MAX);
+	chain->nanswers = MIN(ntohs(header.ancount), RECORDS_MAX);
 	nrecords = ntohs(header.ancount) + ntohs(header.nscount) +
 	    ntohs(header.arcount);
 	for (int i = 0; i < nrecords; i++) {

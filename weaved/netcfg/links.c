@@ -109,7 +109,7 @@ static void count_present(void *, const struct ipnet *);
 static bool restore_addresses(char *);
 static void collect_weave_net_link(void *, const struct netlink_link *);
 static void remove_weave_net_links(void);
-static void collect_pod_link(void *, const struct netlink_link *);
+static void collect_own_veth(void *, const struct netlink_link *);
 static bool ports_have(const struct ports *, int);
 static const struct bridge_port *find_port(const struct ports *, int);
 static bool is_address_change(
@@ -947,7 +947,7 @@ links_foreign_changed(void)
  * whose names begin with "vethwe".
  */
 static void
-collect_pod_link(void *arg, const struct netlink_link *link)
+collect_own_veth(void *arg, const struct netlink_link *link)
 {
 	if (link->master == links.bridge && strcmp(link->kind, "veth") == 0 &&
 	    (pod_is_port(link) ||
@@ -969,7 +969,7 @@ links_erase(struct reason *why)
 
 	links.setup_done = false;
 	reason_set(why, CAUSE_NONE);
-	if (link_cache_list(collect_pod_link, &pods) == -1) {
+	if (link_cache_list(collect_own_veth, &pods) == -1) {
 		reason_set_detail(why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return false;
 	}

@@ -352,9 +352,10 @@ multicast_update(void)
 static bool
 record_new_drops(uint8_t family, int64_t *known)
 {
-	const uint64_t sent = denied_count(family, multicast.table, "sent");
-	const int64_t dropped =
-	    (int64_t)(sent - denied_count(family, multicast.table, "passed"));
+	const uint64_t sent =
+	    denied_sum_counters(family, multicast.table, "sent");
+	const int64_t dropped = (int64_t)(sent -
+	    denied_sum_counters(family, multicast.table, "passed"));
 
 	if (dropped <= *known)
 		return false;
@@ -389,7 +390,7 @@ static void
 poll_counters(evutil_socket_t fd, short what, void *arg)
 {
 	const uint64_t guard_dropped =
-	    denied_count(NFPROTO_BRIDGE, guard_table(), GUARD_LOST);
+	    denied_sum_counters(NFPROTO_BRIDGE, guard_table(), GUARD_LOST);
 	struct netlink_link tap = {0};
 
 	if (multicast.in_sync && !tables_exist())

@@ -59,9 +59,9 @@ rules_name_ok(const char *bridge)
 }
 
 const char *
-rules_table(const char *bridge, char buf[RULES_TABLE_MAX])
+rules_table(const char *bridge, char buf[RULES_TABLE_NAME_SIZE])
 {
-	snprintf(buf, RULES_TABLE_MAX, "weaved-%s", bridge);
+	snprintf(buf, RULES_TABLE_NAME_SIZE, "weaved-%s", bridge);
 	return buf;
 }
 
@@ -314,7 +314,7 @@ write_masquerading(struct nft_batch *batch, const struct rules *rules)
 bool
 rules_apply(const struct rules *rules, struct reason *why)
 {
-	char table[RULES_TABLE_MAX];
+	char table[RULES_TABLE_NAME_SIZE];
 	struct nft_batch batch;
 
 	nft_begin(&batch, NFPROTO_INET, rules_table(rules->bridge, table));
@@ -333,7 +333,7 @@ rules_apply(const struct rules *rules, struct reason *why)
 bool
 rules_exist(const char *bridge)
 {
-	char table[RULES_TABLE_MAX];
+	char table[RULES_TABLE_NAME_SIZE];
 
 	return nft_has_chain(NFPROTO_INET, rules_table(bridge, table), "input");
 }
@@ -341,7 +341,7 @@ rules_exist(const char *bridge)
 bool
 rules_remove(const char *bridge, struct reason *why)
 {
-	char table[RULES_TABLE_MAX];
+	char table[RULES_TABLE_NAME_SIZE];
 	struct nft_batch batch;
 
 	nft_begin(&batch, NFPROTO_INET, rules_table(bridge, table));

@@ -8,7 +8,7 @@
 #include "common/ctl.h"
 #include "weaved/weaved.h"
 
-#define RULES_TABLE_MAX 32
+#define RULES_TABLE_NAME_SIZE 32
 
 struct rules {
 	char bridge[16];
@@ -35,7 +35,7 @@ struct rules {
  */
 bool rules_name_ok(const char *bridge);
 /* Writes the table's name ("weaved-weave") to buf and returns buf. */
-const char *rules_table(const char *bridge, char buf[RULES_TABLE_MAX]);
+const char *rules_table(const char *bridge, char buf[RULES_TABLE_NAME_SIZE]);
 /*
  * Replaces the whole table. On failure, changes nothing and returns false with
  * the reason in "why".

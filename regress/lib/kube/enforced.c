@@ -180,7 +180,7 @@ guard_pod(
 void
 nodes_guard(void)
 {
-	char table[GUARD_TABLE_MAX];
+	char table[GUARD_TABLE_NAME_SIZE];
 	struct nft_batch batch;
 	struct reason why;
 

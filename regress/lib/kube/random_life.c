@@ -184,7 +184,7 @@ attach(size_t i)
 static void
 write_guard(unsigned node)
 {
-	char table[GUARD_TABLE_MAX];
+	char table[GUARD_TABLE_NAME_SIZE];
 	struct nft_batch batch;
 	struct reason why;
 

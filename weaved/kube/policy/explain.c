@@ -339,7 +339,7 @@ enforced_verdict(const struct cluster *cluster,
 	 * Only an allowed connection can change, and only for a pod of our node
 	 * whose namespace is "refused": its rules did not fit.
 	 */
-	if (pod == NULL || !verdict_is_of_pod(side.verdict) ||
+	if (pod == NULL || !verdict_policies_can_apply(side.verdict) ||
 	    verdict_refuses(side.verdict))
 		return side;
 	if (!pod->namespace->refused || !pod_is_ours(cluster, pod))
@@ -410,7 +410,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	send_address(conn_end, position_of(direction), row, arg);
 	send_domain_rule(connection, &side, AT_CLIENT, row, arg);
 	send_deciders(&side, position_of(direction), row, arg);
-	if (conn_end->pod != NULL && verdict_is_of_pod(side.verdict))
+	if (conn_end->pod != NULL && verdict_policies_can_apply(side.verdict))
 		send_selecting(conn_end->pod, direction, row, arg);
 }
 

@@ -84,7 +84,7 @@ verdict_refuses(enum verdict verdict)
 
 /* Returns true if the end is a pod to which policies can apply at all. */
 static inline bool
-verdict_is_of_pod(enum verdict verdict)
+verdict_policies_can_apply(enum verdict verdict)
 {
 	return verdict != VERDICT_NO_POD && verdict != VERDICT_HOST_NETWORK;
 }

@@ -472,7 +472,7 @@ find_hooks(struct hooks *hooks)
 {
 	static struct hooks known;
 	static bool complete;
-	const bool unchanged = nft_recheck_hooks();
+	const bool unchanged = nft_hooks_unchanged();
 
 	if (unchanged && complete)
 		for (size_t i = 0; i < known.n; i++)

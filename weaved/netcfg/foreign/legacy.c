@@ -48,7 +48,7 @@ struct rule {
 	unsigned offset;
 	unsigned new_offset; /* the rule's offset in the new table */
 	bool in_weave_chain; /* the rule is in a chain of Weave Net */
-	bool gone; /* to be removed */
+	bool to_remove;
 };
 
 struct table {
@@ -84,7 +84,7 @@ static bool is_in_hook(const struct table *, const struct rule *, unsigned);
 static bool is_jump(const struct table *, struct ipt_entry *, unsigned);
 static bool drops_by_default(const struct table *, unsigned);
 static bool names_bridge(const struct table *, const struct ipt_entry *);
-static bool has_only_output(const struct table *, const struct ipt_entry *);
+static bool is_only_to_bridge(const struct table *, const struct ipt_entry *);
 static bool must_remove(const struct table *, const struct rule *);
 static bool is_final_drop(const struct table *, const struct rule *);
 static void mark_rule(const struct table *, struct rule *);
@@ -221,7 +221,7 @@ names_bridge(const struct table *table, const struct ipt_entry *entry)
  * Returns true if the rule applies to all IP packets that leave by the bridge.
  */
 static bool
-has_only_output(const struct table *table, const struct ipt_entry *entry)
+is_only_to_bridge(const struct table *table, const struct ipt_entry *entry)
 {
 	struct ipt_ip plain = {0};
 
@@ -252,7 +252,7 @@ must_remove(const struct table *table, const struct rule *rule)
 	if (table->all &&
 	    (forward || is_in_hook(table, rule, NF_INET_LOCAL_IN)))
 		return names_bridge(table, entry);
-	if (!forward || !has_only_output(table, entry))
+	if (!forward || !is_only_to_bridge(table, entry))
 		return false;
 	return verdict == NULL &&
 	    strcmp(target_of(entry)->u.user.name, "NFLOG") == 0;
@@ -270,25 +270,25 @@ is_final_drop(const struct table *table, const struct rule *rule)
 	const bool has_matches = entry->target_offset != sizeof(*entry);
 
 	if (!is_in_hook(table, rule, NF_INET_FORWARD) ||
-	    !has_only_output(table, entry))
+	    !is_only_to_bridge(table, entry))
 		return false;
 	return !has_matches && verdict != NULL && *verdict == STORED_DROP;
 }
 
 /*
- * Sets rule->gone if the rule must be removed. If the chain drops by default,
+ * Sets rule->to_remove if the rule must go. If the chain drops by default,
  * Weave Net's final DROP becomes ACCEPT instead; see legacy_remove_weave().
  */
 static void
 mark_rule(const struct table *table, struct rule *rule)
 {
-	rule->gone = rule->in_weave_chain || must_remove(table, rule);
-	if (rule->gone || !is_final_drop(table, rule))
+	rule->to_remove = rule->in_weave_chain || must_remove(table, rule);
+	if (rule->to_remove || !is_final_drop(table, rule))
 		return;
 	if (drops_by_default(table, NF_INET_FORWARD))
 		*verdict_of(entry_at(table, rule->offset)) = STORED_ACCEPT;
 	else
-		rule->gone = true;
+		rule->to_remove = true;
 }
 
 /* Returns false with errno if the kernel refuses. */
@@ -358,7 +358,7 @@ mark_rules(struct table *table)
 		return false;
 	for (size_t i = 0; i < table->nrules; i++) {
 		mark_rule(table, &table->rules[i]);
-		marked |= table->rules[i].gone;
+		marked |= table->rules[i].to_remove;
 	}
 	return marked;
 }
@@ -373,7 +373,7 @@ new_offset_of(const struct table *table, unsigned offset)
 }
 
 /*
- * Removes from our copy of the table all rules whose flag "gone" is set.
+ * Removes from our copy of the table all rules whose flag "to_remove" is set.
  * Returns how many rules remain in it.
  */
 static unsigned
@@ -386,7 +386,7 @@ compact_rules(struct table *table)
 		struct rule *rule = &table->rules[i];
 
 		rule->new_offset = to;
-		if (!rule->gone)
+		if (!rule->to_remove)
 			to += entry_at(table, rule->offset)->next_offset;
 	}
 	for (unsigned i = 0; i < NF_INET_NUMHOOKS; i++) {
@@ -400,7 +400,7 @@ compact_rules(struct table *table)
 		struct ipt_entry *entry = entry_at(table, rule->offset);
 		int *verdict = verdict_of(entry);
 
-		if (rule->gone)
+		if (rule->to_remove)
 			continue;
 		if (verdict != NULL && *verdict >= 0)
 			*verdict =

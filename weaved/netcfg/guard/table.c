@@ -141,9 +141,9 @@ static const struct {
 };
 
 const char *
-guard_table_name(const char *bridge, char name[GUARD_TABLE_MAX])
+guard_table_name(const char *bridge, char name[GUARD_TABLE_NAME_SIZE])
 {
-	snprintf(name, GUARD_TABLE_MAX, "weaved-guard-%s", bridge);
+	snprintf(name, GUARD_TABLE_NAME_SIZE, "weaved-guard-%s", bridge);
 	return name;
 }
 

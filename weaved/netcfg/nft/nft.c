@@ -24,7 +24,7 @@
  */
 #define MONITOR_SIZE (8 << 20)
 #define BATCH_MAX (64 << 20) /* maximum size of a transaction, bytes */
-#define FEATURES_MAX 128 /* size of the list of missing features, bytes */
+#define FEATURES_TEXT_SIZE 128 /* size of the list of missing features, bytes */
 #define REQUEST_MAX 1024 /* size of a request with two names, bytes */
 
 typedef void visitor(const struct nlmsghdr *, void *);
@@ -73,7 +73,7 @@ static const struct {
 static struct {
 	struct mnl_socket *socket, *monitor;
 	bool usable;
-	bool same_hooks; /* see nft_recheck_hooks() */
+	bool same_hooks; /* see nft_hooks_unchanged() */
 } nft;
 
 static void set_buffer(struct mnl_socket *, int, int, int);
@@ -83,7 +83,7 @@ static void answer_cb(const struct nlmsghdr *, void *);
 static void transact(const void *, size_t, struct answer *);
 static const char *table_of(const struct nlmsghdr *);
 static void name_features(
-    const struct nft_batch *, const struct answer *, char[FEATURES_MAX]);
+    const struct nft_batch *, const struct answer *, char[FEATURES_TEXT_SIZE]);
 static void change_cb(const struct nlmsghdr *, void *);
 static struct answer query(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
     const char *, visitor *, void *);
@@ -255,7 +255,7 @@ nft_record_features(struct nft_batch *batch, const char *text)
  */
 static void
 name_features(const struct nft_batch *batch, const struct answer *answer,
-    char text[FEATURES_MAX])
+    char text[FEATURES_TEXT_SIZE])
 {
 	text[0] = '\0';
 	if (answer->error != ENOENT && answer->error != EOPNOTSUPP)
@@ -265,11 +265,11 @@ name_features(const struct nft_batch *batch, const struct answer *answer,
 			continue;
 		strlcat(text,
 		    text[0] == '\0' ? " (that needs CONFIG_" : " and CONFIG_",
-		    FEATURES_MAX);
-		strlcat(text, features[i].option, FEATURES_MAX);
+		    FEATURES_TEXT_SIZE);
+		strlcat(text, features[i].option, FEATURES_TEXT_SIZE);
 	}
 	if (text[0] != '\0')
-		strlcat(text, " in the kernel)", FEATURES_MAX);
+		strlcat(text, " in the kernel)", FEATURES_TEXT_SIZE);
 }
 
 bool
@@ -289,7 +289,7 @@ nft_send(const struct nft_batch *batch, size_t len, struct reason *why)
 	};
 	struct answer answer = {0};
 	const struct nlmsghdr *hdr;
-	char needs[FEATURES_MAX];
+	char needs[FEATURES_TEXT_SIZE];
 
 	if (!nft.usable) {
 		reason_set(why, CAUSE_NO_NFTABLES);
@@ -341,7 +341,7 @@ nft_external_changes(const char *const *tables, size_t n, bool *lost)
 }
 
 bool
-nft_recheck_hooks(void)
+nft_hooks_unchanged(void)
 {
 	char unread;
 	bool same = nft.same_hooks &&

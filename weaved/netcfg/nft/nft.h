@@ -88,7 +88,7 @@ unsigned nft_external_changes(const char *const *tables, size_t n, bool *lost);
  * chain with a hook. Deletions do not count. Returns false if that is unknown,
  * because nft_external_changes() has not read all reports.
  */
-bool nft_recheck_hooks(void);
+bool nft_hooks_unchanged(void);
 
 /*
  * Begins a transaction, which nft_commit() or nft_cancel() must end. The

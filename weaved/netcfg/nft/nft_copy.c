@@ -8,7 +8,7 @@
  *   named NFT_FRESH  each with its remaining time, by copy_fresh()
  *   filled by rules  not at all, unless the set is named NFT_KEPT
  *   of intervals     as sorted bounds
- *   any other        as dumped, by send_back()
+ *   any other        as dumped, by copy_object()
  */
 #include <sys/param.h>
 
@@ -58,7 +58,7 @@ static const uint32_t copied_attributes[NFT_MSG_NEWSETELEM + 1] = {
 
 static const struct nlattr *attribute(const struct nlmsghdr *, uint16_t);
 static void keep_set(struct copy *, const struct nlmsghdr *, struct nlmsghdr *);
-static void send_back(const struct nlmsghdr *, void *);
+static void copy_object(const struct nlmsghdr *, void *);
 static void keep_bound(const struct nft_element *, void *);
 static void copy_fresh(const struct nft_element *, void *);
 static int compare_keys(const void *, const void *);
@@ -101,7 +101,7 @@ keep_set(struct copy *copy, const struct nlmsghdr *from, struct nlmsghdr *to)
  * than 32 KiB, so they fit.
  */
 static void
-send_back(const struct nlmsghdr *from, void *arg)
+copy_object(const struct nlmsghdr *from, void *arg)
 {
 	struct copy *copy = arg;
 	const uint16_t type = NFNL_MSG_TYPE(from->nlmsg_type);
@@ -179,7 +179,7 @@ copy_elements(struct copy *copy, const struct set *set)
 		return true;
 	if ((set->flags & NFT_SET_INTERVAL) == 0)
 		return nft_dump(NFT_MSG_GETSETELEM, batch->family, batch->table,
-		    set->name, send_back, copy);
+		    set->name, copy_object, copy);
 	free(copy->bounds);
 	copy->bounds = NULL;
 	copy->nbounds = 0;
@@ -204,13 +204,13 @@ nft_copy(uint8_t family, const char *table, bool owned, struct reason *why)
 		nft_replace_owned_table(&copy.batch);
 	else
 		nft_replace_table(&copy.batch);
-	whole =
-	    nft_dump(NFT_MSG_GETCHAIN, family, table, NULL, send_back, &copy) &&
-	    nft_dump(NFT_MSG_GETSET, family, table, NULL, send_back, &copy);
+	whole = nft_dump(NFT_MSG_GETCHAIN, family, table, NULL, copy_object,
+		    &copy) &&
+	    nft_dump(NFT_MSG_GETSET, family, table, NULL, copy_object, &copy);
 	for (size_t i = 0; whole && i < copy.nsets; i++)
 		whole = copy_elements(&copy, &copy.sets[i]);
 	if (!whole ||
-	    !nft_dump(NFT_MSG_GETRULE, family, table, NULL, send_back, &copy))
+	    !nft_dump(NFT_MSG_GETRULE, family, table, NULL, copy_object, &copy))
 		nft_fail(
 		    &copy.batch, "the rules changed while weaved read", table);
 	free(copy.sets);

@@ -185,7 +185,7 @@ add_packets(const struct nft_element *element, void *arg)
 }
 
 uint64_t
-denied_count(uint8_t family, const char *table, const char *set)
+denied_sum_counters(uint8_t family, const char *table, const char *set)
 {
 	uint64_t sum = 0;
 

@@ -28,6 +28,7 @@ void denied_list(
 bool denied_read(const char *table, const char *set, uint32_t seconds,
     void (*found)(const struct policy_denied *denied));
 /* Returns how many packets the elements of the set have counted. */
-uint64_t denied_count(uint8_t family, const char *table, const char *set);
+uint64_t denied_sum_counters(
+    uint8_t family, const char *table, const char *set);
 
 #endif

@@ -50,7 +50,7 @@
 #define FAMILIES 2 /* IPv4 and IPv6 */
 #define LOG_GROUPS 2 /* nflog groups, from DOMAIN_GROUP on */
 #define ADDRESSES_MAX 65536 /* elements in each set */
-#define PODS_MAX 4096
+#define SMALL_SET_MAX 4096
 #define TIMEOUT_MIN_MS 20 /* less than a jiffy would mean "never expires" */
 #define KEPT_MINUTES 7200 /* as long as conntrack keeps an idle connection */
 /* flags of a set that rules fill, and whose elements expire */
@@ -80,7 +80,7 @@
 #define FILL_MARK 0x67830000u /* socket mark of a struct fill */
 /* of both hooks: before conntrack, and before others can set FILL_MARK */
 #define HOOK_PRIORITY (-500)
-#define LIFETIME_BITS_MAX 20 /* 2^20 s is more than any TTL and grace */
+#define LIFETIME_LOG2_MAX 20 /* 2^20 s is more than any TTL and grace */
 /* The set of name servers that pods use although they are not in policy-dns. */
 #define OTHER_SERVERS "names_other"
 
@@ -153,7 +153,8 @@ write_limited(struct nft_batch *batch, const char *chain, const char *pod_field,
 	for (int i = 0; i < FAMILIES; i++) {
 		snprintf(
 		    set, sizeof(set), "%s_budget%s", chain, families[i].suffix);
-		nft_add_set(batch, set, families[i].type, DYNAMIC, PODS_MAX);
+		nft_add_set(
+		    batch, set, families[i].type, DYNAMIC, SMALL_SET_MAX);
 		nft_add_rule(batch, chain,
 		    "update @%s { %s %s " POD_BUDGET " } %s", set,
 		    families[i].ip, pod_field, over_action);
@@ -313,7 +314,7 @@ change_fill_chain(
 		return;
 	}
 	nft_add_chain(batch, chain);
-	for (int bits = 1; bits <= LIFETIME_BITS_MAX; bits++)
+	for (int bits = 1; bits <= LIFETIME_LOG2_MAX; bits++)
 		nft_add_rule(batch, chain,
 		    FILL_BITS " %d update @%s { %s timeout %ds } drop", bits,
 		    pattern_object_name(id, NFT_FRESH, ipv6, set),
@@ -458,7 +459,7 @@ domain_write_learn(struct nft_batch *batch, const char *chain)
 		    set, sizeof(set), "%s_open%s", chain, families[i].suffix);
 		snprintf(text, sizeof(text), "%s . inet_proto . inet_service",
 		    families[i].type);
-		nft_add_set(batch, set, text, DYNAMIC, PODS_MAX);
+		nft_add_set(batch, set, text, DYNAMIC, SMALL_SET_MAX);
 		snprintf(text, sizeof(text),
 		    "ct reply %s saddr . meta l4proto . ct reply proto-src",
 		    families[i].ip);
@@ -541,7 +542,7 @@ send_fill(const struct domain_id *id, struct ipaddr addr, uint64_t ms)
 	    *id, !ipaddr_is_ipv4(addr), .bits = 1, .addr = addr};
 
 	while (
-	    fill.bits < LIFETIME_BITS_MAX && UINT64_C(1000) << fill.bits < ms)
+	    fill.bits < LIFETIME_LOG2_MAX && UINT64_C(1000) << fill.bits < ms)
 		fill.bits++;
 	return send(fill_socket, &fill, sizeof(fill), 0) == -1 &&
 	    errno == EPERM;

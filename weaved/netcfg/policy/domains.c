@@ -67,7 +67,7 @@ static void bind_queue(void);
 static void learner_ended(void *, enum pipe_end);
 static void handle_learned(void *, struct imsg *);
 static void handle_held(void *, struct imsg *);
-static void handle_bound(void *, struct imsg *);
+static void handle_bind_result(void *, struct imsg *);
 static void handle_lost(void *, struct imsg *);
 static void report_and_retry_socket(struct finding_slot *, uint64_t);
 static void check_learner(struct finding_slot *, const char *);
@@ -75,7 +75,7 @@ static void check_learner(struct finding_slot *, const char *);
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_LEARNED, struct learned, handle_learned),
     DISPATCH(IMSG_LEARN_HELD, uint32_t, handle_held),
-    DISPATCH(IMSG_LEARN_BOUND, uint32_t, handle_bound),
+    DISPATCH(IMSG_LEARN_BOUND, uint32_t, handle_bind_result),
     DISPATCH_EMPTY(IMSG_LEARN_LOST, handle_lost),
 };
 
@@ -123,7 +123,7 @@ add_pattern(const struct domain_id *id)
 static void
 copy_patterns(const struct mirror *mirror)
 {
-	for (size_t i = 0; npatterns < mirror->domains; i++)
+	for (size_t i = 0; npatterns < mirror->ndomains; i++)
 		if (mirror->sets[i].kind == POLICY_DOMAIN) {
 			add_pattern(&mirror->sets[i].domain.id);
 			patterns[npatterns - 1] = mirror->sets[i].domain;
@@ -217,7 +217,7 @@ begin_request(uint16_t type)
 	return hdr;
 }
 
-/* Binds the socket to the queue. The answer comes to handle_bound(). */
+/* Binds the socket to the queue. The answer comes to handle_bind_result(). */
 static void
 bind_queue(void)
 {
@@ -302,7 +302,7 @@ handle_held(void *arg, struct imsg *imsg)
 
 /* EBUSY means that this socket is already bound to the queue. */
 static void
-handle_bound(void *arg, struct imsg *imsg)
+handle_bind_result(void *arg, struct imsg *imsg)
 {
 	const uint32_t *error = imsg->data;
 
@@ -341,7 +341,7 @@ static void
 check_learner(struct finding_slot *slot, const char *live)
 {
 	const uint64_t now = proc_now();
-	uint64_t lost = denied_count(NFPROTO_INET, live, DOMAIN_FLOOD);
+	uint64_t lost = denied_sum_counters(NFPROTO_INET, live, DOMAIN_FLOOD);
 	struct reason why = {0};
 	char server[IPADDR_STRLEN];
 
@@ -360,7 +360,7 @@ check_learner(struct finding_slot *slot, const char *live)
 		finding_add(slot, &why);
 	}
 	if (now < learner.full_until ||
-	    denied_count(NFPROTO_INET, live, DOMAIN_FULL) > 0)
+	    denied_sum_counters(NFPROTO_INET, live, DOMAIN_FULL) > 0)
 		finding_add(slot, REASON(DOMAINS_FULL));
 	if (lost > 0) {
 		reason_set_detail(

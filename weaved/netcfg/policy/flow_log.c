@@ -26,7 +26,7 @@
 
 #define PRIORITY 96 /* after the policies, so only allowed packets count */
 /* most elements in the set "seen", for each family */
-#define FLOW_LOG_MAX 16384
+#define SEEN_MAX 16384
 /* the same for "spare", which is used when "seen" is full */
 #define SPARE_MAX 8192
 /*
@@ -149,8 +149,7 @@ write_family(
 	snprintf(server, sizeof(server), "ct reply %s saddr", family->ip);
 	snprintf(key, sizeof(key),
 	    "%s . %s . meta l4proto . ct reply proto-src", client, server);
-	add_set(
-	    batch, "seen", family, "inet_proto . inet_service", FLOW_LOG_MAX);
+	add_set(batch, "seen", family, "inet_proto . inet_service", SEEN_MAX);
 	add_set(batch, "spare", family, "inet_proto . inet_service", SPARE_MAX);
 	add_set(batch, "losers", family, "inet_proto . inet_proto", ENDS_MAX);
 	add_set(batch, "clients", family, NULL, ENDS_MAX);
@@ -351,7 +350,8 @@ read_sets(const char *table, const char *set,
 static uint64_t
 report_losses(const char *table, uint64_t lost)
 {
-	if (lost == 0 || denied_count(NFPROTO_INET, table, "unnamed") > 0)
+	if (lost == 0 ||
+	    denied_sum_counters(NFPROTO_INET, table, "unnamed") > 0)
 		return lost;
 	flow_log.nlosers = 0;
 	read_sets(table, "losers", count_loser);
@@ -389,7 +389,7 @@ flow_log_report(
 	if (policies != NULL)
 		denied_list(policies, report_if_new);
 	send_part();
-	lost = exists ? denied_count(NFPROTO_INET, table, "lost") : 0;
+	lost = exists ? denied_sum_counters(NFPROTO_INET, table, "lost") : 0;
 	/* A counter that has decreased has expired, and began again at 0. */
 	newly_lost =
 	    lost >= flow_log.lost_total ? lost - flow_log.lost_total : lost;

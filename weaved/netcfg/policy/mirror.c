@@ -16,7 +16,7 @@ static void *reserve(void *, size_t *, size_t, size_t, size_t);
 static uint64_t member_key(uint32_t, const struct policy_member *);
 static uint32_t range_first(uint64_t);
 static uint32_t range_last(uint64_t);
-static size_t find_key(const struct mirror_set *, uint64_t);
+static size_t key_position(const struct mirror_set *, uint64_t);
 static bool may_insert(const struct mirror_set *, uint64_t);
 static int add_set(struct mirror *, const struct policy_set *);
 static int remove_set(struct mirror *, uint32_t);
@@ -30,11 +30,11 @@ static int add_ranges(struct mirror *, const struct policy_ranges *);
 static bool rule_has_valid_sets(
     const struct mirror *, const struct policy_rule *);
 static void adjust_refs(struct mirror *, const struct policy_rule *, int);
-static bool rules_fit(const struct mirror *, const struct mirror_chain *,
+static bool rules_are_valid(const struct mirror *, const struct mirror_chain *,
     const struct policy_rules *);
 static int append_rules(struct mirror *, const struct policy_rules *);
 static int remove_chain(struct mirror *, uint32_t);
-static bool is_chain_for(const struct mirror *, uint32_t, uint32_t);
+static bool is_none_or_chain_for(const struct mirror *, uint32_t, uint32_t);
 static int change_pod(struct mirror *, const struct policy_pod *);
 
 struct mirror *
@@ -134,7 +134,7 @@ range_last(uint64_t key)
 
 /* Returns the index of the first member that is not below this key. */
 static size_t
-find_key(const struct mirror_set *set, uint64_t wanted)
+key_position(const struct mirror_set *set, uint64_t wanted)
 {
 	/* Most members are added in ascending order. */
 	if (set->n == 0 || set->members[set->n - 1] < wanted)
@@ -150,7 +150,7 @@ find_key(const struct mirror_set *set, uint64_t wanted)
 static bool
 may_insert(const struct mirror_set *set, uint64_t wanted)
 {
-	size_t i = find_key(set, wanted);
+	size_t i = key_position(set, wanted);
 
 	if (set->kind != POLICY_NETWORKS)
 		return i == set->n || set->members[i] != wanted;
@@ -213,7 +213,7 @@ add_set(struct mirror *mirror, const struct policy_set *message)
 	    .kind = message->kind,
 	    .domain = message->domain};
 	if (message->kind == POLICY_DOMAIN)
-		mirror->domains++;
+		mirror->ndomains++;
 	return 0;
 }
 
@@ -231,9 +231,9 @@ remove_set(struct mirror *mirror, uint32_t number)
 		return EINVAL;
 	if (sets[i].refs > 0)
 		return EINVAL;
-	mirror->members -= sets[i].n;
+	mirror->nmembers -= sets[i].n;
 	if (sets[i].kind == POLICY_DOMAIN)
-		mirror->domains--;
+		mirror->ndomains--;
 	free(sets[i].members);
 	free(sets[i].ranges);
 	memmove(&sets[i], &sets[i + 1], (--mirror->nsets - i) * sizeof(*sets));
@@ -252,7 +252,7 @@ add_members(struct mirror *mirror, struct mirror_set *set,
 	struct policy_members undo;
 	size_t i;
 
-	if (mirror->members + message->n > POLICY_TOTAL_MEMBERS_MAX)
+	if (mirror->nmembers + message->n > POLICY_TOTAL_MEMBERS_MAX)
 		return ENOSPC;
 	members = reserve(
 	    set->members, &set->capacity, set->n, message->n, sizeof(*members));
@@ -267,11 +267,11 @@ add_members(struct mirror *mirror, struct mirror_set *set,
 			remove_members(mirror, set, &undo);
 			return EINVAL;
 		}
-		i = find_key(set, wanted);
+		i = key_position(set, wanted);
 		memmove(&members[i + 1], &members[i],
 		    (set->n++ - i) * sizeof(*members));
 		members[i] = wanted;
-		mirror->members++;
+		mirror->nmembers++;
 	}
 	return 0;
 }
@@ -287,7 +287,7 @@ remove_members(struct mirror *mirror, struct mirror_set *set,
 
 	for (size_t j = 0; j < message->n; j++) {
 		wanted = member_key(set->kind, &message->members[j]);
-		i = find_key(set, wanted);
+		i = key_position(set, wanted);
 		if (i == set->n || set->members[i] != wanted) {
 			memcpy(&undo, message, policy_members_len(j));
 			undo.n = (uint16_t)j;
@@ -296,7 +296,7 @@ remove_members(struct mirror *mirror, struct mirror_set *set,
 		}
 		memmove(&set->members[i], &set->members[i + 1],
 		    (--set->n - i) * sizeof(*set->members));
-		mirror->members--;
+		mirror->nmembers--;
 	}
 	return 0;
 }
@@ -347,7 +347,7 @@ add_ranges(struct mirror *mirror, const struct policy_ranges *message)
 		ipaddr_compare(set->ranges[set->n - 1].last,
 		    message->ranges[0].first) >= 0))
 		return EINVAL;
-	if (mirror->members + message->n > POLICY_TOTAL_MEMBERS_MAX)
+	if (mirror->nmembers + message->n > POLICY_TOTAL_MEMBERS_MAX)
 		return ENOSPC;
 	ranges = reserve(
 	    set->ranges, &set->capacity, set->n, message->n, sizeof(*ranges));
@@ -356,7 +356,7 @@ add_ranges(struct mirror *mirror, const struct policy_ranges *message)
 	set->ranges = ranges;
 	memcpy(&ranges[set->n], message->ranges, message->n * sizeof(*ranges));
 	set->n += message->n;
-	mirror->members += message->n;
+	mirror->nmembers += message->n;
 	return 0;
 }
 
@@ -404,7 +404,7 @@ adjust_refs(struct mirror *mirror, const struct policy_rule *rule, int n)
 
 /* Returns true if the rules may be added. "chain" is NULL for a new chain. */
 static bool
-rules_fit(const struct mirror *mirror, const struct mirror_chain *chain,
+rules_are_valid(const struct mirror *mirror, const struct mirror_chain *chain,
     const struct policy_rules *message)
 {
 	for (size_t i = 0; i < message->n; i++)
@@ -428,9 +428,10 @@ append_rules(struct mirror *mirror, const struct policy_rules *message)
 
 	known = find_by_number(mirror->chains, mirror->nchains, sizeof(*chains),
 	    message->chain, &i);
-	if (!rules_fit(mirror, known ? &mirror->chains[i] : NULL, message))
+	if (!rules_are_valid(
+		mirror, known ? &mirror->chains[i] : NULL, message))
 		return EINVAL;
-	if (mirror->rules + message->n > POLICY_TOTAL_RULES_MAX ||
+	if (mirror->nrules + message->n > POLICY_TOTAL_RULES_MAX ||
 	    (!known && mirror->nchains == POLICY_CHAINS_MAX))
 		return ENOSPC;
 	chains = reserve(mirror->chains, &mirror->chains_capacity,
@@ -455,7 +456,7 @@ append_rules(struct mirror *mirror, const struct policy_rules *message)
 	chains[i].n += message->n;
 	for (size_t j = 0; j < message->n; j++)
 		adjust_refs(mirror, &message->rules[j], 1);
-	mirror->rules += message->n;
+	mirror->nrules += message->n;
 	return 0;
 }
 
@@ -478,7 +479,7 @@ remove_chain(struct mirror *mirror, uint32_t number)
 			return EINVAL;
 	for (size_t j = 0; j < chains[i].n; j++)
 		adjust_refs(mirror, &chains[i].rules[j], -1);
-	mirror->rules -= chains[i].n;
+	mirror->nrules -= chains[i].n;
 	free(chains[i].rules);
 	memmove(&chains[i], &chains[i + 1],
 	    (--mirror->nchains - i) * sizeof(*chains));
@@ -487,7 +488,8 @@ remove_chain(struct mirror *mirror, uint32_t number)
 
 /* Returns true if "number" is 0 or the number of a chain for this direction. */
 static bool
-is_chain_for(const struct mirror *mirror, uint32_t number, uint32_t egress)
+is_none_or_chain_for(
+    const struct mirror *mirror, uint32_t number, uint32_t egress)
 {
 	const struct mirror_chain *chain = mirror_chain(mirror, number);
 
@@ -504,8 +506,9 @@ change_pod(struct mirror *mirror, const struct policy_pod *message)
 
 	known = find_by_number(
 	    pods, mirror->npods, sizeof(*pods), message->addr, &i);
-	if (!is_chain_for(mirror, message->ingress, 0) ||
-	    !is_chain_for(mirror, message->egress, 1) || (!known && !isolated))
+	if (!is_none_or_chain_for(mirror, message->ingress, 0) ||
+	    !is_none_or_chain_for(mirror, message->egress, 1) ||
+	    (!known && !isolated))
 		return EINVAL;
 	if (!isolated) {
 		memmove(&pods[i], &pods[i + 1],

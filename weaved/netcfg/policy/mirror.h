@@ -46,9 +46,9 @@ struct mirror {
 	size_t nchains;
 	struct policy_pod *pods;
 	size_t npods;
-	size_t members; /* number of members in all sets together */
-	size_t rules; /* number of rules in all chains together */
-	size_t domains; /* number of sets of the kind POLICY_DOMAIN */
+	size_t nmembers; /* number of members in all sets together */
+	size_t nrules; /* number of rules in all chains together */
+	size_t ndomains; /* number of sets of the kind POLICY_DOMAIN */
 	size_t sets_capacity, chains_capacity, pods_capacity;
 };
 

@@ -704,10 +704,10 @@ ruleset_sync_add_domain(struct nft_batch *batch, const struct policy_set *set)
 static void
 update_domains(void)
 {
-	if (syncer.mirror->domains == 0 && syncer.conf.queue == NULL)
+	if (syncer.mirror->ndomains == 0 && syncer.conf.queue == NULL)
 		prepare_domains(false);
 	domains_changed(syncer.mirror);
-	domains_want(syncer.conf.queue != NULL && syncer.mirror->domains > 0);
+	domains_want(syncer.conf.queue != NULL && syncer.mirror->ndomains > 0);
 }
 
 void
@@ -721,7 +721,7 @@ ruleset_sync_servers_changed(void)
 static void
 write_base(struct nft_batch *batch)
 {
-	prepare_domains(syncer.mirror->domains > 0);
+	prepare_domains(syncer.mirror->ndomains > 0);
 	ruleset_table(batch, &syncer.conf);
 	if (syncer.conf.queue != NULL)
 		domain_write_base(batch, &syncer.conf);
@@ -844,8 +844,8 @@ static void
 build_done(int live)
 {
 	if (ruleset_sync_table() != NULL)
-		syncer.blocked +=
-		    denied_count(NFPROTO_INET, ruleset_sync_table(), "blocked");
+		syncer.blocked += denied_sum_counters(
+		    NFPROTO_INET, ruleset_sync_table(), "blocked");
 	syncer.ops->retiring();
 	syncer.live_slot = live;
 	syncer.live_conf = syncer.conf;
@@ -1003,8 +1003,8 @@ ruleset_sync_state(struct policy_state *state)
 	state->restored = syncer.nrestored;
 	state->blocked = syncer.blocked;
 	if (ruleset_sync_table() != NULL)
-		state->blocked +=
-		    denied_count(NFPROTO_INET, ruleset_sync_table(), "blocked");
+		state->blocked += denied_sum_counters(
+		    NFPROTO_INET, ruleset_sync_table(), "blocked");
 }
 
 void

@@ -14,7 +14,7 @@
 uint64_t __wrap_proc_now(void);
 bool __wrap_denied_read(const char *, const char *, uint32_t,
     void (*)(const struct policy_denied *));
-uint64_t __wrap_denied_count(uint8_t, const char *, const char *);
+uint64_t __wrap_denied_sum_counters(uint8_t, const char *, const char *);
 bool __wrap_nft_commit(struct nft_batch *, struct reason *);
 void __wrap_pipe_send(
     struct pipe *, uint32_t, uint32_t, int, const void *, size_t);
@@ -45,7 +45,7 @@ __wrap_denied_read(const char *table, const char *set, uint32_t seconds,
 }
 
 uint64_t
-__wrap_denied_count(uint8_t family, const char *table, const char *set)
+__wrap_denied_sum_counters(uint8_t family, const char *table, const char *set)
 {
 	return strcmp(set, "lost") == 0 ? lost : 0;
 }

@@ -71,7 +71,7 @@ TEST(dangling_references_are_refused)
 	ATF_CHECK_EQ(0, apply(POLICY_CHAIN_GONE, 1, 0, 0));
 	ATF_CHECK_EQ(0, apply(POLICY_SET_GONE, 2, 0, 0));
 	ATF_CHECK_EQ(0, apply(POLICY_SET_GONE, 1, 0, 0));
-	ATF_CHECK_EQ(0, mirror->rules);
+	ATF_CHECK_EQ(0, mirror->nrules);
 	ATF_CHECK_EQ(0, mirror->nsets);
 	mirror_free(mirror);
 }
@@ -92,7 +92,7 @@ TEST(invalid_members_are_refused)
 	ATF_CHECK_EQ(EINVAL, member(1, 6, 6, 0, true));
 	/* A refused message changes nothing. */
 	ATF_CHECK_EQ(EINVAL, mirror_apply(mirror, POLICY_MEMBERS, &two));
-	ATF_CHECK_EQ(1, mirror->members);
+	ATF_CHECK_EQ(1, mirror->nmembers);
 	ATF_CHECK_EQ(0, member(1, 5, 5, 0, true));
 	ATF_CHECK_EQ(0, member(2, 10, 20, 0, false));
 	ATF_CHECK_EQ(EINVAL, member(2, 20, 30, 0, false));
@@ -106,7 +106,7 @@ TEST(invalid_members_are_refused)
 	ATF_CHECK_EQ(0, member(3, 5, 5, 80, false));
 	ATF_CHECK_EQ(0, member(3, 5, 5, 81, false));
 	ATF_CHECK_EQ(EINVAL, member(3, 5, 5, 81, false));
-	ATF_CHECK_EQ(5, mirror->members);
+	ATF_CHECK_EQ(5, mirror->nmembers);
 	mirror_free(mirror);
 }
 

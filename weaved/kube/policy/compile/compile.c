@@ -7,7 +7,7 @@
  *                   combination of peers and ports, and interns the list
  *   chain_get()     finds the chain of that list, or sends it as a new one; so
  *                   pods with equal rows share a chain
- *   row_send()      turns a row of a new chain into netcfg's rules
+ *   row_add_rules() turns a row of a new chain into netcfg's rules
  *   pod_send()      gives the key its chains for ingress and egress
  *
  * Three flags stop the adding of rules:
@@ -69,7 +69,7 @@ static struct intern *chain_intern(
 static void rules_flush(struct compiler *);
 static void rules_add(struct compiler *, const struct policy_rule *);
 static bool has_domains(const struct intern *);
-static void row_send(struct compiler *, const struct intern *);
+static void row_add_rules(struct compiler *, const struct intern *);
 static struct chain *chain_get(
     struct compiler *, const struct pod *, enum direction);
 static void chain_free(struct compiler *, struct chain *);
@@ -368,7 +368,7 @@ rules_add(struct compiler *compiler, const struct policy_rule *rule)
  * several rules if the row has more ranges of ports than one rule can have.
  */
 static void
-row_send(struct compiler *compiler, const struct intern *row)
+row_add_rules(struct compiler *compiler, const struct intern *row)
 {
 	const struct intern *peers = row->parts[ROW_PEERS];
 	const struct intern *ports = row->parts[ROW_PORTS];
@@ -458,7 +458,7 @@ chain_send(
 		rules_add(
 		    compiler, &(struct policy_rule){.action = POLICY_LEARN});
 	for (uint32_t i = 0; i < intern->nparts && !must_stop(compiler); i++)
-		row_send(compiler, intern->parts[i]);
+		row_add_rules(compiler, intern->parts[i]);
 	chain->n = compiler->used[TABLE_RULES] - rules_before;
 	rules_flush(compiler);
 }
