@@ -147,6 +147,6 @@ main(int argc, char *argv[])
 	options.source.environment = environ;
 	if (!check)
 		return parent_main(&options);
-	result = parent_check(&options, verbose);
+	result = parent_check_or_print(&options, verbose);
 	return streams_flush("weaved") ? result : 1;
 }

@@ -132,7 +132,7 @@ step(struct fuzz *fuzz, uint8_t kind, const uint8_t *data, size_t len)
 	default:
 		fuzz->now += (uint64_t)kind * 100;
 	}
-	if (kx3_handles(fuzz->kx3) > HANDLES_MAX)
+	if (kx3_handle_count(fuzz->kx3) > HANDLES_MAX)
 		abort();
 }
 

@@ -50,7 +50,7 @@
  */
 #define ADDRESS_TRIES 1000
 /* pause between tries to open a busy socket or device, ns */
-#define BUSY_PAUSE_NS 5000000
+#define RETRY_PAUSE_NS 5000000
 /*
  * Maximum size of a segment of a control connection, bytes. Every host must
  * accept IP packets of 576 bytes (RFC 791, 3.1), so segments of this size pass
@@ -79,7 +79,7 @@
 #define LANE_PORT_FIRST 61000
 #define DISCARD_PORT 9 /* RFC 863 */
 /* The first byte of an IPv6 header is at least this, that of IPv4 less. */
-#define IPV6_FIRST_BYTE 0x60
+#define IPV6_FIRST_BYTE_MIN 0x60
 
 static bool descriptors_set_option(int, int, int, int);
 static int descriptors_socket(struct endpoint, int);
@@ -136,7 +136,7 @@ descriptors_setup_stream(int fd)
 bool
 descriptors_wait_retry(int *tries, int most)
 {
-	const struct timespec pause = {.tv_nsec = BUSY_PAUSE_NS};
+	const struct timespec pause = {.tv_nsec = RETRY_PAUSE_NS};
 
 	if (++*tries >= most)
 		return false;
@@ -334,7 +334,7 @@ descriptors_steer(int fd, uint16_t port, uint32_t lanes)
 	const uint32_t last6 = offsetof(struct ip6_hdr, ip6_dst) - 1;
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip),
-	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, IPV6_FIRST_BYTE, 3, 0),
+	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, IPV6_FIRST_BYTE_MIN, 3, 0),
 	    /* IPv4: X = header length, A = last byte of the source address */
 	    BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ip),
 	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + last4),

@@ -43,7 +43,7 @@ static void dial_fail(struct connector *, uint32_t, int);
 static bool dial_family_fits(struct ipaddr, struct ipaddr);
 
 struct connector *
-dial_new(
+dial_connector_new(
     struct event_base *base, struct ipaddr source, dial_done done, void *arg)
 {
 	struct connector *connector = calloc(1, sizeof(*connector));

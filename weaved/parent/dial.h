@@ -35,7 +35,7 @@ typedef void (*dial_done)(
  * or both if it is ::. If it is unset, the engine or the routes decide the
  * local address.
  */
-struct connector *dial_new(
+struct connector *dial_connector_new(
     struct event_base *base, struct ipaddr source, dial_done done, void *arg);
 /*
  * Dials a peer. "given" is true if the operator named this address. done() gets

@@ -15,7 +15,7 @@ parent_handle_dial(void *arg, struct imsg *imsg)
 }
 
 void
-parent_dialled(
+parent_dial_done(
     void *arg, uint32_t dial, int fd, int error, struct endpoint local)
 {
 	struct imsg_dialled message = {
@@ -87,7 +87,7 @@ parent_handle_resolved(void *arg, struct imsg *imsg)
 	 * any answer proves that the resolver is alive; a ping may queue behind
 	 * many lookups
 	 */
-	spawn_handle_ping(arg, NULL);
+	spawn_handle_pong(arg, NULL);
 	if (message->naddrs > TARGETS_ADDRS_MAX) {
 		spawn_protocol_error(arg);
 		return;

@@ -21,6 +21,6 @@ int parent_main(const struct parent_options *options);
  * For option -n: checks the configuration and the passwords, or, if print is
  * set, prints the configuration in its canonical form. Returns the exit status.
  */
-int parent_check(const struct parent_options *options, bool print);
+int parent_check_or_print(const struct parent_options *options, bool print);
 
 #endif

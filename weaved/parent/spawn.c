@@ -31,7 +31,7 @@
 /* A child that ran at least this long is restarted without delay. */
 #define SPAWN_STEADY_MS 10000
 #define SPAWN_BACKOFF_MS 100 /* delay before the second restart in a row */
-#define SPAWN_BACKOFF_MAX_MS 10000 /* the delay doubles until it passes this */
+#define SPAWN_DOUBLING_END_MS 10000 /* the delay doubles until it passes this */
 #define SPAWN_PING_MS 2000
 #define SPAWN_SILENT_TICKS 3 /* ticks without an answer that count as silence */
 /* the same for the resolver, which a lookup can block for a long time */
@@ -291,7 +291,7 @@ spawn_schedule_restart(struct spawn *spawn)
 		spawn->backoff = 0;
 	else if (spawn->backoff == 0)
 		spawn->backoff = SPAWN_BACKOFF_MS;
-	else if (spawn->backoff < SPAWN_BACKOFF_MAX_MS)
+	else if (spawn->backoff < SPAWN_DOUBLING_END_MS)
 		spawn->backoff *= 2;
 	event_after(spawn->restart, spawn->backoff);
 }
@@ -406,7 +406,7 @@ spawn_ping(evutil_socket_t fd, short what, void *arg)
 }
 
 void
-spawn_handle_ping(void *arg, struct imsg *imsg)
+spawn_handle_pong(void *arg, struct imsg *imsg)
 {
 	struct spawn *spawn = arg;
 
@@ -503,7 +503,7 @@ spawn_handle_ready(void *arg, struct imsg *imsg)
 	}
 	spawn->ready = spawn->was_ready = true;
 	/* This message counts as an answer to a ping. */
-	spawn_handle_ping(spawn, NULL);
+	spawn_handle_pong(spawn, NULL);
 	encode_text(spawn->sandbox, sizeof(spawn->sandbox), ready->sandbox,
 	    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
 	log_info("%s: sandbox: %s", proc_name(spawn->proc), spawn->sandbox);

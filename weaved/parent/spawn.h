@@ -19,7 +19,7 @@
 #define SPAWN_DISPATCH                                                       \
 	{IMSG_LOG, sizeof(uint32_t), sizeof(uint32_t) + LOG_LINE_MAX, false, \
 	    spawn_handle_log},                                               \
-	    DISPATCH_EMPTY(IMSG_PING, spawn_handle_ping),                    \
+	    DISPATCH_EMPTY(IMSG_PING, spawn_handle_pong),                    \
 	    DISPATCH(IMSG_READY, struct imsg_ready, spawn_handle_ready)
 
 /* A pipe between two children. */
@@ -96,7 +96,7 @@ void spawn_describe(const struct spawn *spawn, struct ctl_process *row);
 /* Returns CAUSE_PROCESS_SILENT, CAUSE_PROCESS_DYING or CAUSE_NONE. */
 enum cause spawn_fault(const struct spawn *spawn);
 
-/* spawn_handle_ping() records that the child has answered. */
-dispatch_handler spawn_handle_log, spawn_handle_ready, spawn_handle_ping;
+/* spawn_handle_pong() records that the child has answered. */
+dispatch_handler spawn_handle_log, spawn_handle_ready, spawn_handle_pong;
 
 #endif

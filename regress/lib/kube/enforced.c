@@ -210,7 +210,7 @@ nodes_guard(void)
 static void
 rules_changed(evutil_socket_t fd, short what, void *arg)
 {
-	char names[RULESET_SLOTS][RULESET_TABLE_MAX];
+	char names[RULESET_SLOTS][RULESET_NAME_SIZE];
 	const char *tables[RULESET_SLOTS];
 	unsigned external_change;
 	bool lost = false;

@@ -225,7 +225,7 @@ TEST(version_2_leaves_no_key_in_memory)
 	residue_check("the peer's frame", features + OPENED_LEFT);
 	run_begin();
 	residue_run(run_handle_finish);
-	ATF_REQUIRE_EQ(0, kx2_handles(parent.kx2));
+	ATF_REQUIRE_EQ(0, kx2_handle_count(parent.kx2));
 	residue_check("the session key", run.session);
 }
 

@@ -262,11 +262,11 @@ TEST(endless_saves_are_slowed_down)
 	for (int i = 0; i < 50; i++) {
 		unsigned before = syncs;
 
-		spawn_handle_ping(spawn, NULL);
+		spawn_handle_pong(spawn, NULL);
 		files_handle(spawn, &imsg);
 		event_base_loop(base, EVLOOP_NONBLOCK);
 		for (; syncs == before; ahead++) {
-			spawn_handle_ping(spawn, NULL);
+			spawn_handle_pong(spawn, NULL);
 			event_base_loop(base, EVLOOP_NONBLOCK);
 		}
 	}

@@ -65,7 +65,7 @@ static const struct family {
 	const char *suffix, *ip, *type;
 } families[] = {{"", "ip", "ipv4_addr"}, {"_6", "ip6", "ipv6_addr"}};
 
-static const char *table_name(const char *, char[RULESET_TABLE_MAX]);
+static const char *table_name(const char *, char[RULESET_NAME_SIZE]);
 static void add_set(struct nft_batch *, const char *, const struct family *,
     const char *, uint32_t);
 static void write_loser(
@@ -87,9 +87,9 @@ static bool read_sets(
 static uint64_t report_losses(const char *, uint64_t);
 
 static const char *
-table_name(const char *bridge, char name[RULESET_TABLE_MAX])
+table_name(const char *bridge, char name[RULESET_NAME_SIZE])
 {
-	snprintf(name, RULESET_TABLE_MAX, "weaved-%s-network-flows", bridge);
+	snprintf(name, RULESET_NAME_SIZE, "weaved-%s-network-flows", bridge);
 	return name;
 }
 
@@ -253,7 +253,7 @@ make_table(const struct ruleset_conf *conf)
 	char text[IPNET_STRLEN];
 	struct nft_batch batch;
 	struct reason why;
-	char table[RULESET_TABLE_MAX];
+	char table[RULESET_NAME_SIZE];
 
 	nft_begin(&batch, NFPROTO_INET, table_name(conf->bridge, table));
 	ruleset_replace(&batch, conf);
@@ -375,7 +375,7 @@ flow_log_report(
     struct pipe *kube, const struct ruleset_conf *conf, const char *policies)
 {
 	struct policy_flow_log_end end = {0};
-	char table[RULESET_TABLE_MAX];
+	char table[RULESET_NAME_SIZE];
 	uint64_t lost, newly_lost, now = proc_now();
 	bool exists;
 
@@ -414,7 +414,7 @@ flow_log_report(
 void
 flow_log_exempt(uint32_t client)
 {
-	char table[RULESET_TABLE_MAX];
+	char table[RULESET_NAME_SIZE];
 	struct nft_batch batch;
 	struct reason why;
 
@@ -440,7 +440,7 @@ flow_log_repeat(void)
 void
 flow_log_remove(const char *bridge)
 {
-	char table[RULESET_TABLE_MAX];
+	char table[RULESET_NAME_SIZE];
 	struct nft_batch batch;
 	struct reason why;
 

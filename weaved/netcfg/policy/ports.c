@@ -470,7 +470,7 @@ fill_entry(
 void
 ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 {
-	char name[RULESET_TABLE_MAX], text[CAUSE_TEXT_MAX];
+	char name[RULESET_NAME_SIZE], text[CAUSE_TEXT_MAX];
 	const size_t n = table.last.n;
 	struct entry *entries = calloc(n + 1, sizeof(*entries));
 	struct nft_batch batch;
@@ -507,7 +507,7 @@ ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 void
 ports_inherit(const char *bridge)
 {
-	char name[RULESET_TABLE_MAX];
+	char name[RULESET_NAME_SIZE];
 
 	ruleset_table_name(bridge, RULESET_PORTS, name);
 	table.in_sync = nft_has_chain(NFPROTO_BRIDGE, name, "senders");
@@ -522,7 +522,7 @@ ports_problem(void)
 void
 ports_remove(const char *bridge)
 {
-	char name[RULESET_TABLE_MAX];
+	char name[RULESET_NAME_SIZE];
 	struct nft_batch batch;
 	struct reason why;
 

@@ -89,7 +89,7 @@ static struct {
 	size_t weight; /* number of set members and rules in waiting messages */
 } kube;
 
-static void kube_ended(void *, enum pipe_end);
+static void close_kube_pipe(void *, enum pipe_end);
 static void forget_change(void);
 static bool accept_or_close(bool, const struct imsg *);
 static bool may_begin(const struct policy_begin *);
@@ -146,9 +146,9 @@ requests_init(struct event_base *base, void (*changed)(void))
 void
 requests_connect(int fd)
 {
-	kube_ended(NULL, PIPE_EOF);
+	close_kube_pipe(NULL, PIPE_EOF);
 	kube.pipe = pipe_new(kube.base, fd, table,
-	    sizeof(table) / sizeof(table[0]), kube_ended, NULL);
+	    sizeof(table) / sizeof(table[0]), close_kube_pipe, NULL);
 	if (kube.pipe == NULL)
 		fatal("cannot use the pipe to the kube process");
 	event_after(kube.poll_state, POLL_MS);
@@ -161,7 +161,7 @@ void
 requests_stop(void)
 {
 	if (kube.in_sync || kube.change_state != CHANGE_NONE)
-		kube_ended(NULL, PIPE_EOF);
+		close_kube_pipe(NULL, PIPE_EOF);
 }
 
 void
@@ -176,7 +176,7 @@ requests_set_bypassed(bool bypassed)
  * not been applied yet, drops the change.
  */
 static void
-kube_ended(void *arg, enum pipe_end end)
+close_kube_pipe(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN) {
 		log_error("the process kube sent an invalid message");
@@ -211,7 +211,7 @@ accept_or_close(bool expected, const struct imsg *imsg)
 {
 	if (expected && policy_valid(imsg->hdr.type, imsg->data, imsg->len))
 		return true;
-	kube_ended(NULL, PIPE_BROKEN);
+	close_kube_pipe(NULL, PIPE_BROKEN);
 	return false;
 }
 
@@ -312,7 +312,7 @@ handle_change(void *arg, struct imsg *imsg)
 	    ? stage(imsg)
 	    : mirror_apply(kube.next, imsg->hdr.type, imsg->data);
 	if (kube.error == EINVAL)
-		kube_ended(NULL, PIPE_BROKEN);
+		close_kube_pipe(NULL, PIPE_BROKEN);
 }
 
 static void
@@ -394,7 +394,7 @@ commit(void)
 		batch = NULL;
 	}
 	if (kube.error == EINVAL)
-		kube_ended(NULL, PIPE_BROKEN);
+		close_kube_pipe(NULL, PIPE_BROKEN);
 	ruleset_sync_change(batch);
 }
 
@@ -518,7 +518,7 @@ static void
 handle_nodes(void *arg, struct imsg *imsg)
 {
 	if (accept_or_close(true, imsg) && !scope_take_nodes(imsg->data))
-		kube_ended(NULL, PIPE_BROKEN);
+		close_kube_pipe(NULL, PIPE_BROKEN);
 }
 
 void

@@ -67,13 +67,13 @@ static void write_routed(struct nft_batch *, const struct ruleset_conf *);
 
 const char *
 ruleset_table_name(
-    const char *bridge, unsigned slot, char buf[RULESET_TABLE_MAX])
+    const char *bridge, unsigned slot, char buf[RULESET_NAME_SIZE])
 {
 	if (slot == RULESET_PORTS)
 		snprintf(
-		    buf, RULESET_TABLE_MAX, "weaved-%s-network-ports", bridge);
+		    buf, RULESET_NAME_SIZE, "weaved-%s-network-ports", bridge);
 	else
-		snprintf(buf, RULESET_TABLE_MAX, "weaved-%s-network-policy-%u",
+		snprintf(buf, RULESET_NAME_SIZE, "weaved-%s-network-policy-%u",
 		    bridge, slot + 1);
 	return buf;
 }

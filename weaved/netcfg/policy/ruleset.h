@@ -19,7 +19,7 @@
 #define RULESET_TABLES 2
 #define RULESET_PORTS RULESET_TABLES /* the slot of the table in ports.h */
 #define RULESET_SLOTS (RULESET_PORTS + 1)
-#define RULESET_TABLE_MAX 48
+#define RULESET_NAME_SIZE 48
 /* priority of input hooks: after IPVS has taken the packets for its Services */
 #define RULESET_PRIORITY_INPUT 200
 #define RULESET_NODE "node" /* the chain of ruleset_enforce_node() */
@@ -53,7 +53,7 @@ struct ruleset_conf {
  * which has at most 11 bytes.
  */
 const char *ruleset_table_name(
-    const char *bridge, unsigned slot, char buf[RULESET_TABLE_MAX]);
+    const char *bridge, unsigned slot, char buf[RULESET_NAME_SIZE]);
 /* Before Linux 5.5, no packet has an incoming interface after routing. */
 bool ruleset_knows_iif(void);
 /* Makes the table without any contents. */

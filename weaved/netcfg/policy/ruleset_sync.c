@@ -131,7 +131,7 @@ static struct {
 
 static bool policies_are_on(void);
 static int other_slot(int);
-static const char *table_name(int, char[RULESET_TABLE_MAX]);
+static const char *table_name(int, char[RULESET_NAME_SIZE]);
 static void begin(struct nft_batch *, int);
 static bool remove_table(int);
 static bool has_chain(int, const char *);
@@ -159,7 +159,7 @@ static ports_listener port_changed;
 static void write_ports(bool);
 static void scan_ports(evutil_socket_t, short, void *);
 static bool is_waiting(uint32_t);
-static bool is_filtering(void);
+static bool has_or_builds_table(void);
 static bool block_key(uint32_t, struct reason *);
 static bool unblock_key(uint32_t, struct reason *);
 static bool commit_change(struct nft_batch *);
@@ -185,7 +185,7 @@ other_slot(int slot)
 }
 
 static const char *
-table_name(int slot, char buf[RULESET_TABLE_MAX])
+table_name(int slot, char buf[RULESET_NAME_SIZE])
 {
 	return ruleset_table_name(syncer.conf.bridge, (unsigned)slot, buf);
 }
@@ -194,7 +194,7 @@ table_name(int slot, char buf[RULESET_TABLE_MAX])
 static void
 begin(struct nft_batch *batch, int slot)
 {
-	char buf[RULESET_TABLE_MAX];
+	char buf[RULESET_NAME_SIZE];
 
 	nft_begin(batch, NFPROTO_INET, table_name(slot, buf));
 }
@@ -212,7 +212,7 @@ remove_table(int slot)
 static bool
 has_chain(int slot, const char *chain)
 {
-	char buf[RULESET_TABLE_MAX];
+	char buf[RULESET_NAME_SIZE];
 
 	return nft_has_chain(NFPROTO_INET, table_name(slot, buf), chain);
 }
@@ -286,7 +286,7 @@ is_waiting(uint32_t key)
 
 /* Returns true if a table is in force or is being built. */
 static bool
-is_filtering(void)
+has_or_builds_table(void)
 {
 	return syncer.state != TABLE_NONE || syncer.building;
 }
@@ -303,7 +303,7 @@ block_key(uint32_t key, struct reason *why)
 	struct nft_batch batch;
 
 	reason_set(why, CAUSE_NONE);
-	if (!is_filtering() || is_waiting(key))
+	if (!has_or_builds_table() || is_waiting(key))
 		return true;
 	if (syncer.nwaiting >= limit) {
 		reason_set(why, CAUSE_NO_MEMORY);
@@ -335,7 +335,7 @@ unblock_key(uint32_t key, struct reason *why)
 	struct nft_batch batch;
 
 	reason_set(why, CAUSE_NONE);
-	if (!is_filtering() || i == syncer.nwaiting)
+	if (!has_or_builds_table() || i == syncer.nwaiting)
 		return true;
 	if (syncer.state == TABLE_POLICIES) {
 		const bool has_other_keys = outdated || syncer.nwaiting > 1;
@@ -393,7 +393,7 @@ ruleset_sync_mark_known(uint32_t addr, struct nft_batch *batch)
 static bool
 copy_tables(bool owned, struct reason *why)
 {
-	char table[RULESET_TABLE_MAX];
+	char table[RULESET_NAME_SIZE];
 	bool done = false;
 
 	/* nft_copy() would misread the intervals that weaved 0.1 wrote. */
@@ -423,7 +423,7 @@ static void
 take_over(void)
 {
 	struct ruleset_conf *live = &syncer.live_conf;
-	char table[RULESET_TABLE_MAX], text[CAUSE_TEXT_MAX];
+	char table[RULESET_NAME_SIZE], text[CAUSE_TEXT_MAX];
 	struct reason why;
 
 	table_name(syncer.live_slot, table);
@@ -950,7 +950,7 @@ ruleset_sync_change(struct nft_batch *batch)
 const char *
 ruleset_sync_table(void)
 {
-	static char table[RULESET_TABLE_MAX];
+	static char table[RULESET_NAME_SIZE];
 
 	return syncer.state == TABLE_POLICIES
 	    ? table_name(syncer.live_slot, table)

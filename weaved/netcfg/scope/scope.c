@@ -69,7 +69,7 @@ static struct {
 	bool written; /* the kernel's table has that list */
 	struct scope_list list, incoming;
 	size_t next_route; /* index of the route to check next */
-	size_t traced; /* index of the node whose packets are traced next */
+	size_t next_trace; /* index of the node whose packets are traced next */
 	int bridge; /* interface index, or 0 */
 	int tap; /* index of the TAP that has our filter, or 0 */
 	uint64_t refresh_at; /* ms */
@@ -365,12 +365,12 @@ trace_route(void)
 	reason_set(&scope.trace_error, CAUSE_NONE);
 	if (scope.list.n == 0)
 		return;
-	node = &scope.list.nodes[scope.traced % scope.list.n];
+	node = &scope.list.nodes[scope.next_trace % scope.list.n];
 	if (add_route(node, false))
 		add_routes();
 	if (route_lookup_marked(links_netlink(), scope.list.own[node->own],
 		node->addr, SCOPE_MARK, route) == scope.bridge)
-		scope.traced++;
+		scope.next_trace++;
 	else
 		reason_set_detail(&scope.trace_error, CAUSE_SCOPE_DIVERTED,
 		    "%s\t%s", ipaddr_format(node->addr, text),

@@ -86,7 +86,7 @@
 #define PRIORITY_BEFORE_SNAT 99
 #define PRIORITY_LAST 1000
 
-#define NAME_MAX_LEN 24
+#define NAME_SIZE 24
 
 /*
  * A "side" is one of this node's addresses (at most two for each family), with
@@ -97,17 +97,16 @@ struct side {
 	bool ipv6;
 	const char *ip;
 	char own[IPADDR_STRLEN], pods[IPNET_STRLEN];
-	char nodes[NAME_MAX_LEN], hosts[NAME_MAX_LEN], udp_flows[NAME_MAX_LEN];
-	char disputed[NAME_MAX_LEN];
-	char select[NAME_MAX_LEN], replies[NAME_MAX_LEN],
-	    from_node[NAME_MAX_LEN];
+	char nodes[NAME_SIZE], hosts[NAME_SIZE], udp_flows[NAME_SIZE];
+	char disputed[NAME_SIZE];
+	char select[NAME_SIZE], replies[NAME_SIZE], from_node[NAME_SIZE];
 };
 
 struct ports {
 	unsigned first, last;
 };
 
-static const char *name_of(const char *, size_t, char[NAME_MAX_LEN]);
+static const char *name_of(const char *, size_t, char[NAME_SIZE]);
 static struct nft_key key_of(struct ipaddr);
 static void add_element(
     struct nft_batch *, const char *, const struct policy_node *);
@@ -145,9 +144,9 @@ static void write_forward(
  * in struct policy_nodes.
  */
 static const char *
-name_of(const char *stem, size_t own, char name[NAME_MAX_LEN])
+name_of(const char *stem, size_t own, char name[NAME_SIZE])
 {
-	snprintf(name, NAME_MAX_LEN, "%s%s%s", stem,
+	snprintf(name, NAME_SIZE, "%s%s%s", stem,
 	    POLICY_OWN_IS_IPV6(own) ? "6" : "",
 	    own >= POLICY_OWN_LAST ? "_last" : "");
 	return name;
@@ -168,7 +167,7 @@ static void
 add_element(
     struct nft_batch *batch, const char *stem, const struct policy_node *node)
 {
-	char name[NAME_MAX_LEN];
+	char name[NAME_SIZE];
 
 	nft_add_element(batch, name_of(stem, node->own, name),
 	    &(struct nft_element){key_of(node->addr)});
@@ -195,7 +194,7 @@ static void
 add_disputed(struct nft_batch *batch, const struct settings *set,
     const struct policy_node *node)
 {
-	char name[NAME_MAX_LEN];
+	char name[NAME_SIZE];
 
 	name_of("disputed", node->own, name);
 	for (size_t i = 0; i < set->exempt_ports.n; i++)
@@ -636,7 +635,7 @@ scope_table_delete(struct nft_batch *batch, const struct settings *set,
     const struct policy_node *node)
 {
 	const struct nft_key key = key_of(node->addr);
-	char name[NAME_MAX_LEN];
+	char name[NAME_SIZE];
 
 	nft_delete_element(batch, name_of("nodes", node->own, name), &key);
 	if (node->all)

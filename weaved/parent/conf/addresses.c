@@ -16,7 +16,7 @@
 static bool host_check(const char *, char[CONF_CAUSE_MAX]);
 static bool host_label_check(const char *, size_t);
 static bool is_bindable(struct ipaddr);
-static bool host_is_numeric(const char *);
+static bool host_ends_in_number(const char *);
 static bool is_meant_as_ipv6(const char *);
 static bool peer_check_ipv6(const char *, char[CONF_CAUSE_MAX]);
 static bool peer_check(const char *, char[CONF_CAUSE_MAX]);
@@ -153,7 +153,7 @@ host_label_check(const char *label, size_t len)
  * address, because no top-level domain is a number.
  */
 static bool
-host_is_numeric(const char *host)
+host_ends_in_number(const char *host)
 {
 	const char *last = strrchr(host, '.');
 
@@ -167,7 +167,7 @@ host_check(const char *host, char cause[CONF_CAUSE_MAX])
 	const char *label = host;
 	uint32_t addr;
 
-	if (host_is_numeric(host)) {
+	if (host_ends_in_number(host)) {
 		if (!ipv4_parse(host, &addr))
 			return conf_cause(
 			    cause, "\"%.64s\" is not an IPv4 address", host);

@@ -221,14 +221,14 @@ text_parse(const struct conf_key *key, struct conf *conf, const char *text,
 }
 
 static void
-text_print_item(
+text_value_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
 	conf_text_print(conf_field_const(key, conf), out);
 }
 
 const struct conf_type conf_type_text = {
-    .parse = text_parse, .print = text_print_item};
+    .parse = text_parse, .print = text_value_print};
 
 static bool
 path_parse(const struct conf_key *key, struct conf *conf, const char *text,

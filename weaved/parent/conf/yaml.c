@@ -18,7 +18,7 @@
 #define UTF8_BOM "\xef\xbb\xbf" /* byte-order mark */
 
 /* buffer size for the items of a list, joined by commas, bytes */
-#define JOINED_MAX ((CONF_SEEDS_MAX + 1) * PEERNAME_STRLEN)
+#define JOINED_SIZE ((CONF_SEEDS_MAX + 1) * PEERNAME_STRLEN)
 
 struct reader {
 	yaml_parser_t parser;
@@ -437,7 +437,7 @@ list_read(struct reader *r, const struct conf_key *key)
 static int
 list_read_joined(struct reader *r, const struct conf_key *key)
 {
-	char joined[JOINED_MAX] = "";
+	char joined[JOINED_SIZE] = "";
 	const char *item;
 
 	while (item_next(r, key, &item) == 0) {

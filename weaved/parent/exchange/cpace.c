@@ -12,7 +12,7 @@
  * up the first block.
  */
 #define HASH_BLOCK 128
-#define LENGTH_MAX 10 /* longest size_t in LEB128, bytes */
+#define LEB128_LEN_MAX 10 /* longest size_t in LEB128, bytes */
 
 _Static_assert(CPACE_LEN == crypto_core_ristretto255_BYTES, "point");
 _Static_assert(CPACE_LEN == crypto_core_ristretto255_SCALARBYTES, "scalar");
@@ -20,11 +20,11 @@ _Static_assert(CPACE_ISK_LEN == crypto_hash_sha512_BYTES, "session key");
 _Static_assert(
     crypto_core_ristretto255_HASHBYTES == crypto_hash_sha512_BYTES, "hash");
 
-static size_t put_length(uint8_t[LENGTH_MAX], size_t);
+static size_t put_length(uint8_t[LEB128_LEN_MAX], size_t);
 static void hash_padding(struct crypto_hash_sha512_state *, size_t);
 
 static size_t
-put_length(uint8_t out[LENGTH_MAX], size_t len)
+put_length(uint8_t out[LEB128_LEN_MAX], size_t len)
 {
 	size_t n = 0;
 
@@ -37,7 +37,7 @@ put_length(uint8_t out[LENGTH_MAX], size_t len)
 void
 cpace_hash(struct crypto_hash_sha512_state *state, const void *data, size_t len)
 {
-	uint8_t length[LENGTH_MAX];
+	uint8_t length[LEB128_LEN_MAX];
 
 	crypto_hash_sha512_update(state, length, put_length(length, len));
 	if (len > 0)
@@ -47,7 +47,7 @@ cpace_hash(struct crypto_hash_sha512_state *state, const void *data, size_t len)
 size_t
 cpace_put(uint8_t *out, size_t size, const void *data, size_t len)
 {
-	uint8_t length[LENGTH_MAX];
+	uint8_t length[LEB128_LEN_MAX];
 	size_t n = put_length(length, len);
 
 	if (len > size || size - len < n)
@@ -66,7 +66,7 @@ static void
 hash_padding(struct crypto_hash_sha512_state *state, size_t prs_len)
 {
 	static const uint8_t zeros[HASH_BLOCK];
-	uint8_t length[LENGTH_MAX];
+	uint8_t length[LEB128_LEN_MAX];
 	/* The two single bytes are the lengths of DSI and of zpad. */
 	size_t used =
 	    1 + 1 + strlen(DSI) + put_length(length, prs_len) + prs_len;

@@ -69,7 +69,8 @@ static void accept_theirs(struct esp_peers *, struct esp_peer *);
 static void begin_peer(struct esp_peers *, struct esp_peer *);
 static bool shares_addresses(const struct esp_peers *, const struct esp_peer *);
 static void end_peer(struct esp_peers *, struct esp_peer *);
-static bool matches_session(struct esp_peers *, const struct imsg_esp_start *);
+static bool session_is_allowed(
+    struct esp_peers *, const struct imsg_esp_start *);
 
 struct esp_peers *
 esp_peers_new(
@@ -150,7 +151,7 @@ make_offer(struct esp_peers *peers, struct esp_peer *peer)
 
 /* Returns true unless the request names a session that is not this peer's. */
 static bool
-matches_session(struct esp_peers *peers, const struct imsg_esp_start *start)
+session_is_allowed(struct esp_peers *peers, const struct imsg_esp_start *start)
 {
 	const struct session *session =
 	    sessions_find(peers->sessions, start->session);
@@ -167,7 +168,7 @@ esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
 	struct esp_peer *peer = NULL;
 
 	if (find_peer(peers, start->conn) != NULL ||
-	    !matches_session(peers, start))
+	    !session_is_allowed(peers, start))
 		return false;
 	/*
 	 * Ignore a request to trust a peer outside trusted-subnets. The engine

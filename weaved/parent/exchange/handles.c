@@ -107,9 +107,9 @@ handles_claim_slot(struct handles *handles, const struct handle *wanted)
 		end = HANDLES_MAX;
 	} else if (wanted->unknown_src) {
 		first = 0;
-		end = HANDLES_UNKNOWN_SRCS_MAX;
+		end = HANDLES_UNKNOWN_MAX;
 	} else {
-		first = HANDLES_UNKNOWN_SRCS_MAX;
+		first = HANDLES_UNKNOWN_MAX;
 		end = HANDLES_INBOUND_MAX;
 	}
 	for (size_t i = first; i < end; i++)

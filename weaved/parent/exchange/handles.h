@@ -23,7 +23,7 @@
  */
 #define HANDLES_OUTBOUND_MAX (HANDLES_MAX / 4)
 #define HANDLES_INBOUND_MAX (HANDLES_MAX - HANDLES_OUTBOUND_MAX)
-#define HANDLES_UNKNOWN_SRCS_MAX (HANDLES_INBOUND_MAX / 2)
+#define HANDLES_UNKNOWN_MAX (HANDLES_INBOUND_MAX / 2)
 /* maximum number of unfinished exchanges with one address that dialled us */
 #define HANDLES_SOURCE_MAX 2
 

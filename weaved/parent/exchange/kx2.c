@@ -88,7 +88,7 @@ kx2_require_frame(struct kx2 *keys, bool required)
 }
 
 size_t
-kx2_handles(const struct kx2 *keys)
+kx2_handle_count(const struct kx2 *keys)
 {
 	return handles_used(&keys->handles);
 }

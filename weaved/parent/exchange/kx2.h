@@ -62,7 +62,7 @@ enum cause kx2_finish(struct kx2 *keys, uint64_t now, uint32_t handle,
  * (penalty.h), it stays counted.
  */
 void kx2_cancel(struct kx2 *keys, uint32_t handle);
-size_t kx2_handles(const struct kx2 *keys);
+size_t kx2_handle_count(const struct kx2 *keys);
 /*
  * Returns how many exchanges were refused because too many began, failed or
  * were left unfinished.

@@ -207,7 +207,7 @@ kx3_sessions(struct kx3 *kx3)
 }
 
 size_t
-kx3_handles(const struct kx3 *kx3)
+kx3_handle_count(const struct kx3 *kx3)
 {
 	return handles_used(&kx3->handles);
 }

@@ -103,7 +103,7 @@ const struct session *kx3_reauth_verdict(
  * frees them.
  */
 struct sessions *kx3_sessions(struct kx3 *kx3);
-size_t kx3_handles(const struct kx3 *kx3);
+size_t kx3_handle_count(const struct kx3 *kx3);
 /*
  * Returns how many key exchanges were refused because too many began, failed or
  * were left unfinished.

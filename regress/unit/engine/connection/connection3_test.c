@@ -785,7 +785,7 @@ TEST(stalled_handshakes_do_not_block_known_peer)
 		ATF_CHECK_MSG(meshes_full(&net, 2), "after %d steps", steps);
 		meshes_run(&net, 12000);
 		ATF_CHECK(meshes_full(&net, 2));
-		ATF_CHECK_EQ(0, kx3_handles(net.nodes[1].kx3));
+		ATF_CHECK_EQ(0, kx3_handle_count(net.nodes[1].kx3));
 		for (size_t i = 0; i < 300; i++)
 			close(fds[i]);
 		meshes_free(&net);

@@ -399,8 +399,8 @@ TEST(failed_attempt_keeps_keys)
 	meshes_run(&net, SOON);
 	ATF_CHECK_EQ(1, node_counter(&net, 0, "mesh.reauths.failed"));
 	ATF_CHECK_EQ(1, node_counter(&net, 1, "mesh.reauths.failed"));
-	ATF_CHECK_EQ(0, kx3_handles(net.nodes[0].kx3));
-	ATF_CHECK_EQ(0, kx3_handles(net.nodes[1].kx3));
+	ATF_CHECK_EQ(0, kx3_handle_count(net.nodes[0].kx3));
+	ATF_CHECK_EQ(0, kx3_handle_count(net.nodes[1].kx3));
 	ATF_CHECK(memcmp(&before, &session_of(0)->keys, sizeof(before)) == 0);
 	ATF_CHECK(memcmp(&before, &session_of(1)->keys, sizeof(before)) == 0);
 	ATF_CHECK(meshes_full(&net, 2));

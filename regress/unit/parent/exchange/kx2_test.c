@@ -237,7 +237,7 @@ TEST(handle_is_single_use)
 	kx2_cancel(keys, handle);
 	ATF_CHECK(
 	    kx2_finish(keys, 0, handle, &peer, session, &used) != CAUSE_NONE);
-	ATF_CHECK_EQ(kx2_handles(keys), 0);
+	ATF_CHECK_EQ(kx2_handle_count(keys), 0);
 	kx2_free(keys);
 }
 
@@ -273,7 +273,7 @@ TEST(starts_are_limited)
 	for (now = 2000; now < 9000; now += 1000)
 		for (n = 0; n < PENALTY_STARTS; n++) {
 			dial(keys, now, &handle, ours);
-			ATF_REQUIRE(kx2_handles(keys) <= HANDLES_MAX);
+			ATF_REQUIRE(kx2_handle_count(keys) <= HANDLES_MAX);
 		}
 	kx2_free(keys);
 }
@@ -297,7 +297,7 @@ TEST(unknown_sources_leave_capacity)
 	peer.key = other.public_key;
 	for (now = 600; now < 5000; now += 600)
 		while (admit(keys, now, ++addr, &strange, ours) == CAUSE_NONE)
-			ATF_REQUIRE(kx2_handles(keys) <= HANDLES_MAX);
+			ATF_REQUIRE(kx2_handle_count(keys) <= HANDLES_MAX);
 	ATF_CHECK(kx2_finish(keys, 4999, handle, &peer, session, &used) ==
 	    CAUSE_NONE);
 	kx2_free(keys);
@@ -432,7 +432,7 @@ TEST(missing_frame_gives_no_key)
 	ATF_CHECK(
 	    kx2_finish(keys, 0, handle, &peer, session, &used) != CAUSE_NONE);
 	ATF_CHECK(sodium_is_zero(session, sizeof(session)));
-	ATF_CHECK_EQ(kx2_handles(keys), 0);
+	ATF_CHECK_EQ(kx2_handle_count(keys), 0);
 	kx2_free(keys);
 }
 

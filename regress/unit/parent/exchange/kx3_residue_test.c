@@ -209,7 +209,7 @@ TEST(handshake_leaves_no_secret)
 	exchange_tags();
 	residue_run(handle_finish);
 	check_secrets();
-	ATF_CHECK_EQ(0, kx3_handles(parent.kx3));
+	ATF_CHECK_EQ(0, kx3_handle_count(parent.kx3));
 }
 
 /* If the peer's tag was wrong, the right tag must not be left on the stack. */

@@ -155,8 +155,8 @@ TEST(both_sides_derive_fresh_equal_keys)
 		      sizeof(struct kx3_keys)) == 0);
 	ATF_CHECK(memcmp(run.finished[0].keys.tcp[0],
 		      run.finished[0].keys.tcp[1], KX3_KEY_LEN) != 0);
-	ATF_CHECK_EQ(0, kx3_handles(a));
-	ATF_CHECK_EQ(0, kx3_handles(b));
+	ATF_CHECK_EQ(0, kx3_handle_count(a));
+	ATF_CHECK_EQ(0, kx3_handle_count(b));
 	run_all(&again);
 	ATF_CHECK(memcmp(run.finished[0].keys.tcp, again.finished[0].keys.tcp,
 		      sizeof(again.finished[0].keys.tcp)) != 0);
@@ -290,7 +290,7 @@ TEST(malformed_hello_is_refused)
 	memcpy(run.start[0].hello[1] + 35, run.start[0].hello[0] + 35, 6);
 	kx3_start(a, &run.start[0], true, now, &run.started[0]);
 	ATF_CHECK_EQ(KX3_NAME, run.started[0].result);
-	ATF_CHECK_EQ(0, kx3_handles(a) + kx3_handles(b));
+	ATF_CHECK_EQ(0, kx3_handle_count(a) + kx3_handle_count(b));
 	teardown();
 }
 
@@ -354,7 +354,7 @@ TEST(bad_confirmations_give_no_keys)
 				       : KX3_MALFORMED,
 		    (int)run.finished[1].result);
 		ATF_CHECK(no_keys(&run.finished[1]));
-		ATF_CHECK_EQ(0, kx3_handles(b));
+		ATF_CHECK_EQ(0, kx3_handle_count(b));
 		teardown();
 	}
 }
@@ -481,7 +481,7 @@ TEST(dialling_uses_a_quarter_of_table)
 		now += 5; /* 200 a second */
 		kx3_start(a, &start, true, now, &started);
 		done += started.result == KX3_DONE;
-		ATF_REQUIRE(kx3_handles(a) <= HANDLES_OUTBOUND_MAX);
+		ATF_REQUIRE(kx3_handle_count(a) <= HANDLES_OUTBOUND_MAX);
 	}
 	ATF_CHECK(done < 2000 && done > HANDLES_OUTBOUND_MAX);
 	now += HANDLE_MS + 1;

@@ -376,7 +376,7 @@ TEST(reauthentication_renews_keys)
 	ATF_CHECK(memcmp(run.finished[0].key, again.finished[0].key, 32) != 0);
 	ATF_CHECK(memcmp(&before, &at_a->keys, sizeof(before)) != 0);
 	ATF_CHECK(memcmp(&at_a->keys, &at_b->keys, sizeof(before)) == 0);
-	ATF_CHECK_EQ(0, kx3_handles(a) + kx3_handles(b));
+	ATF_CHECK_EQ(0, kx3_handle_count(a) + kx3_handle_count(b));
 	teardown();
 }
 
