@@ -269,7 +269,7 @@ child_at_ping(void (*at_ping)(void))
 }
 
 void
-child_ping(void *arg, struct imsg *imsg)
+child_handle_ping(void *arg, struct imsg *imsg)
 {
 	child_send(IMSG_PING, 0, NULL, 0);
 	if (child.at_ping != NULL)

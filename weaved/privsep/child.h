@@ -15,7 +15,7 @@
 #define CHILD_DISPATCH                                              \
 	DISPATCH(IMSG_START, struct imsg_start, child_start),       \
 	    DISPATCH(IMSG_CONF, struct imsg_conf, child_configure), \
-	    DISPATCH_EMPTY(IMSG_PING, child_ping),                  \
+	    DISPATCH_EMPTY(IMSG_PING, child_handle_ping),           \
 	    DISPATCH(IMSG_LOG_LEVEL, struct imsg_log_level, child_log_level)
 
 /* The entries of a child for which the parent keeps files. */
@@ -87,8 +87,8 @@ void child_on_file(enum state_file which, void (*loaded)(struct evbuffer *file),
 /* Asks the parent to save a file. Wait for saved() before you save it again. */
 void child_save(enum state_file which, const uint8_t *data, size_t len);
 
-dispatch_handler child_start, child_configure, child_ping, child_log_level,
-    child_handle_file;
+dispatch_handler child_start, child_configure, child_handle_ping,
+    child_log_level, child_handle_file;
 
 const char *proc_name(enum proc_id proc);
 /* Returns the time of CLOCK_MONOTONIC, ms. */

@@ -186,7 +186,7 @@ static bool sandbox_limit_bounding_set(uint64_t);
 static bool sandbox_caps_set(uint64_t);
 static bool sandbox_caps_are(uint64_t);
 static bool sandbox_drop_root(uint32_t, uint32_t);
-static void sandbox_follow_link(int, const char *);
+static void sandbox_allow_target(int, const char *);
 static int sandbox_landlock(const struct sandbox_profile *);
 static bool sandbox_seccomp(const struct sandbox_profile *);
 static bool sandbox_add_calls(scmp_filter_ctx, const char *const *);
@@ -294,7 +294,7 @@ sandbox_drop_root(uint32_t uid, uint32_t gid)
  * else, allow only the file.
  */
 static void
-sandbox_follow_link(int rules, const char *file)
+sandbox_allow_target(int rules, const char *file)
 {
 	char path[2 * PATH_MAX], target[PATH_MAX], directory[PATH_MAX];
 	ssize_t len;
@@ -343,7 +343,7 @@ sandbox_landlock(const struct sandbox_profile *profile)
 		landlock_allow(rules, profile->readable[i], LANDLOCK_READ);
 	if (profile->readable == resolver_paths)
 		for (size_t i = 0; resolver_files[i] != NULL; i++)
-			sandbox_follow_link(rules, resolver_files[i]);
+			sandbox_allow_target(rules, resolver_files[i]);
 	return landlock_enforce(rules) == -1 ? -1 : version;
 }
 

@@ -11,7 +11,7 @@
 #define DOMAIN_SIZE 256 /* of a name or pattern with NUL, bytes */
 #define DOMAIN_IDS_MAX 128 /* patterns that can match one name */
 /* The number of our nfqueue, and of the first of our two nflog groups. */
-#define DOMAIN_GROUP 6783
+#define DOMAIN_NETFILTER_ID 6783
 #define DOMAIN_BIND_SEQ 1 /* marks the request that binds the queue */
 #define LEARNED_MAX 64 /* patterns, and addresses, in a struct learned */
 #define DOMAIN_TTL_MAX 86400 /* a longer TTL counts as this, s */

@@ -198,7 +198,7 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	case POLICY_RULES:
 		return rules_valid(data, len);
 	case POLICY_POD:
-		return len == sizeof(*pod) && pod->addr != 0;
+		return len == sizeof(*pod) && pod->key != 0;
 	case POLICY_COMMIT:
 		return len == sizeof(struct policy_serial);
 	case POLICY_EXEMPT:

@@ -105,7 +105,7 @@ enum policy_type {
 /* If a change exceeds one of these limits, POLICY_RESULT reports ENOSPC. */
 #define POLICY_SETS_MAX 32768
 #define POLICY_CHAINS_MAX 32768
-#define POLICY_PODS_MAX 32768 /* keys of the isolated pods of this node */
+#define POLICY_KEYS_MAX 32768 /* keys of the isolated pods of this node */
 #define POLICY_TOTAL_MEMBERS_MAX (1u << 21) /* members in all sets */
 #define POLICY_TOTAL_RULES_MAX 131072 /* rules in all chains together */
 
@@ -267,7 +267,7 @@ struct policy_port {
  * message said about that key. If both chains are 0, netcfg forgets the key.
  */
 struct policy_pod {
-	uint32_t addr; /* the key */
+	uint32_t key;
 	/* chain for connections to the pod, or 0 if all are allowed */
 	uint32_t ingress;
 	/* chain for connections from the pod, or 0 if all are allowed */

@@ -431,7 +431,7 @@ node_isolate(
 	for (size_t i = 0; i < nstations; i++)
 		if (stations[i].addr == addr &&
 		    addr >> 8 == node->self.addr >> 8) {
-			message.addr = POLICY_PORT_KEY(stations[i].port);
+			message.key = POLICY_PORT_KEY(stations[i].port);
 			node_send(node, POLICY_POD, &message, sizeof(message));
 		}
 }

@@ -175,7 +175,7 @@ take_pod(struct fake_netcfg *applied, const struct policy_pod *message)
 		    (chains[i] < NUMBERS_MAX &&
 			applied->chains[chains[i]].exists &&
 			applied->chains[chains[i]].egress == i));
-	while (at < applied->npods && applied->pods[at].addr != message->addr)
+	while (at < applied->npods && applied->pods[at].key != message->key)
 		at++;
 	ATF_REQUIRE(at < PODS_MAX);
 	if (message->ingress == 0 && message->egress == 0) {
@@ -314,7 +314,7 @@ fake_netcfg_admits(const struct fake_netcfg *applied, bool egress,
 	const struct chain *chain = &applied->chains[0];
 
 	for (size_t i = 0; i < applied->npods; i++)
-		if (applied->pods[i].addr == (egress ? client : server))
+		if (applied->pods[i].key == (egress ? client : server))
 			chain =
 			    &applied->chains[egress ? applied->pods[i].egress
 						    : applied->pods[i].ingress];

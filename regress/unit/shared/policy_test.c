@@ -25,7 +25,7 @@ TEST(each_type_has_one_valid_length)
 	const struct policy_begin begin = {.serial = 7, .whole = 1};
 	const struct policy_set set = {1, POLICY_ADDRESS_PORTS};
 	const struct policy_number number = {1};
-	const struct policy_pod pod = {.addr = 0x0a200001};
+	const struct policy_pod pod = {.key = 0x0a200001};
 	const struct policy_denied denied = {0};
 	const struct policy_result result = {0};
 	const struct policy_state state = {0};

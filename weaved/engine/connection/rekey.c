@@ -12,7 +12,7 @@
 #define EPOCH_LEN 4
 #define JITTER_PART 40 /* the jitter is a 40th of the interval: 3 s of 120 s */
 
-_Static_assert(REKEY_KEY_LEN == KEYLABEL_LEN, "keys");
+_Static_assert(REKEY_KEY_LEN == KEYLABEL_KEY_LEN, "keys");
 _Static_assert(REKEY_KEY_LEN == crypto_scalarmult_BYTES, "X25519");
 
 static bool is_next(const struct rekey *, const uint8_t *);

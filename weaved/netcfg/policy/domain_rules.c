@@ -48,7 +48,7 @@
 
 #define NAME_SIZE 32
 #define FAMILIES 2 /* IPv4 and IPv6 */
-#define LOG_GROUPS 2 /* nflog groups, from DOMAIN_GROUP on */
+#define LOG_GROUPS 2 /* nflog groups, from DOMAIN_NETFILTER_ID on */
 #define ADDRESSES_MAX 65536 /* elements in each set */
 #define SMALL_SET_MAX 4096
 #define TIMEOUT_MIN_MS 20 /* less than a jiffy would mean "never expires" */
@@ -175,7 +175,8 @@ write_shared(struct nft_batch *batch, const char *queue)
 	    "update @" DOMAIN_FLOOD " " COUNT_PACKET " return");
 	/* In a hand-over, the old and the new daemon each have one group. */
 	for (int i = 0; i < LOG_GROUPS; i++)
-		nft_add_rule(batch, "copies", "log group %d", DOMAIN_GROUP + i);
+		nft_add_rule(
+		    batch, "copies", "log group %d", DOMAIN_NETFILTER_ID + i);
 	write_limited(batch, "hold", "saddr", "return");
 	nft_add_rule(batch, "hold", "ct label set " WAS_HELD);
 	for (int i = 0; i < FAMILIES; i++) {
@@ -190,7 +191,7 @@ write_shared(struct nft_batch *batch, const char *queue)
 		    "meta l4proto udp update @%s { %s saddr . %s daddr . th sport timeout 100ms }",
 		    set, ip, ip);
 	}
-	nft_add_rule(batch, "hold", "%s num %d", queue, DOMAIN_GROUP);
+	nft_add_rule(batch, "hold", "%s num %d", queue, DOMAIN_NETFILTER_ID);
 }
 
 /* Tries the shared rules with each queue statement, in a temporary table. */
@@ -280,7 +281,7 @@ domain_write_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 	    FILL_MARK);
 	write_limited(batch, "follow", "saddr", "return");
 	nft_add_rule(batch, "follow", "meta priority set " WAITED " %s num %d",
-	    conf->queue, DOMAIN_GROUP);
+	    conf->queue, DOMAIN_NETFILTER_ID);
 	nft_add_hook(
 	    batch, "following", "filter", NF_INET_PRE_ROUTING, HOOK_PRIORITY);
 	nft_add_rule(batch, "following", "meta l4proto != udp accept");

@@ -213,7 +213,7 @@ begin_request(uint16_t type)
 
 	hdr->nlmsg_type = NFNL_SUBSYS_QUEUE << 8 | type;
 	hdr->nlmsg_flags = NLM_F_REQUEST;
-	head->res_id = htons(DOMAIN_GROUP);
+	head->res_id = htons(DOMAIN_NETFILTER_ID);
 	return hdr;
 }
 
@@ -325,12 +325,12 @@ report_and_retry_socket(struct finding_slot *slot, uint64_t now)
 	if (learner.socket == -1 && now > learner.asked_at + TIMEOUT_MS) {
 		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
 		    "the nflog groups %d and %d are taken, or CONFIG_NETFILTER_NETLINK_LOG is missing",
-		    DOMAIN_GROUP, DOMAIN_GROUP + 1);
+		    DOMAIN_NETFILTER_ID, DOMAIN_NETFILTER_ID + 1);
 		notify_parent();
 	} else if (learner.bind_error != 0)
 		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
 		    "nfqueue %d is taken, or CONFIG_NETFILTER_NETLINK_QUEUE is missing",
-		    DOMAIN_GROUP);
+		    DOMAIN_NETFILTER_ID);
 	finding_add(slot, &why);
 	if (learner.socket != -1 && !learner.bound)
 		bind_queue();

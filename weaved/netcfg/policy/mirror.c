@@ -505,7 +505,7 @@ change_pod(struct mirror *mirror, const struct policy_pod *message)
 	size_t i;
 
 	known = find_by_number(
-	    pods, mirror->npods, sizeof(*pods), message->addr, &i);
+	    pods, mirror->npods, sizeof(*pods), message->key, &i);
 	if (!is_none_or_chain_for(mirror, message->ingress, 0) ||
 	    !is_none_or_chain_for(mirror, message->egress, 1) ||
 	    (!known && !isolated))
@@ -516,7 +516,7 @@ change_pod(struct mirror *mirror, const struct policy_pod *message)
 		return 0;
 	}
 	if (!known) {
-		if (mirror->npods == POLICY_PODS_MAX)
+		if (mirror->npods == POLICY_KEYS_MAX)
 			return ENOSPC;
 		pods = reserve(pods, &mirror->pods_capacity, mirror->npods, 1,
 		    sizeof(*pods));

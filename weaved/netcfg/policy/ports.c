@@ -438,11 +438,11 @@ add_port_address(
     struct entry *entry, struct policy_pod port, struct policy_pod address)
 {
 	for (size_t i = 0; i < entry->nown; i++)
-		if (entry->own[i] == address.addr)
+		if (entry->own[i] == address.key)
 			return;
-	if (address.addr != 0 && address.ingress == port.ingress &&
+	if (address.key != 0 && address.ingress == port.ingress &&
 	    address.egress == port.egress && entry->nown < POLICY_ADDRESSES_MAX)
-		entry->own[entry->nown++] = address.addr;
+		entry->own[entry->nown++] = address.key;
 }
 
 /*

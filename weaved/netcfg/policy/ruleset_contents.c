@@ -447,7 +447,7 @@ ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
 	if (before == NULL)
 		before = &none;
 	for (enum form form = 0; form < FORMS; form++) {
-		if (!encode_pod_key(conf, form, after->addr, &key))
+		if (!encode_pod_key(conf, form, after->key, &key))
 			continue;
 		write_map_entry(batch, "ingress", form, key, before->ingress,
 		    after->ingress);
@@ -594,7 +594,7 @@ ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
 		delete_chain(batch, conf, mirror, number->number);
 		break;
 	default: /* the message is a struct policy_pod */
-		ruleset_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);
+		ruleset_pod(batch, conf, mirror_pod(mirror, pod->key), pod);
 		break;
 	}
 }

@@ -361,7 +361,7 @@ give_up_others(size_t slot, const struct marks *marks)
 		    rotation_driver_step(CTL_ROTATE_FINISH);
 	if (step == CTL_ROTATION_COMMITTED)
 		return rotation_driver_step(CTL_ROTATE_FINISH);
-	return !known_hosts_accept_any(marks) ||
+	return !known_hosts_accepts_any(marks) ||
 	    rotation_driver_step(CTL_ROTATE_ABORT);
 }
 
@@ -423,7 +423,7 @@ catch_up(const struct session_body *body, size_t slot)
 	const bool is_new = !is_stored(body);
 	const bool obeyed = !is_new && known_hosts_pinned_only();
 
-	if (!is_new && !known_hosts_accept_any(marks))
+	if (!is_new && !known_hosts_accepts_any(marks))
 		return true;
 	if (!give_up_others(slot, marks)) {
 		known_hosts_mark(marks);
@@ -470,7 +470,7 @@ may_obey(const struct session *from, const struct session_body *body)
 {
 	return parent.conf->set.mesh_rotation && known_hosts_proved(from) &&
 	    known_hosts_pinned(signer_of(body)) &&
-	    known_hosts_accept_any(marks_of(body));
+	    known_hosts_accepts_any(marks_of(body));
 }
 
 /* Follows rule 4 at the top of this file. */
@@ -517,7 +517,7 @@ eviction_receive(struct session *from, const struct session_body *body)
 }
 
 void
-eviction_on_connect(struct session *session)
+eviction_send_latest(struct session *session)
 {
 	for (size_t i = SENT_MAX; i-- > 0;) {
 		const struct session_body body = stored_eviction(i);

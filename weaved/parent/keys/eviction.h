@@ -36,7 +36,7 @@ void eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN]);
 /* Handles an EVICT, which may be forged or repeated. */
 void eviction_receive(struct session *from, const struct session_body *body);
 /* Sends the latest evictions to a peer that has just proved a password. */
-void eviction_on_connect(struct session *session);
+void eviction_send_latest(struct session *session);
 
 /* Returns true while this host leads an eviction. */
 bool eviction_leading(void);

@@ -177,7 +177,7 @@ parent_handle_session_up(void *arg, struct imsg *imsg)
 		known_hosts_sweep();
 		return;
 	}
-	eviction_on_connect(session);
+	eviction_send_latest(session);
 	rotation_driver_peer_changed(session);
 	members_on_connect(session);
 }
@@ -216,7 +216,7 @@ session_renewed(const struct session *session)
 	if (session == NULL || !session->up)
 		return;
 	/* This finds the same session, without the const. */
-	eviction_on_connect(sessions_find(parent.sessions, session->id));
+	eviction_send_latest(sessions_find(parent.sessions, session->id));
 	rotation_driver_peer_changed(session);
 	parent_renew_esp(session);
 }

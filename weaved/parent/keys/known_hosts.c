@@ -75,7 +75,7 @@ static void print_host(FILE *, const struct ctl_host *);
 static void print_file(FILE *);
 static void follow_clock(void);
 static void on_clock(evutil_socket_t, short, void *);
-static void pin(struct ctl_host *, const uint8_t *);
+static void set_pin(struct ctl_host *, const uint8_t *);
 static void save_soon(void);
 static void on_save(evutil_socket_t, short, void *);
 static void end_grace(evutil_socket_t, short, void *);
@@ -255,7 +255,7 @@ on_clock(evutil_socket_t fd, short what, void *arg)
  * without a pin.
  */
 static void
-pin(struct ctl_host *host, const uint8_t *key)
+set_pin(struct ctl_host *host, const uint8_t *key)
 {
 	follow_clock();
 	announce_eviction(host, false);
@@ -299,7 +299,7 @@ end_grace(evutil_socket_t fd, short what, void *arg)
 	 * ended, so resend the evictions to all peers.
 	 */
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
-		eviction_on_connect(session);
+		eviction_send_latest(session);
 }
 
 static void
@@ -601,7 +601,7 @@ pin_first_key(struct ctl_host *host, const uint8_t *key)
 	if (host->state == CTL_HOST_KEYLESS && sodium_is_zero(key, KX3_KEY_LEN))
 		return;
 	host->nickname[0] = '\0';
-	pin(host, key);
+	set_pin(host, key);
 }
 
 /* An impostor changes nothing while the real host is connected. */
@@ -734,7 +734,7 @@ known_hosts_record(uint64_t name)
 		return host->state != CTL_HOST_EVICTED;
 	/* Use only a free entry, so that a report displaces no host. */
 	if (find_host(0) != NULL)
-		pin(add_host(name), no_key);
+		set_pin(add_host(name), no_key);
 	return true;
 }
 
@@ -768,13 +768,13 @@ known_hosts_evict(uint64_t name, bool record)
 		host = add_host(name);
 	if (host == NULL || host->state == CTL_HOST_EVICTED)
 		return false;
-	pin(host, no_key);
+	set_pin(host, no_key);
 	host->state = CTL_HOST_EVICTED;
 	announce_eviction(host, true);
 	update_key_warning(host);
 	/* Later rotations must not wait for this peer. */
 	members_left(name);
-	members_peer_up(name, false);
+	members_set_up(name, false);
 	return had_pin;
 }
 
@@ -786,7 +786,7 @@ has_mark(const struct marks *marks, const uint8_t *mark)
 }
 
 bool
-known_hosts_accept_any(const struct marks *marks)
+known_hosts_accepts_any(const struct marks *marks)
 {
 	uint8_t mark[KX3_MARK_LEN];
 
@@ -879,7 +879,7 @@ forget_host(uint64_t name, struct reason *why)
 	}
 	before = *host;
 	if (session != NULL && !known_hosts_pinned_only())
-		pin(host, session->key);
+		set_pin(host, session->key);
 	else {
 		add_gone(host);
 		*host = (struct ctl_host){0};
@@ -897,7 +897,7 @@ forget_host(uint64_t name, struct reason *why)
 	known_hosts_sweep();
 	if (session == NULL) {
 		members_left(name);
-		members_peer_up(name, false);
+		members_set_up(name, false);
 	}
 }
 

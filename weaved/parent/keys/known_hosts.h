@@ -74,7 +74,7 @@ uint32_t known_hosts_remove(uint64_t name, bool verified);
 bool known_hosts_evict(uint64_t name, bool record);
 
 /* Returns true if we accept one of these passwords. */
-bool known_hosts_accept_any(const struct marks *marks);
+bool known_hosts_accepts_any(const struct marks *marks);
 /*
  * Returns true if our password in this slot is marked as stolen, here or in
  * "marks".

@@ -1,7 +1,7 @@
 /*
  * Merges what three sources say about each peer into one struct known:
  *
- *     sessions       members_peer_up() sets "up" and "last_peer_time"
+ *     sessions       members_set_up() sets "up" and "last_peer_time"
  *     the engine     members_handle_part() for each part of its list, and then
  *                    members_end_list(), set "listed" and "is_weave_net"
  *     other hosts    members_recv() advances "last_peer_time"
@@ -250,7 +250,7 @@ members_engine_gone(void)
 }
 
 void
-members_peer_up(uint64_t name, bool up)
+members_set_up(uint64_t name, bool up)
 {
 	struct known *known = known_find_or_add(name);
 

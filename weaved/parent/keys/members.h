@@ -17,7 +17,7 @@ dispatch_handler members_handle_part;
 void members_end_list(void);
 void members_engine_gone(void);
 /* Records that a session with the peer is up, or has ended. */
-void members_peer_up(uint64_t name, bool up);
+void members_set_up(uint64_t name, bool up);
 /* Records that the peer has announced that it leaves the mesh permanently. */
 void members_left(uint64_t name);
 /* Call this when a session has come up; it calls members_send(). */

@@ -60,7 +60,7 @@ static struct {
 
 static bool reauth_if_revoked(const struct session *);
 static enum password_kind kind_of(bool);
-static bool is_leader_command(uint8_t);
+static bool is_leader_message(uint8_t);
 static void receive_rotation(
     struct session *, const struct session_body *, enum password_kind);
 static enum cause check_mesh_request(const struct ctl_rotate *);
@@ -435,7 +435,7 @@ update_view(void)
 void
 rotation_driver_peer_changed(const struct session *session)
 {
-	members_peer_up(session->peer, session->up);
+	members_set_up(session->peer, session->up);
 	if (session->up)
 		passwords_mark_accepted(session->keys.serial);
 	update_view();
@@ -478,7 +478,7 @@ kind_of(bool hardened)
 
 /* Returns true for the types of message that only a rotation's leader sends. */
 static bool
-is_leader_command(uint8_t type)
+is_leader_message(uint8_t type)
 {
 	/* These types come first in enum rotation_kind. */
 	return type <= ROTATE_MESH_RELEASE;
@@ -491,7 +491,7 @@ receive_rotation(struct session *from, const struct session_body *body,
 {
 	bool revoked;
 
-	if (is_leader_command(body->kind) && !known_hosts_may_lead(from->key)) {
+	if (is_leader_message(body->kind) && !known_hosts_may_lead(from->key)) {
 		struct session_body refusal = {
 		    .kind = ROTATE_MESH_REFUSE, .step = ROTATE_MESH_DISABLED};
 

@@ -134,7 +134,7 @@ key_for_slot(const struct password_slot *slot, const struct stretched *before)
 			return before[i];
 	input = input_of(slot->password, mesh, salt);
 	if ((stretched.key.kdf = kdf_new(&input)) == NULL ||
-	    !keyfile_find(stretcher.file, &input, &stretched.key))
+	    !keyfile_load(stretcher.file, &input, &stretched.key))
 		fatalx("no memory for the password");
 	if (ahead.kdf != NULL && strcmp(ahead.set.mesh, mesh) == 0 &&
 	    password_equal(ahead.password, slot->password))

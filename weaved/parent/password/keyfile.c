@@ -73,7 +73,7 @@ make_salt(const struct keyfile *file, const struct kdf_input *input,
 }
 
 bool
-keyfile_find(struct keyfile *file, const struct kdf_input *input,
+keyfile_load(struct keyfile *file, const struct kdf_input *input,
     struct keyfile_entry *entry)
 {
 	uint8_t salt[BOX_SALT_MAX], result[KX3_PRS_LEN];

@@ -48,7 +48,7 @@ void keyfile_free(struct keyfile *file);
  * is there, entry->kdf need not compute it. Also sets entry->box, which
  * keyfile_save() needs. Returns false if there is no memory.
  */
-bool keyfile_find(struct keyfile *file, const struct kdf_input *input,
+bool keyfile_load(struct keyfile *file, const struct kdf_input *input,
     struct keyfile_entry *entry);
 /*
  * Replaces the file. Leaves out the keys that have not been computed

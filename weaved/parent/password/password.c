@@ -31,10 +31,10 @@ enum {
 static struct password *password_read_fd(int, const char *, char *);
 static bool password_candidate(
     const struct conf *, enum rank, struct password_source *, bool *);
-static struct password *password_take_environment(
+static struct password *password_copy_environment(
     struct password_source *, char *);
 static void password_error(char *, const char *, const char *);
-static const char *whitespace_first(const struct password *);
+static const char *stray_prefix(const struct password *);
 static const char *whitespace_byte(char);
 static const char *stray_text(const struct password *);
 static unsigned int class_of(unsigned char);
@@ -228,7 +228,7 @@ password_candidate(const struct conf *conf, enum rank rank,
 }
 
 static struct password *
-password_take_environment(struct password_source *source, char *error)
+password_copy_environment(struct password_source *source, char *error)
 {
 	source->origin = PASSWORD_ENVIRONMENT;
 	strlcpy(source->path, "WEAVE_PASSWORD", sizeof(source->path));
@@ -252,7 +252,7 @@ password_load(const struct conf *conf, struct password_source *source,
 	for (enum rank rank = 0; rank < RANKS; rank++) {
 		/* WEAVE_PASSWORD comes between option -o and the credential. */
 		if (rank == RANK_CREDENTIAL && from_environment != NULL)
-			return password_take_environment(source, error);
+			return password_copy_environment(source, error);
 		if (!password_candidate(conf, rank, source, &required))
 			continue;
 		if (!required && access(source->path, F_OK) == -1 &&
@@ -289,7 +289,7 @@ password_equal(const struct password *a, const struct password *b)
 }
 
 static const char *
-whitespace_first(const struct password *password)
+stray_prefix(const struct password *password)
 {
 	const char *bytes = password->bytes;
 
@@ -333,7 +333,7 @@ bool
 password_has_stray_text(const struct password *password,
     const struct password_source *source, char warning[PASSWORD_WARNING_MAX])
 {
-	const char *first = whitespace_first(password);
+	const char *first = stray_prefix(password);
 	const char *last = whitespace_byte(password->bytes[password->len - 1]);
 	const char *stray = stray_text(password);
 	char where[80];

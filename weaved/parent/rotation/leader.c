@@ -57,9 +57,9 @@
  */
 #define CHANGES_MAX 16
 /* maximum length of the text that names missing hosts, bytes */
-#define MISSING_MAX 471
+#define MISSING_TEXT_SIZE 471
 /* room that this text must have left for one more host, bytes */
-#define MISSING_HOST_MAX 96
+#define MISSING_ROOM_MIN 96
 
 static bool goes_forward(enum ctl_rotate_action);
 static struct member *member_find(struct rotation *, uint64_t);
@@ -95,7 +95,7 @@ static bool is_self(const struct rotation *, const struct member *);
 static bool is_mid_rotation(const struct member *);
 static bool has_other_id(const struct rotation *, const struct member *);
 static bool is_flapping(const struct member *);
-static bool may_resend(const struct member *, uint64_t);
+static bool may_send(const struct member *, uint64_t);
 static bool has_our_nonce(const struct rotation *, const struct session_body *);
 static void take_refusal(
     struct rotation *, struct member *, const struct session_body *);
@@ -165,7 +165,7 @@ is_flapping(const struct member *member)
 
 /* Returns true if the host is reachable and may get another message now. */
 static bool
-may_resend(const struct member *member, uint64_t now)
+may_send(const struct member *member, uint64_t now)
 {
 	return member->up && now >= member->sent_at + ROTATION_RESEND;
 }
@@ -572,7 +572,7 @@ drive_asking(struct rotation *rotation, uint64_t now)
 
 		if (!takes_part(rotation, member))
 			continue;
-		if (may_resend(member, now) &&
+		if (may_send(member, now) &&
 		    (!member->answered || now - member->answered_at >= REASK))
 			send_to(rotation, member, ROTATE_MESH_ASK, now);
 		if (rotation->force && !member->up)
@@ -607,7 +607,7 @@ drive_acting(struct rotation *rotation, uint64_t now)
 		if (!must_obey(rotation, member))
 			continue;
 		complete = false;
-		if (may_resend(member, now))
+		if (may_send(member, now))
 			send_to(rotation, member, rotation->command, now);
 		/*
 		 * Do not command others to do what this host itself has not
@@ -842,7 +842,7 @@ static void
 on_deadline(struct rotation *rotation, uint64_t now)
 {
 	bool force_helps = !rotation->force;
-	char text[MISSING_MAX] = "";
+	char text[MISSING_TEXT_SIZE] = "";
 	size_t count = 0, len = 0;
 	struct reason why;
 
@@ -863,7 +863,7 @@ on_deadline(struct rotation *rotation, uint64_t now)
 		    text + len, sizeof(text) - len, member->name, count++);
 		len += put_refusal(
 		    rotation, member, text + len, sizeof(text) - len);
-		if (len > sizeof(text) - MISSING_HOST_MAX)
+		if (len > sizeof(text) - MISSING_ROOM_MIN)
 			break;
 	}
 	reason_set_detail(&why,

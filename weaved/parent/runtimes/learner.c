@@ -67,7 +67,7 @@ learner_open(void)
 			&capacity, sizeof(capacity)) == -1)
 			setsockopt(answers_fd, SOL_SOCKET, SO_RCVBUF, &capacity,
 			    sizeof(capacity));
-		if (!bind_group(DOMAIN_GROUP + i))
+		if (!bind_group(DOMAIN_NETFILTER_ID + i))
 			close_answers();
 	}
 }

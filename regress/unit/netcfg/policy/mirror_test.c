@@ -131,7 +131,7 @@ TEST(limits_are_enforced)
 	ATF_CHECK_EQ(0, member(1, 1, 1, 0, true));
 	ATF_CHECK_EQ(0, member(2, 1, 1, 0, false));
 	ATF_REQUIRE_EQ(0, chain(1, false, 0, 0));
-	for (uint32_t i = 1; i <= POLICY_PODS_MAX; i++)
+	for (uint32_t i = 1; i <= POLICY_KEYS_MAX; i++)
 		ATF_REQUIRE_EQ(0, apply(POLICY_POD, i, 1, 0));
 	ATF_CHECK_EQ(ENOSPC, apply(POLICY_POD, POD, 1, 0));
 	for (uint32_t i = 2; i <= POLICY_CHAINS_MAX; i++)

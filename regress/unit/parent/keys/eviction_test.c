@@ -13,7 +13,7 @@ static void
 write_off(uint64_t name)
 {
 	members_left(NAME(name));
-	members_peer_up(NAME(name), false);
+	members_set_up(NAME(name), false);
 }
 
 static void
@@ -338,7 +338,7 @@ returns(void)
 	eviction_start();
 	write_off(4);
 	ATF_CHECK_EQ(1, join(9, 9)->sent);
-	eviction_on_connect(other);
+	eviction_send_latest(other);
 	ATF_CHECK_EQ(2, other->sent);
 	/* An eviction that it knows does not cut a later rotation short. */
 	take(CTL_ROTATE_STAGE);

@@ -45,7 +45,7 @@ TEST(peers_missing_hosts_are_awaited)
 	ATF_CHECK(!members_has(NAME(1)));
 	ATF_CHECK_EQ_MSG(0, known_hosts_at(3)->name, "nothing more is listed");
 	/* Invented names push no real one out. */
-	members_peer_up(NAME(9), false);
+	members_set_up(NAME(9), false);
 	for (uint64_t i = 0; i < 2 * ROTATION_PEERS_MAX; i++)
 		say(peer, misses(100 + i, 0));
 	ATF_CHECK(members_has(NAME(9)));
@@ -71,7 +71,7 @@ TEST(missing_hosts_are_advertised)
 	ATF_CHECK_EQ(1, join(5, 5)->sent);
 	/* One message has room for 64 of them. */
 	for (uint64_t i = 0; i < 100; i++)
-		members_peer_up(NAME(100 + i), false);
+		members_set_up(NAME(100 + i), false);
 	ATF_CHECK_EQ(1, join(6, 6)->sent);
 }
 

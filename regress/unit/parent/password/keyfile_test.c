@@ -71,7 +71,7 @@ lookup(struct keyfile *file, const char *password, const char *salt)
 	struct keyfile_entry entry = {.kdf = kdf_new(&input)};
 
 	ATF_REQUIRE(entry.kdf != NULL);
-	ATF_REQUIRE(keyfile_find(file, &input, &entry));
+	ATF_REQUIRE(keyfile_load(file, &input, &entry));
 	return entry;
 }
 
@@ -157,7 +157,7 @@ TEST_WITH(key_needs_same_parameters, "require.user", "root")
 	ATF_CHECK(!finds(file, PASSWORD, "another mesh"));
 	input.rounds++;
 	ATF_REQUIRE((entry.kdf = kdf_new(&input)) != NULL);
-	ATF_REQUIRE(keyfile_find(file, &input, &entry));
+	ATF_REQUIRE(keyfile_load(file, &input, &entry));
 	ATF_CHECK(kdf_result(entry.kdf) == NULL);
 	other = keyfile_new(SOCKET, another);
 	ATF_CHECK(!finds(other, PASSWORD, "mesh"));

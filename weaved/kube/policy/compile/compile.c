@@ -593,7 +593,7 @@ static void
 pod_send(struct compiler *compiler, struct address *key,
     struct chain *const chains[DIRECTIONS])
 {
-	struct policy_pod message = {.addr = key->addr};
+	struct policy_pod message = {.key = key->addr};
 
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		if (key->chains[i] != NULL)
