@@ -149,8 +149,10 @@ docker_add_names(struct report *report)
 	size_t i;
 
 	/* Ask Docker only if weaved runs its Docker driver. */
+	if (ipam == NULL)
+		return;
 	REPORT_FOREACH(process, report, CTL_PROCESS)
-		if (ipam != NULL && strcmp(process->name, "docker") == 0)
+		if (strcmp(process->name, "docker") == 0)
 			list = ask_docker("/containers/json");
 	json_array_foreach(list, i, container)
 		add_container_names(report, ipam, container);

@@ -302,7 +302,7 @@ static bool
 number_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	uint32_t number;
+	uint32_t number = 0;
 
 	if (!conf_number_parse(text, key->min, key->max, &number, "", cause))
 		return false;
