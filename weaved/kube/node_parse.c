@@ -297,6 +297,7 @@ node_parse(const json_t *object, struct node_info *info)
 	const json_t *status = json_object_get(object, "status");
 	const char *name = json_string_value(json_object_get(meta, "name"));
 	const char *host = node_annotation(meta, NODE_HOST_ANNOTATION);
+	const char *exempt = node_annotation(meta, NODE_EXEMPT_ANNOTATION);
 	const char *scope = node_annotation(meta, NODE_SCOPE_ANNOTATION);
 	const char *created =
 	    json_string_value(json_object_get(meta, "creationTimestamp"));
@@ -315,8 +316,9 @@ node_parse(const json_t *object, struct node_info *info)
 	info->covers_first =
 	    strcmp(node_annotation(meta, NODE_COVERS_ANNOTATION),
 		NODE_COVERS_FIRST) == 0;
-	strlcpy(info->exempt, node_annotation(meta, NODE_EXEMPT_ANNOTATION),
-	    sizeof(info->exempt));
+	if (strlen(exempt) < sizeof(info->exempt) &&
+	    exempt[strspn(exempt, "0123456789,")] == '\0')
+		strlcpy(info->exempt, exempt, sizeof(info->exempt));
 	if (strlen(host) == NODE_HOST_SIZE - 1)
 		strlcpy(info->host, host, sizeof(info->host));
 	strlcpy(info->created, created != NULL ? created : "",

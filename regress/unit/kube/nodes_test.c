@@ -418,6 +418,29 @@ TEST(connection_at_second_internal_address_stays)
 	nodes_free(nodes);
 }
 
+static const char *
+exempt_ports_of(const char *annotation)
+{
+	static struct node_info info;
+	json_t *node = json_pack("{s:{s:s, s:{s:s}}}", "metadata", "name", "n1",
+	    "annotations", NODE_EXEMPT_ANNOTATION, annotation);
+
+	ATF_REQUIRE(node_parse(node, &info));
+	json_decref(node);
+	return info.exempt;
+}
+
+/* We may write our own Node's text back, into JSON. */
+TEST(exempt_ports_are_only_digits_and_commas)
+{
+	char overlong[NODE_EXEMPT_MAX + 1] = "";
+
+	memset(overlong, '1', NODE_EXEMPT_MAX);
+	ATF_CHECK_STREQ("22,6783", exempt_ports_of("22,6783"));
+	ATF_CHECK_STREQ("", exempt_ports_of("22\",\"other\":\"1"));
+	ATF_CHECK_STREQ("", exempt_ports_of(overlong));
+}
+
 /* An upgrade must not wait for the next look at the connections. */
 TEST(only_a_node_with_the_annotation_counts_as_rolled_back)
 {
