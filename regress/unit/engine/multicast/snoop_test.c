@@ -250,3 +250,50 @@ TEST(uncertain_announcements_mean_all)
 	uid++;
 	ATF_CHECK(!spared(0, 0) && !spared(6, 0));
 }
+
+/* Passes on PEER's announcement, cut to len bytes. Returns true if stored. */
+static bool
+stored(uint64_t process, uint64_t serial, size_t len)
+{
+	listeners_encode(message, &snoop, process, serial, now);
+	return listeners_receive(
+		   &listeners, PEER, process, message, len, now) != NULL;
+}
+
+TEST(announcement_without_whole_header_is_ignored)
+{
+	ATF_CHECK(!stored(UID, 1, LISTENERS_HEADER - 1));
+	ATF_CHECK(stored(UID, 1, LISTENERS_HEADER));
+}
+
+TEST(restarted_peer_may_begin_with_a_lower_serial)
+{
+	ATF_REQUIRE(stored(UID, 9, LISTENERS_HEADER));
+	ATF_CHECK(!stored(UID, 1, LISTENERS_HEADER));
+	ATF_CHECK(stored(UID + 1, 1, LISTENERS_HEADER));
+}
+
+/* Otherwise each query of a router would cause a broadcast. */
+TEST(only_first_query_of_a_router_is_announced)
+{
+	begin();
+	for (int local = 0; local < 2; local++)
+		for (int repeated = 0; repeated < 2; repeated++) {
+			snoop.changed = false;
+			receive(QUERY, 0, local);
+			ATF_CHECK_EQ(!repeated, snoop.changed);
+		}
+}
+
+TEST(rumour_of_a_router_matters_only_soon_after_the_start)
+{
+	for (int late = 0; late < 2; late++) {
+		snoop = (struct snoop){0};
+		snoop_start(&snoop, now);
+		now += SNOOP_ROUTER_TIME - 1 + late;
+		snoop.changed = false;
+		snoop_router_rumour(&snoop, now);
+		ATF_CHECK_EQ(!late, snoop.changed);
+		ATF_CHECK_EQ(!late, receive(JOIN, GROUP, false));
+	}
+}
