@@ -202,3 +202,17 @@ TEST(reload_ends_backoff)
 	ATF_CHECK_EQ(1, sim_hops(&sim, 0, 2));
 	sim_free(&sim);
 }
+
+TEST(malformed_lines_of_the_file_are_skipped)
+{
+	static const char text[] = "key\n"
+				   "00:00:00:00:00:02x 10.0.0.2:6783\n"
+				   "00:00:00:00:00:00 10.0.0.3:6783\n"
+				   "00:00:00:00:00:04 10.0.0.4:6783x\n"
+				   "00:00:00:00:00:05 10.0.0.5:0\n"
+				   "00:00:00:00:00:01 10.0.0.1:6783\n";
+
+	addrbook_parse(&book, "key", text, strlen(text));
+	ATF_CHECK_EQ(1, book.count);
+	ATF_CHECK_EQ(1, book.entries[0].peer);
+}
