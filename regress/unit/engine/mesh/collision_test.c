@@ -350,3 +350,23 @@ TEST(host_at_limit_dials_target_outside_mesh)
 		ATF_CHECK(node_reaches(&net, MESHES_MAX - 1, i));
 	meshes_free(&net);
 }
+
+/* As after a reload that has lowered the limit. */
+TEST(silent_neighbour_makes_no_room_above_the_limit)
+{
+	struct mesh *mesh;
+
+	begin(false);
+	mesh = net.nodes[0].mesh;
+	mesh->conf.limit = 2;
+	node_target(&net, 3, 0);
+	meshes_run(&net, 100);
+	ATF_REQUIRE_EQ(2, mesh->nneighbours);
+	vanish(0, 1);
+	connection_probe(
+	    mesh_connection_to(mesh, net.nodes[1].conf.name), net.now);
+	ATF_CHECK(!collision_at_limit(mesh, net.now + CONNECTION_PROBE));
+	mesh->conf.limit = 1;
+	ATF_CHECK(collision_at_limit(mesh, net.now + CONNECTION_PROBE));
+	meshes_free(&net);
+}

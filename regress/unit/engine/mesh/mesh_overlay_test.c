@@ -69,3 +69,65 @@ TEST(full_tcp_queue_drops_frames)
 	ATF_CHECK_EQ(0, node_counter(&net, 0, "mesh.terminations"));
 	meshes_free(&net);
 }
+
+TEST(peer_is_paused_only_while_a_probe_waits)
+{
+	struct connection *conn = begin();
+	struct mesh *mesh = net.nodes[0].mesh;
+
+	meshes_run(&net, 6000);
+	ATF_CHECK(!mesh_overlay_paused(mesh, conn->id));
+	connection_probe(conn, net.now);
+	ATF_CHECK(mesh_overlay_paused(mesh, conn->id));
+	ATF_CHECK(!mesh_overlay_paused(mesh, conn->id + 100));
+	meshes_free(&net);
+}
+
+TEST(lost_udp_is_no_failure_while_frames_go_by_tcp)
+{
+	struct connection *conn = begin();
+
+	conn->announced_suspicion = CAUSE_UDP_SENT;
+	ATF_CHECK_EQ(CAUSE_UDP_SENT, neighbour_suspicion(conn, net.now));
+	conn->by_tcp = true;
+	ATF_CHECK_EQ(CAUSE_NONE, neighbour_suspicion(conn, net.now));
+	meshes_free(&net);
+}
+
+static bool
+is_node(void *node, uint64_t peer)
+{
+	return peer == ((struct node *)node)->conf.name;
+}
+
+/* Returns true if node 1 thinks that "to" needs a relay for frames of "from". */
+static bool
+relayed(size_t from, size_t to)
+{
+	return mesh_any_relayed(net.nodes[1].mesh, net.nodes[from].conf.name,
+	    is_node, &net.nodes[to]);
+}
+
+TEST(peer_without_own_connection_to_the_source_is_relayed)
+{
+	meshes_start(&net, 3, NULL);
+	meshes_cut(&net, 0, 2);
+	node_target(&net, 0, 1);
+	node_target(&net, 2, 1);
+	meshes_run(&net, 5000);
+	ATF_CHECK(!relayed(0, 0));
+	ATF_CHECK(!relayed(0, 1));
+	ATF_CHECK(relayed(0, 2));
+	meshes_free(&net);
+}
+
+TEST(connection_that_one_end_has_not_established_needs_a_relay)
+{
+	meshes_start(&net, 2, NULL);
+	net.nodes[0].rx_silent_overlay = true;
+	node_target(&net, 0, 1);
+	meshes_run(&net, 2000);
+	ATF_CHECK(relayed(0, 1));
+	ATF_CHECK(relayed(1, 0));
+	meshes_free(&net);
+}

@@ -354,3 +354,37 @@ TEST(known_source_survives_half_open_flood)
 	close(unknown_src);
 	meshes_free(&net);
 }
+
+TEST(range_of_the_same_size_elsewhere_is_another_range)
+{
+	struct connection *conn;
+	struct reason warning;
+	struct mesh *mesh;
+
+	meshes_start(&net, 2, NULL);
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	mesh = net.nodes[0].mesh;
+	conn = mesh_connection_to(mesh, net.nodes[1].conf.name);
+	ATF_REQUIRE(subnet_parse("10.32.0.0/12", &mesh->range));
+	conn->features.range = mesh->range;
+	ATF_CHECK(!neighbour_has_other_range(mesh, conn, &warning));
+	ATF_REQUIRE(subnet_parse("10.48.0.0/12", &conn->features.range));
+	ATF_CHECK(neighbour_has_other_range(mesh, conn, &warning));
+	meshes_free(&net);
+}
+
+TEST(late_answers_of_the_key_exchange_are_ignored)
+{
+	const uint8_t key[WIRE_KEY_LEN] = {0};
+	struct connection *conn;
+
+	meshes_start(&net, 2, "password");
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	conn = mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.name);
+	connection_kx2_started(conn, 1, key, CAUSE_PASSWORD, net.now);
+	connection_kx2_finished(conn, key, CAUSE_PASSWORD, net.now);
+	ATF_CHECK_EQ(CONNECTION_UP, conn->state);
+	meshes_free(&net);
+}

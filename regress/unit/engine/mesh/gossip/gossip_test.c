@@ -403,3 +403,144 @@ TEST(malformed_unicast_keeps_connection)
 	close(fd);
 	meshes_free(&net);
 }
+
+TEST(flood_of_broadcasts_is_passed_on_only_in_part)
+{
+	const unsigned burst = GOSSIP_PASS_CREDIT / GOSSIP_PASS_PAUSE;
+	unsigned passed;
+	char text[16];
+	int a, b;
+
+	meshes_start(&net, 1, NULL);
+	a = join_leading();
+	b = node_join_raw(&net, 0, 2);
+	raw_messages(b, WIRE_GOSSIP_BROADCAST);
+	for (unsigned i = 0; i < burst + 100; i++) {
+		snprintf(text, sizeof(text), "%u", i);
+		raw_gossip(a, WIRE_GOSSIP_BROADCAST, "other", text);
+	}
+	passed = raw_messages(b, WIRE_GOSSIP_BROADCAST);
+	ATF_CHECK_MSG(passed >= burst && passed < burst + 10, "%u", passed);
+	ATF_CHECK_EQ(
+	    burst + 100 - passed, node_counter(&net, 0, "mesh.gossip.dropped"));
+	close(a);
+	close(b);
+	meshes_free(&net);
+}
+
+/* How many messages node 0 has handed to each of its receivers. */
+static struct {
+	unsigned multicast, pods, flows, removal;
+} delivered;
+
+static void
+count_multicast(uint64_t peer, const uint8_t *data, size_t len, uint64_t now)
+{
+	delivered.multicast++;
+}
+
+static void
+count_pod(uint64_t peer, bool direct, const struct pod_address *pod)
+{
+	delivered.pods++;
+}
+
+static void
+count_flows(const struct imsg_flows_copy *message)
+{
+	delivered.flows++;
+}
+
+static void
+count_removal(uint64_t source, const uint8_t *data, size_t len)
+{
+	delivered.removal++;
+}
+
+static void
+add_receivers(void)
+{
+	static struct mesh_ops ops;
+
+	ops = *net.nodes[0].mesh->ops;
+	ops.multicast = count_multicast;
+	ops.pod_address = count_pod;
+	ops.flows_copy = count_flows;
+	ops.removal = count_removal;
+	net.nodes[0].mesh->ops = &ops;
+}
+
+TEST(only_broadcasts_announce_groups)
+{
+	int fd;
+
+	meshes_start(&net, 1, NULL);
+	fd = join_leading();
+	/* A host may have no receiver. */
+	raw_gossip(fd, WIRE_GOSSIP_BROADCAST, "weaved-multicast", "a");
+	add_receivers();
+	raw_gossip(fd, WIRE_GOSSIP, "weaved-multicast", "b");
+	ATF_CHECK_EQ(0, delivered.multicast);
+	raw_gossip(fd, WIRE_GOSSIP_BROADCAST, "weaved-multicast", "c");
+	ATF_CHECK_EQ(1, delivered.multicast);
+	close(fd);
+	meshes_free(&net);
+}
+
+/* Announces a pod in the name of a peer, without the last "cut" bytes. */
+static void
+raw_pod(int fd, uint8_t tag, uint8_t number, size_t cut)
+{
+	const struct pod_address pod = {
+	    .addr = 7, .namespace = "default", .name = "web"};
+	uint8_t data[POD_ADDRESS_WIRE_MAX];
+
+	raw_envelope(fd,
+	    (struct envelope){.tag = tag,
+		.source = RAW_NAME + number,
+		.data = data,
+		.len = pod_address_encode(&pod, data) - cut},
+	    "weaved-pods");
+}
+
+TEST(only_whole_broadcasts_of_known_peers_announce_pods)
+{
+	int fd;
+
+	meshes_start(&net, 1, NULL);
+	fd = join_leading();
+	/* A host may have no receiver. */
+	raw_pod(fd, WIRE_GOSSIP_BROADCAST, 1, 0);
+	add_receivers();
+	raw_pod(fd, WIRE_GOSSIP, 1, 0);
+	raw_pod(fd, WIRE_GOSSIP_BROADCAST, 9, 0);
+	raw_pod(fd, WIRE_GOSSIP_BROADCAST, 1, 1);
+	ATF_CHECK_EQ(0, delivered.pods);
+	raw_pod(fd, WIRE_GOSSIP_BROADCAST, 1, 0);
+	ATF_CHECK_EQ(1, delivered.pods);
+	close(fd);
+	meshes_free(&net);
+}
+
+TEST(unicast_reaches_only_the_receiver_of_its_channel)
+{
+	struct envelope env = {.tag = WIRE_GOSSIP_UNICAST,
+	    .source = RAW_NAME + 1,
+	    .data = (const uint8_t *)"x",
+	    .len = 1};
+	int fd;
+
+	meshes_start(&net, 1, NULL);
+	fd = join_leading();
+	env.destination = net.nodes[0].conf.name;
+	/* A host may have no receiver. */
+	raw_envelope(fd, env, REMOVAL_CHANNEL);
+	add_receivers();
+	raw_envelope(fd, env, "other");
+	raw_envelope(fd, env, FLOWS_CHANNEL);
+	ATF_CHECK(delivered.flows == 1 && delivered.removal == 0);
+	raw_envelope(fd, env, REMOVAL_CHANNEL);
+	ATF_CHECK(delivered.flows == 1 && delivered.removal == 1);
+	close(fd);
+	meshes_free(&net);
+}

@@ -508,3 +508,41 @@ TEST(shortcut_is_never_unencrypted)
 	ATF_CHECK_STREQ("sleeve", shortcut(1)->conn->offered);
 	meshes_free(&net);
 }
+
+/* A later release may add kinds. */
+TEST(piece_of_unknown_kind_is_ignored)
+{
+	begin();
+	want(1);
+	meshes_run(&net, 100);
+	ATF_REQUIRE(is_up(1));
+	inject(net.nodes[2].conf.name, 4, shortcut(1)->stream, 0);
+	ATF_CHECK(is_up(1));
+	meshes_free(&net);
+}
+
+/* Returns true if node 1 would let node 0 relay frames to node 2. */
+static bool
+has_relay(void)
+{
+	return paths_next_relay(&net.nodes[1].mesh->paths,
+		   net.nodes[2].conf.name,
+		   PEERNAME_UNKNOWN) == net.nodes[0].conf.name;
+}
+
+TEST(neighbour_that_loses_udp_on_either_side_is_no_relay)
+{
+	for (size_t side = 1; side <= 2; side++) {
+		struct mesh *relay;
+
+		begin();
+		ATF_REQUIRE(has_relay());
+		relay = net.nodes[0].mesh;
+		mesh_overlay_set_suspicion(relay,
+		    mesh_connection_to(relay, net.nodes[side].conf.name)->id,
+		    CAUSE_UDP_SENT, net.now);
+		meshes_run(&net, 1000);
+		ATF_CHECK_MSG(!has_relay(), "side %zu", side);
+		meshes_free(&net);
+	}
+}
