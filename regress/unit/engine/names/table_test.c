@@ -191,3 +191,73 @@ TEST(primary_mark_survives_correction)
 	}
 	names_free(names);
 }
+
+static bool port_exists;
+
+static bool
+has_port(const char *id, uint32_t addr)
+{
+	return port_exists;
+}
+
+TEST(pod_loses_its_name_only_after_two_misses_in_a_row)
+{
+	struct names *names = names_new(SELF, is_known);
+
+	names_add(
+	    names, &(struct ctl_name){"id", NAME, .addr = 7, .pod = 1}, WALL);
+	for (const char *scan = "-+--"; *scan != '\0'; scan++) {
+		ATF_CHECK_EQ(1, found(names));
+		port_exists = *scan == '+';
+		names_sweep_pods(names, has_port, WALL);
+	}
+	ATF_CHECK_EQ(0, found(names));
+	names_free(names);
+}
+
+TEST(host_that_returns_after_one_sweep_keeps_its_names)
+{
+	struct names *names = names_new(SELF, is_known);
+
+	receive(names, &(struct name_entry){"id", NAME, OTHER, 7}, WALL);
+	other_is_known = false;
+	names_sweep(names, WALL);
+	other_is_known = true;
+	names_sweep(names, WALL);
+	ATF_CHECK_EQ(1, found(names));
+	names_free(names);
+}
+
+/* Otherwise the hosts would hand a swept entry back to each other for ever. */
+TEST(entry_deleted_long_ago_is_not_passed_on)
+{
+	struct names *names = names_new(SELF, is_known);
+	struct name_entry entry = {"id", NAME, OTHER, 7};
+
+	entry.tombstone = WALL - 3600;
+	receive(names, &entry, WALL);
+	ATF_CHECK_EQ(0, nsent);
+	entry.tombstone = WALL - 60;
+	receive(names, &entry, WALL);
+	ATF_CHECK_EQ(1, nsent);
+	names_free(names);
+}
+
+TEST(many_deletions_cost_no_live_name)
+{
+	struct names *names = names_new(SELF, is_known);
+	struct ctl_name brief = {"brief", "z.weave.local."};
+
+	names_add(names, &(struct ctl_name){"id", NAME, .addr = 1}, WALL);
+	for (int round = 0; round < 20; round++) {
+		for (int i = 0; i < NAMES_OWN_MAX / 16; i++) {
+			brief.addr++;
+			ATF_REQUIRE(names_add(names, &brief, WALL));
+		}
+		names_remove(names, &(struct ctl_name){"brief"}, WALL);
+		names_send_dirty(names, record_message, NULL, WALL);
+	}
+	names_sweep(names, WALL);
+	ATF_CHECK_EQ(1, found(names));
+	names_free(names);
+}
