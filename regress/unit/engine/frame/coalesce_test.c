@@ -604,3 +604,19 @@ TEST(random_flows_stay_intact)
 		stop();
 	}
 }
+
+/* Cutting a super-frame would give each datagram a checksum. */
+TEST(udp_without_checksum_is_not_joined_even_if_its_sum_is_right)
+{
+	static uint8_t data[INET_FRAME_MAX];
+	size_t len = inet_frame_make(data, &udp);
+	uint32_t sum = (uint32_t)be16dec(data + 40) + be16dec(data + 42);
+
+	/* Move the checksum into the first word of the payload. */
+	be16enc(data + 40, 0);
+	be16enc(data + 42, (uint16_t)(sum + (sum >> 16)));
+	start(true, true);
+	put_raw(data, len);
+	ATF_CHECK_EQ(1, world.nout);
+	expect("no checksum", 1);
+}

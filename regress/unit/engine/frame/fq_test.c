@@ -324,3 +324,27 @@ TEST(frames_without_ip_header_are_queued)
 	fq_done(world.fq);
 	stop();
 }
+
+TEST(longest_queue_also_loses_if_all_flows_have_had_a_turn)
+{
+	for (uint16_t port = 1; port <= 2; port++) {
+		struct inet_frame brief = tcp, heavy = tcp, got;
+		size_t delivered = 0;
+
+		brief.port = port;
+		heavy.port = 3 - port;
+		start();
+		burst(port == 1 ? brief : heavy, 10);
+		burst(port == 1 ? heavy : brief, 10);
+		for (int i = 0; i < 8; i++) {
+			ATF_REQUIRE(next(&got));
+			delivered += got.port == port;
+		}
+		burst(heavy, 2 * PARTS);
+		while (next(&got))
+			delivered += got.port == port;
+		ATF_CHECK(world.dropped > 0);
+		ATF_CHECK_EQ(10, delivered);
+		stop();
+	}
+}

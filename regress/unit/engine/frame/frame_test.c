@@ -147,6 +147,9 @@ TEST(icmp_errors_get_no_error)
 	ATF_CHECK(answerable(20, 13)); /* timestamp */
 	ATF_CHECK(!answerable(20, 3)); /* unreachable */
 	ATF_CHECK(!answerable(20, 11)); /* time exceeded */
+	ATF_CHECK(!answerable(20, 4)); /* source quench */
+	ATF_CHECK(!answerable(20, 5)); /* redirect */
+	ATF_CHECK(!answerable(20, 12)); /* parameter problem */
 	ATF_CHECK(answerable(9, 17));
 	ATF_CHECK(!answerable(7, 1)); /* second fragment */
 	ATF_CHECK(!answerable(12, 0)); /* source 0.0.0.0, which no host has */
