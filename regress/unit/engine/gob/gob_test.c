@@ -471,3 +471,16 @@ TEST(recursive_type_has_limited_depth)
 	ATF_REQUIRE(dec.error != NULL);
 	ATF_CHECK_STREQ(dec.error, "nested too deeply");
 }
+
+TEST(value_that_is_no_structure_must_begin_with_zero)
+{
+	uint8_t stream[] = {3, 6, 0, 7}; /* length, type uint, 0, value */
+	struct gob_decoder dec;
+	struct gob_ref ref;
+
+	gob_decode_init(&dec, stream, sizeof(stream));
+	ATF_CHECK_EQ(1, gob_decode_next(&dec, &gob_uint, &ref));
+	stream[2] = 1;
+	gob_decode_init(&dec, stream, sizeof(stream));
+	ATF_CHECK_EQ(-1, gob_decode_next(&dec, &gob_uint, &ref));
+}
