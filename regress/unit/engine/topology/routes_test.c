@@ -314,6 +314,7 @@ TEST(unknown_peer_has_no_route)
 
 	ATF_REQUIRE(routes != NULL);
 	ATF_CHECK(!routes_reaches(routes, ROUTES_ALL, 1));
+	ATF_CHECK_EQ(routes_unicast(routes, ROUTES_ALL, 2), PEERNAME_UNKNOWN);
 	ATF_CHECK_EQ(routes_broadcast(routes, ROUTES_ALL, 1, &hops), 0);
 	ATF_REQUIRE(routes_compute(routes, topo));
 	ATF_CHECK_EQ(routes_unicast(routes, ROUTES_ALL, 9), 0);
@@ -359,4 +360,26 @@ TEST(detour_avoids_unusable_connections)
 			topology_free(nodes[i]);
 	}
 	ATF_CHECK_MSG(found > 10 && found < 190, "%u detours", found);
+}
+
+static bool
+is_peer(void *arg, uint64_t peer)
+{
+	return peer == *(uint64_t *)arg;
+}
+
+/* In doubt, a multicast frame must be sent. */
+TEST(hop_is_skipped_only_if_known_to_have_no_listener)
+{
+	struct routes *routes = routes_new();
+	struct topology *topo = star(2);
+	uint64_t listener = 2;
+
+	ATF_REQUIRE(routes != NULL && routes_compute(routes, topo));
+	ATF_CHECK(routes_any_behind(routes, 1, 2, is_peer, &listener));
+	ATF_CHECK(!routes_any_behind(routes, 1, 3, is_peer, &listener));
+	ATF_CHECK(routes_any_behind(routes, 9, 3, is_peer, &listener));
+	ATF_CHECK(routes_any_behind(routes, 1, 9, is_peer, &listener));
+	routes_free(routes);
+	topology_free(topo);
 }
