@@ -149,3 +149,56 @@ TEST(slight_rare_or_brief_frame_loss_is_not_reported)
 	/* The peer also counts pings, and those datagrams arrive late. */
 	ATF_CHECK_EQ(0, frames_for(60, 1000, 1200));
 }
+
+TEST(duplicate_answer_is_no_sample)
+{
+	uint16_t number = estimate_ping(&estimate, now);
+
+	estimate_answer(&estimate, number, 1000, now);
+	estimate_answer(&estimate, number, 900000, now);
+	ATF_CHECK_EQ(1, estimate.samples);
+	ATF_CHECK_EQ(1000, estimate.smoothed);
+}
+
+TEST(path_without_samples_is_not_compared)
+{
+	struct estimate other = {0};
+
+	measure(&other, 64, 2, 0);
+	ATF_CHECK(!estimate_better(&other, OTHER_PREFERRED, &estimate, false));
+	measure(&estimate, 1, 2, 0);
+	ATF_CHECK(estimate_better(&other, OTHER_PREFERRED, &estimate, false));
+}
+
+TEST(loss_rules_out_an_otherwise_better_path)
+{
+	static const struct {
+		enum standing standing;
+		unsigned each, used_each; /* see measure() */
+		bool better;
+	} rows[] = {{OTHER_DETOUR, 16, 4, true}, {OTHER_DETOUR, 6, 4, false},
+	    {OTHER_PREFERRED, 16, 0, true}, {OTHER_PREFERRED, 4, 0, false},
+	    {OTHER_PAIR, 16, 16, true}, {OTHER_PAIR, 16, 0, false}};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct estimate other = {0}, used = {0};
+
+		measure(&other, 64, 2, rows[i].each);
+		measure(&used, 64, 100, rows[i].used_each);
+		ATF_CHECK_EQ_MSG(rows[i].better,
+		    estimate_better(&other, rows[i].standing, &used, false),
+		    "row %zu", i);
+	}
+}
+
+TEST(one_burst_of_loss_is_no_reason_for_a_relay)
+{
+	struct estimate relay = {0};
+
+	measure(&relay, 64, 40, 0);
+	measure(&estimate, 50, 40, 0);
+	measure(&estimate, 10, 40, 1);
+	measure(&estimate, 4, 40, 0);
+	ATF_REQUIRE(estimate_loss(&estimate) > 100);
+	ATF_CHECK(!estimate_better(&relay, OTHER_RELAY, &estimate, false));
+}

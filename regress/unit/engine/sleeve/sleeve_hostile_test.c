@@ -152,3 +152,16 @@ OVERLAY_TEST(random_packets_are_harmless,
 	ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
 	close(attacker);
 }
+
+OVERLAY_TEST(short_frame_is_counted_unless_empty, "empty frames are padding")
+{
+	const uint8_t frame[5] = {2};
+
+	world_start();
+	world_connect(1, 2, false, NULL);
+	ATF_REQUIRE(run_until(both_established, 400));
+	send_clear(frame, 0);
+	ATF_CHECK_EQ(0, drops(2, NAME(1), "short_frame").count);
+	send_clear(frame, sizeof(frame));
+	ATF_CHECK_EQ(1, drops(2, NAME(1), "short_frame").count);
+}

@@ -397,3 +397,13 @@ TEST(second_search_finds_hole_below_safe_size)
 		ATF_CHECK(pmtu_hole(&pmtu, now));
 	}
 }
+
+TEST(rising_path_mtu_does_not_end_a_search)
+{
+	struct pmtu pmtu;
+
+	pmtu_init(&pmtu, 28, 44);
+	ATF_REQUIRE(pmtu_path(&pmtu, 1300, 1000));
+	ATF_CHECK(!pmtu_path(&pmtu, 1400, 1000));
+	ATF_CHECK_EQ(PMTU_SEARCH, pmtu.state);
+}
