@@ -336,3 +336,44 @@ TEST(forged_echoes_change_nothing)
 	ATF_CHECK_EQ(0, row.idle_samples);
 	path_free(path);
 }
+
+/*
+ * Lets three probes go out and the second be echoed, and then delivers this
+ * echo, "age" us after its stamp. Returns true if it counts, too.
+ */
+static bool
+echo_counts(uint64_t sequence, uint64_t frames, uint64_t bytes, uint64_t age)
+{
+	struct path *path = path_new(0);
+	struct bench_frame echoes[] = {
+	    {BENCH_ECHO, false, SESSION, 1, 0, 2, 140},
+	    {BENCH_ECHO, false, SESSION, sequence, 0, frames, bytes}};
+	struct ctl_bench_result row;
+	uint8_t data[BENCH_FRAME_MIN];
+
+	path->us = UINT64_C(5000000000);
+	ATF_REQUIRE(bench_start(
+	    path->a, PEER_B, SESSION, FRAME, 1, 1, path->us / 1000));
+	while (path->sent < 3 * BENCH_FRAME_MIN)
+		path_step(path);
+	for (size_t i = 0; i < 2; i++) {
+		echoes[i].stamp = path->us - i * age;
+		bench_encode(&echoes[i], data);
+		bench_receive(
+		    path->a, PEER_B, data, sizeof(data), path->us / 1000);
+	}
+	bench_tick(path->a, path->us / 1000 + 2000);
+	ATF_REQUIRE(bench_result(path->a, &row));
+	path_free(path);
+	ATF_REQUIRE(row.idle_samples > 0);
+	return row.idle_samples == 2;
+}
+
+TEST(overtaken_or_ancient_echo_is_ignored)
+{
+	ATF_CHECK(echo_counts(2, 3, 210, 800));
+	ATF_CHECK(!echo_counts(0, 3, 210, 800));
+	ATF_CHECK(!echo_counts(2, 1, 210, 800));
+	ATF_CHECK(!echo_counts(2, 3, 70, 800));
+	ATF_CHECK(!echo_counts(2, 3, 210, UINT64_C(1) << 32));
+}

@@ -382,3 +382,69 @@ TEST(answers_to_probes_are_consumed)
 	}
 	ATF_CHECK(saw.injected == 1 && saw.sent == 2);
 }
+
+TEST(frame_from_unknown_peer_is_dropped)
+{
+	const uint8_t bytes[60] = {2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 8, 0};
+
+	give(THIRD + 1, bytes, 1000);
+	ATF_CHECK_EQ(1, counted.drop[DROP_UNKNOWN_PEER]);
+	ATF_CHECK_EQ(0, saw.injected);
+}
+
+TEST(rare_moves_of_a_mac_do_not_add_up)
+{
+	const uint8_t bytes[60] = {2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 8, 0};
+	uint64_t now = 1000;
+
+	give(OTHER, bytes, now);
+	give(THIRD, bytes, now += FORWARD_FLAP_TIME - 1);
+	give(OTHER, bytes, now += FORWARD_FLAP_TIME - 1);
+	ATF_CHECK_EQ(2, host.flap.moves);
+	give(THIRD, bytes, now + FORWARD_FLAP_TIME);
+	ATF_CHECK_EQ(1, host.flap.moves);
+}
+
+/* Returns how many copies of a pod's frame of len bytes are sent. */
+static unsigned
+copies(const uint8_t *bytes, size_t len)
+{
+	struct frame frame = {.data = bytes, .len = len};
+
+	if (host.macs == NULL)
+		host.macs = mactable_new(16);
+	saw = (struct last_seen){0};
+	frame_decode(&frame);
+	forward_local(&host, &frame, 1000);
+	return saw.sent;
+}
+
+TEST(truncated_address_has_no_owner)
+{
+	const uint8_t arp[42] = {
+	    2, [6] = 4, [12] = 8, 6, [38] = 10, 0, THIRD, 1};
+	const uint8_t ipv6[54] = {2, [6] = 4, [12] = 0x86, 0xdd,
+	    0x60, [38] = 0xfd, [50] = 10, 0, THIRD, 1};
+
+	host.sealed_only = true;
+	host.ip6map = (struct ip6map){0x0a000000, 16};
+	ATF_REQUIRE(ipnet_parse("fd00::/64", &host.ip6map.prefix));
+	ATF_CHECK_EQ(1, copies(arp, sizeof(arp)));
+	ATF_CHECK_EQ(0, copies(arp, sizeof(arp) - 1));
+	ATF_CHECK_EQ(1, copies(ipv6, sizeof(ipv6)));
+	ATF_CHECK_EQ(0, copies(ipv6, sizeof(ipv6) - 1));
+}
+
+TEST(only_real_report_for_solicited_node_group_stays_on_host)
+{
+	uint8_t report[90] = {0x33, 0x33, 0, 0, 0, 0x16, 2, [12] = 0x86, 0xdd,
+	    0x60, [54] = 58, [62] = 143, [69] = 1, 4, 0, 0, 0, 0xff,
+	    2, [85] = 1, 0xff};
+
+	ATF_CHECK_EQ(0, copies(report, sizeof(report)));
+	report[20] = 17; /* UDP in place of hop-by-hop options */
+	ATF_CHECK_EQ(2, copies(report, sizeof(report)));
+	report[20] = 0;
+	report[12] = 0x88; /* no IPv6 */
+	ATF_CHECK_EQ(2, copies(report, sizeof(report)));
+}

@@ -436,3 +436,19 @@ OVERLAY_TEST(wrong_frame_ends_at_first_honest_host,
 	ATF_CHECK_EQ(1, counter(1, "overlay.drop.local_source"));
 	ATF_CHECK_EQ(0, counter(3, "overlay.drop.not_its_own"));
 }
+
+OVERLAY_TEST(highest_hop_limit_is_allowed_for_tcp_and_udp,
+    "only other headers could hide neighbour discovery")
+{
+	static const uint8_t next[] = {
+	    IPPROTO_TCP, IPPROTO_UDP, IPPROTO_DSTOPTS};
+
+	bad = 2;
+	begin();
+	for (size_t i = 0; i < sizeof(next); i++) {
+		make(IPV6, 2, 1);
+		frame[FRAME_ETHERNET + 6] = next[i];
+		frame[FRAME_ETHERNET + 7] = 255;
+		ATF_CHECK_EQ(next[i] != IPPROTO_DSTOPTS, accepts(2, 1));
+	}
+}

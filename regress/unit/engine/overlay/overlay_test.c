@@ -135,3 +135,44 @@ OVERLAY_TEST(packet_is_dropped_if_connection_ends_during_decryption,
 	ATF_CHECK_EQ(0, overlay->counters.drop[DROP_BAD_PACKET]);
 	overlay_free(overlay);
 }
+
+OVERLAY_TEST(warning_of_flapping_mac_ends, "it ends when the moves have ended")
+{
+	struct reason why;
+
+	world_start();
+	overlay = world.nodes[2].overlay;
+	overlay->forward.flap =
+	    (struct forward_flap){7, FORWARD_FLAP_MOVES, world.now + 1};
+	overlay_flap_problem(overlay, &why, world.now);
+	ATF_CHECK_EQ(CAUSE_MAC_FLAPS, why.cause);
+	overlay_flap_problem(overlay, &why, world.now + 1);
+	ATF_CHECK_EQ(CAUSE_NONE, why.cause);
+}
+
+static bool
+own_packet(struct mesh *mesh, bool tcp, struct endpoint from,
+    struct endpoint to, uint64_t now)
+{
+	return true;
+}
+
+OVERLAY_TEST(truncated_packet_is_no_loop, "both ports must be in the frame")
+{
+	static struct overlay_ops ops;
+	uint8_t bytes[38] = {[12] = 8, 0, 0x45, [23] = INET_UDP};
+	struct frame frame = {.data = bytes, .len = sizeof(bytes)};
+
+	world_start();
+	overlay = world.nodes[2].overlay;
+	ops = *overlay->ops;
+	overlay->ops = &ops;
+	peername_put(NAME(2), bytes + FRAME_MAC);
+	be16enc(bytes + 34, PORT);
+	ops.own_packet = NULL;
+	ATF_CHECK(!overlay_catch_loop(overlay, &frame, world.now));
+	ops.own_packet = own_packet;
+	ATF_CHECK(overlay_catch_loop(overlay, &frame, world.now));
+	frame.len--;
+	ATF_CHECK(!overlay_catch_loop(overlay, &frame, world.now));
+}
