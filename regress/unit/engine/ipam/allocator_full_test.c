@@ -67,3 +67,64 @@ TEST(last_address_of_subnet_is_found)
 {
 	pass_around("10.32.0.64/26", 62);
 }
+
+/* Subnets of two addresses each, in the ranges of hosts 1 and 2. */
+static const struct subnet of_first = {0x0a200040, 30},
+			   of_second = {0x0a2000c0, 30};
+
+static void
+start_with_default_subnet(struct subnet subnet)
+{
+	ipams_start_seeded(&net, 2);
+	ipams_kill(&net, 0);
+	net.nodes[0].conf.subnet = subnet;
+	ipams_start(&net, 0);
+	ipams_converge(&net);
+}
+
+static void
+use_up(size_t host, struct subnet subnet)
+{
+	ATF_REQUIRE(allocate(host, "a", subnet) != 0);
+	ATF_REQUIRE(allocate(host, "b", subnet) != 0);
+}
+
+TEST(free_addresses_elsewhere_do_not_hide_a_full_subnet)
+{
+	start_with_default_subnet(of_first);
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_SUBNET_FULL));
+	use_up(0, of_first);
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_SUBNET_FULL));
+	ipams_free(&net);
+}
+
+TEST(denied_subnet_is_full_until_the_peer_frees_an_address)
+{
+	start_with_default_subnet(of_second);
+	use_up(1, of_second);
+	ipams_run(&net, 60000);
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_SUBNET_FULL));
+	ATF_REQUIRE_EQ(0, ipams_allocate(&net, 0, "c"));
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_SUBNET_FULL));
+	ATF_REQUIRE(ipams_release(&net, 1, "a"));
+	ipams_run(&net, 60000);
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_SUBNET_FULL));
+	ipams_free(&net);
+}
+
+TEST(denial_in_another_subnet_is_reported_for_ten_minutes)
+{
+	ipams_start_seeded(&net, 2);
+	use_up(1, of_second);
+	ipams_run(&net, 60000);
+	ipam_allocate(net.nodes[0].ipam, 1, IPAM_POD, "c", of_second,
+	    net.now + 10000, net.now);
+	ATF_REQUIRE(!ipams_wait(&net, 0, 1));
+	/* A success in the default subnet says nothing about that one. */
+	ATF_REQUIRE(ipams_allocate(&net, 0, "d") != 0);
+	ipams_run(&net, 590000);
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_NO_ADDRESS));
+	ipams_run(&net, 30000);
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_NO_ADDRESS));
+	ipams_free(&net);
+}

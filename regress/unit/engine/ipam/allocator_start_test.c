@@ -97,6 +97,7 @@ TEST(restored_host_waits_until_others_are_removed)
 	node->conf.restored = node->conf.had_peers = true;
 	ipams_start(&net, 0);
 	ipams_run(&net, 600000);
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_IPAM_RESTORED));
 	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
 	ipams_kill(&net, 1);
 	ipam_rmpeer(node->ipam, 9,
@@ -177,7 +178,10 @@ TEST(refused_host_gives_no_address)
 	ipams_free(&net);
 }
 
-/* Host 2 asks host 1 for addresses. Returns host 1's number of donations. */
+/* The node that asks in ask_for(). */
+static size_t asker = 1;
+
+/* Asks host 1 for addresses. Returns host 1's number of donations. */
 static uint64_t
 ask_for(uint32_t start, uint32_t end)
 {
@@ -187,7 +191,7 @@ ask_for(uint32_t start, uint32_t end)
 
 	gob_encode_init(&enc, 1024);
 	ipam_unicast_encode(&enc, &request);
-	ipam_receive_unicast(net.nodes[0].ipam, net.nodes[1].conf.name,
+	ipam_receive_unicast(net.nodes[0].ipam, net.nodes[asker].conf.name,
 	    enc.data, enc.len, net.now);
 	gob_encode_free(&enc);
 	return ipams_counter(&net, 0, "ipam.donations");
@@ -216,5 +220,91 @@ TEST(no_donation_during_rmpeer)
 	ATF_CHECK_EQ(0, ask_for(A(1), A(100)));
 	ATF_REQUIRE(ipams_wait(&net, 0, 1));
 	ATF_CHECK_EQ(1, ask_for(A(1), A(100)));
+	ipams_free(&net);
+}
+
+/* Host 1 has a foreign port, so it must scan its ports before it donates. */
+static void
+start_with_foreign_port(void)
+{
+	ipams_start_seeded(&net, 3);
+	ipams_plug(&net, 0, "port:lxc", A(120));
+	ipam_foreign_ports_changed(net.nodes[0].ipam, net.now);
+	ipams_converge(&net);
+}
+
+TEST(only_late_repetition_is_answered_without_the_scan)
+{
+	start_with_foreign_port();
+	ATF_CHECK_EQ(0, ask_for(A(1), A(100)));
+	net.now += IPAM_TICK_MS / 2 - 1;
+	ATF_CHECK_EQ(0, ask_for(A(1), A(100)));
+	net.now++;
+	ATF_CHECK_EQ(0, ask_for(A(2), A(100)));
+	ATF_CHECK_EQ(0, ask_for(A(1), A(99)));
+	asker = 2;
+	ATF_CHECK_EQ(0, ask_for(A(1), A(100)));
+	asker = 1;
+	ATF_CHECK_EQ(1, ask_for(A(1), A(100)));
+	ipams_free(&net);
+}
+
+TEST(at_most_64_requests_wait_for_the_scan)
+{
+	start_with_foreign_port();
+	for (uint32_t i = 1; i <= 64; i++)
+		ATF_REQUIRE_EQ(0, ask_for(A(i), A(100)));
+	ATF_CHECK_EQ(1, ask_for(A(65), A(100)));
+	ipams_free(&net);
+}
+
+/* Restarts host 1 without its peers, and with a damaged file. */
+static void
+restart_damaged(void)
+{
+	ipams_kill(&net, 0);
+	net.nodes[0].disk[60] ^= 1;
+	net.nodes[0].group = 1;
+	ipams_start(&net, 0);
+}
+
+TEST(damaged_ring_is_lost_only_if_other_seeds_share_it)
+{
+	for (size_t seeds = 1; seeds <= 2; seeds++) {
+		ipams_start_seeded(&net, seeds);
+		restart_damaged();
+		ATF_CHECK_EQ(
+		    seeds - 1, ipams_warnings(&net, 0, CAUSE_IPAM_LOST));
+		/* The size of the cluster does not override the seeds. */
+		ipam_set_members(net.nodes[0].ipam, 1, net.now);
+		ATF_CHECK_EQ(seeds == 1, ipams_allocate(&net, 0, "x") != 0);
+		ipams_free(&net);
+	}
+}
+
+TEST(only_node_of_a_cluster_replaces_its_lost_ring)
+{
+	ipams_init(&net, 1, 1);
+	net.nodes[0].conf.had_peers = true;
+	ipams_start_all(&net);
+	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
+	restart_damaged();
+	ipam_set_members(net.nodes[0].ipam, 2, net.now);
+	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
+	ipam_set_members(net.nodes[0].ipam, 1, net.now);
+	ATF_CHECK(ipams_allocate(&net, 0, "y") != 0);
+	ipams_free(&net);
+}
+
+/* The host has free addresses, but may not use them yet. */
+TEST(failed_allocation_is_reported_while_the_ring_is_awaited)
+{
+	roll_back();
+	ipam_allocate(net.nodes[0].ipam, 1, IPAM_POD, "y", (struct subnet){0},
+	    net.now + 2000, net.now);
+	ATF_REQUIRE(!ipams_wait(&net, 0, 1));
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_NO_ADDRESS));
+	ipams_run(&net, 20000);
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_NO_ADDRESS));
 	ipams_free(&net);
 }

@@ -182,3 +182,79 @@ TEST(only_runtime_can_release_on_full_disk)
 	ATF_CHECK(ipams_claim(&net, 0, "x", A(2)));
 	ipams_free(&net);
 }
+
+static bool
+claim_as(enum ipam_asker asker, const char *id, uint32_t addr)
+{
+	ipam_claim(net.nodes[0].ipam, 1, asker, id, addr, 24, net.now + 60000,
+	    net.now);
+	return ipams_wait(&net, 0, 1);
+}
+
+TEST(address_of_a_pod_cannot_be_taken_over)
+{
+	ipams_start_seeded(&net, 1);
+	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/a"));
+	ATF_CHECK(!claim_as(IPAM_BY_HAND, "printer", A(1)));
+	ATF_CHECK(!claim_as(IPAM_RUNNING, "weave/eth0/b", A(1)));
+	ipams_free(&net);
+}
+
+TEST(fixed_address_of_unbridged_pod_is_not_given_away)
+{
+	ipams_start_seeded(&net, 1);
+	ATF_REQUIRE(claim_as(IPAM_UNBRIDGED, "macvlan/eth0/a", A(1)));
+	ATF_REQUIRE(ipams_release(&net, 0, "macvlan/eth0/a"));
+	ipams_kill(&net, 0);
+	ipams_start(&net, 0);
+	ATF_CHECK_EQ(A(2), ipams_allocate(&net, 0, "x"));
+	ipams_free(&net);
+}
+
+/* Restarts the host with only this port, which has the address A(1). */
+static void
+restart_with_port(const char *id)
+{
+	ipams_kill(&net, 0);
+	net.nodes[0].nports = 0;
+	ipams_plug(&net, 0, id, A(1));
+	ipams_start(&net, 0);
+}
+
+TEST(reservation_outlasts_another_pod_with_the_address)
+{
+	ipams_start_seeded(&net, 1);
+	ATF_REQUIRE(claim_as(IPAM_BY_HAND, "weave/eth0/reserved", A(1)));
+	restart_with_port("weave/eth0/other");
+	ATF_CHECK(!ipams_claim(&net, 0, "x", A(1)));
+	ATF_CHECK_STREQ("weave/eth0/reserved", ipams_refusal(&net)->detail);
+	ipams_free(&net);
+}
+
+/* Weave Net's prefix alone names no container, so not the recorded one. */
+TEST(port_without_container_id_replaces_a_vanished_pod)
+{
+	ipams_start_seeded(&net, 1);
+	ipams_pod(&net, 0, "weave/eth0/a");
+	ipams_run(&net, 12000);
+	ipams_allocate(&net, 0, "saves");
+	restart_with_port("port:vethwepl");
+	ATF_CHECK(!ipams_claim(&net, 0, "x", A(1)));
+	ATF_CHECK_STREQ("port:vethwepl", ipams_refusal(&net)->detail);
+	ipams_free(&net);
+}
+
+TEST(release_during_a_scan_hides_no_foreign_port)
+{
+	ipams_start_seeded(&net, 1);
+	ipams_pod(&net, 0, "weave/eth0/a");
+	ipam_tick(net.nodes[0].ipam, net.now += 2000);
+	ATF_REQUIRE(net.nodes[0].scanning != 0);
+	ipam_release(
+	    net.nodes[0].ipam, 1, IPAM_POD, "weave/eth0/a", 0, net.now);
+	ipams_plug(&net, 0, "port:lxc", A(7));
+	ipam_set_ports(net.nodes[0].ipam, net.nodes[0].scanning,
+	    net.nodes[0].ports, 2, net.now);
+	ATF_CHECK_EQ(1, active(0));
+	ipams_free(&net);
+}

@@ -108,3 +108,13 @@ TEST(losing_half_warns_of_split_brain)
 		    i >= 2, ipams_warnings(&net, i, CAUSE_IPAM_SPLIT_BRAIN));
 	ipams_free(&net);
 }
+
+TEST(warning_ends_five_minutes_after_the_other_ring_was_last_sent)
+{
+	peer_up(5, 2);
+	net.now += 240000;
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_IPAM_SPLIT_BRAIN));
+	net.now += 60000;
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_IPAM_SPLIT_BRAIN));
+	ipams_free(&net);
+}

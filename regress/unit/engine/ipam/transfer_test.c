@@ -197,3 +197,39 @@ TEST(removed_host_cannot_reuse_bridge_address)
 		ipams_free(&net);
 	}
 }
+
+TEST(reset_cancelled_before_the_peer_answers_gives_nothing_away)
+{
+	ipams_start_seeded(&net, 2);
+	ipam_reset(net.nodes[0].ipam, 1, net.now);
+	ipam_cancel(net.nodes[0].ipam, 1, net.now);
+	ipams_run(&net, 60000);
+	ATF_CHECK_EQ(128, ipams_owned(&net, 1, 0));
+	ATF_CHECK_EQ(A(1), ipams_allocate(&net, 0, "x"));
+	ipams_free(&net);
+}
+
+TEST(heir_that_keeps_an_old_ring_is_asked_three_more_times)
+{
+	const uint8_t *old;
+	size_t len, asked = 0;
+
+	ipams_start_seeded(&net, 2);
+	ipam_reset(net.nodes[0].ipam, 1, net.now);
+	while (net.nodes[0].write == NULL)
+		ATF_REQUIRE(ipams_deliver(&net));
+	ipams_write(&net, 0);
+	old = ipam_gossip(net.nodes[1].ipam, &len);
+	for (int i = 0; i < 10; i++) {
+		uint8_t update[1024] = {1}; /* the kind "ring update" */
+		size_t before = net.nmessages;
+
+		ATF_REQUIRE(len < sizeof(update));
+		memcpy(update + 1, old, len);
+		ipam_receive_unicast(net.nodes[0].ipam, net.nodes[1].conf.name,
+		    update, len + 1, net.now);
+		asked += net.nmessages > before;
+	}
+	ATF_CHECK_EQ_MSG(3, asked, "%zu", asked);
+	ipams_free(&net);
+}
