@@ -201,10 +201,11 @@ TEST(removed_host_cannot_reuse_bridge_address)
 TEST(reset_cancelled_before_the_peer_answers_gives_nothing_away)
 {
 	ipams_start_seeded(&net, 2);
+	net.drop = drop_to_second;
 	ipam_reset(net.nodes[0].ipam, 1, net.now);
 	ipam_cancel(net.nodes[0].ipam, 1, net.now);
 	ipams_run(&net, 60000);
-	ATF_CHECK_EQ(128, ipams_owned(&net, 1, 0));
+	ATF_CHECK_EQ(128, ipams_owned(&net, 0, 0));
 	ATF_CHECK_EQ(A(1), ipams_allocate(&net, 0, "x"));
 	ipams_free(&net);
 }
