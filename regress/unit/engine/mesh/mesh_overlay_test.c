@@ -100,7 +100,7 @@ is_node(void *node, uint64_t peer)
 	return peer == ((struct node *)node)->conf.name;
 }
 
-/* Returns true if node 1 thinks that "to" needs a relay for frames of "from". */
+/* Returns true if node 1 thinks that "from" reaches "to" only by a relay. */
 static bool
 relayed(size_t from, size_t to)
 {
