@@ -797,3 +797,104 @@ TEST(file_of_0_3_opens)
 	ATF_CHECK_EQ(3, flows->n);
 	end();
 }
+
+TEST(dry_run_leaves_out_policies_of_other_apis)
+{
+	begin();
+	ATF_CHECK_EQ(1,
+	    count(
+		"{'items': [{'apiVersion': 'projectcalico.org/v3', 'kind': 'NetworkPolicy'}, " DENY
+		"]}",
+		"'LeftOut':1"));
+	ATF_CHECK_EQ(1,
+	    count(
+		"{'items': [{'apiVersion': 'crd.antrea.io/v1beta1', 'kind': 'ClusterNetworkPolicy'}, " DENY
+		"]}",
+		"'LeftOut':1"));
+	end();
+}
+
+TEST(dry_run_refuses_policy_without_name_or_namespace)
+{
+#define TYPE "'apiVersion': 'networking.k8s.io/v1', 'kind': 'NetworkPolicy'"
+	begin();
+	ATF_CHECK_EQ(1,
+	    count("{" TYPE ", 'metadata': {'name': 'p'}, 'spec': {}}",
+		"needs a name"));
+	ATF_CHECK_EQ(1,
+	    count("{" TYPE ", 'metadata': {'namespace': 'x'}, 'spec': {}}",
+		"needs a name"));
+	end();
+}
+
+/* Loads a valid record in which "bad" replaces the text "good". */
+static bool
+loads_with(const char *good, const char *bad)
+{
+	static const char record[] =
+	    "{\"Version\":1,\"Since\":1799990000,\"Lost\":0,\"LostAt\":0,\"Ends\":1,"
+	    "\"Losses\":{\"k\":{\"Lost\":3,\"At\":1799999000,\"By\":\"b\",\"Namespaces\":[\"y\"]}}}\n"
+	    "[{\"Name\":\"x/web\",\"Namespace\":\"x\"},{}]\n"
+	    "[0,0,0,0,6,80,1,1799999990,1799999995,\"10.32.0.1\",\"10.32.0.2\",81,80,0,\"\",\"\"]\n{}\n";
+	const char *at = strstr(record, good);
+	char changed[2048];
+
+	ATF_REQUIRE(at != NULL);
+	snprintf(changed, sizeof(changed), "%.*s%s%s", (int)(at - record),
+	    record, bad, at + strlen(good));
+	flows_free(flows);
+	ATF_REQUIRE((flows = flows_new(cluster, RANGE, NOW)) != NULL);
+	return flows_load(flows, changed, strlen(changed));
+}
+
+TEST(record_with_value_out_of_range_is_damaged)
+{
+	static const char *const changes[][2] = {
+	    {"\"Version\":1", "\"Version\":2"},
+	    {"1799990000", "0"},
+	    {"\"Lost\":0", "\"Lost\":-1"},
+	    {"\"Ends\":1", "\"Ends\":-1"},
+	    {"\"Lost\":3", "\"Lost\":-3"},
+	    {"1799999000", "0"},
+	    {"[0,0,", "[1,0,"},
+	    {"[0,0,", "[0,-1,"},
+	    {",81,", ",79,"},
+	};
+	char name[1100];
+
+	begin();
+	ATF_REQUIRE(loads_with("", ""));
+	ATF_CHECK(json_object_get(flows->losses, "y ") != NULL);
+	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
+		ATF_CHECK_MSG(!loads_with(changes[i][0], changes[i][1]), "%s",
+		    changes[i][1]);
+	snprintf(name, sizeof(name), "\"%01025d\"", 0);
+	ATF_CHECK(!loads_with("\"b\"", name));
+	/* A loss in an impossible namespace counts for all namespaces. */
+	snprintf(name, sizeof(name), "\"%064d\"", 0);
+	ATF_CHECK(loads_with("\"y\"", name));
+	ATF_CHECK(json_object_get(flows->losses, " ") != NULL);
+	end();
+}
+
+TEST(connection_of_pod_to_itself_is_no_flow)
+{
+	begin();
+	remember(ADDR(1), ADDR(1), 80, true, NOW);
+	ATF_CHECK_EQ(0, flows->n);
+	end();
+}
+
+TEST(dry_run_waits_only_for_passed_connections_of_likely_pods)
+{
+	begin();
+	remember(ADDR(7), ADDR(2), 80, false, NOW);
+	ATF_CHECK_EQ(1, count(DENY, "'Waiting':0"));
+	remember(ADDR(1), ADDR(8), 80, true, NOW);
+	ATF_CHECK_EQ(1, count(DENY, "'Waiting':1"));
+	/* The wait for this server has timed out once. */
+	flows_retry(flows, NOW + FLOWS_WAIT_SECONDS);
+	remember(ADDR(1), ADDR(8), 81, true, NOW);
+	ATF_CHECK_EQ(1, count(DENY, "'Waiting':0"));
+	end();
+}

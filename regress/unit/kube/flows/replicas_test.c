@@ -410,3 +410,126 @@ TEST(invalid_parts_are_refused)
 	ATF_CHECK_EQ(1, json_object_size(members[0].flows->losses));
 	end();
 }
+
+/* Gives the member 0 a replica of the member 1, which has three flows. */
+static void
+begin_with_replica(void)
+{
+	begin_three();
+	record(&members[1], 3);
+	pass(10);
+}
+
+TEST(nothing_is_adopted_before_the_nodes_are_listed)
+{
+	struct member *it = &members[0];
+
+	begin_with_replica();
+	save(it);
+	nodes_free(it->nodes);
+	it->nodes = nodes_new(it->name);
+	restart(it);
+	replicas_adopt(it->replicas, now);
+	ATF_CHECK_EQ(0, it->flows->n);
+	nodes_end(it->nodes);
+	replicas_adopt(it->replicas, now);
+	ATF_CHECK_EQ(3, it->flows->n);
+	end();
+}
+
+TEST(replica_of_silent_node_expires_with_its_flows)
+{
+	struct member *it = &members[0];
+
+	begin_with_replica();
+	save(it);
+	ATF_CHECK(memmem(it->file, it->len, "x/1-1", 5) != NULL);
+	now += FLOWS_KEEP_SECONDS + 1;
+	replicas_adopt(it->replicas, now);
+	save(it);
+	ATF_CHECK(memmem(it->file, it->len, "x/1-1", 5) == NULL);
+	end();
+}
+
+/* Returns the number of messages by which the member 0 answers an ack. */
+static size_t
+acknowledge(const uint8_t *part, const char *node, uint32_t offset)
+{
+	uint32_t ack[6] = {0};
+	const size_t before = sent;
+
+	memcpy(ack, part, 16);
+	ack[0] = htonl(1);
+	ack[4] = htonl(offset);
+	replicas_recv(members[0].replicas, node, (const uint8_t *)ack, 21, now);
+	return sent - before;
+}
+
+TEST(only_awaited_acknowledgement_is_answered)
+{
+	const uint8_t *part = queue[0].data;
+	const char *node;
+	uint32_t size;
+
+	begin_three();
+	record(&members[0], 3);
+	replicas_tick(members[0].replicas, now);
+	node = queue[0].to->name;
+	memcpy(&size, part + 12, sizeof(size));
+	size = ntohl(size);
+	ATF_CHECK_EQ(0, acknowledge(part, node, size + 1));
+	ATF_CHECK_EQ(1, acknowledge(part, node, 10));
+	ATF_CHECK_EQ_MSG(0, acknowledge(part, node, 10), "a duplicate");
+	ATF_CHECK_EQ(0, acknowledge(part, node, size));
+	ATF_CHECK_EQ_MSG(0, acknowledge(part, node, 10), "a late one");
+	end();
+}
+
+/*
+ * Loads a file with the first piece, then one byte for each of n further
+ * nodes, and last the replica of begin_with_replica(). Returns true if that
+ * replica is loaded.
+ */
+static bool
+loads_after(struct flows_piece piece, unsigned n)
+{
+	struct member *it = &members[0];
+	const char *pieces = (char *)memmem(it->file, it->len, "\n{}\n", 4) + 4;
+	const size_t head = (size_t)(pieces - it->file);
+	size_t len;
+	char *text;
+	FILE *file = open_memstream(&text, &len);
+
+	fwrite(it->file, 1, head, file);
+	flows_write_piece(&piece, file);
+	for (piece.size = 1; n > 0; n--) {
+		snprintf(piece.node, sizeof(piece.node), "n%u", n);
+		flows_write_piece(&piece, file);
+	}
+	fwrite(pieces, 1, it->len - head, file);
+	fclose(file);
+	start(it);
+	replicas_load(it->replicas, text, len);
+	free(text);
+	replicas_adopt(it->replicas, now);
+	return it->flows->n == 3;
+}
+
+TEST(loading_stops_at_a_piece_that_does_not_fit)
+{
+	char *bytes = calloc(1, REPLICAS_BYTES_MAX + 1);
+	struct flows_piece piece = {"n0", 1, now, 0, 1, bytes};
+
+	begin_with_replica();
+	save(&members[0]);
+	delete (&members[1]);
+	ATF_CHECK(loads_after(piece, 0));
+	ATF_CHECK(!loads_after(piece, REPLICAS_MAX));
+	piece.offset = 1;
+	ATF_CHECK(!loads_after(piece, 0));
+	piece.offset = 0;
+	piece.size = REPLICAS_BYTES_MAX + 1;
+	ATF_CHECK(!loads_after(piece, 0));
+	free(bytes);
+	end();
+}
