@@ -167,3 +167,26 @@ TEST(node_announces_its_own_listed_pods)
 	ATF_CHECK(said.addr == ADDR(1) && said.gone);
 	cluster_free(cluster);
 }
+
+TEST(announcement_is_not_for_namesake_in_another_namespace)
+{
+	struct pod_address said = about(put_pod("a", "there", EARLIER, 0), 1);
+
+	strlcpy(said.namespace, "y", sizeof(said.namespace));
+	strlcpy(said.name, "b", sizeof(said.name));
+	take(said);
+	put_pod("b", "there", EARLIER, 0);
+	ATF_CHECK(owner(1) == NULL);
+	cluster_free(cluster);
+}
+
+TEST(address_of_pod_that_has_none_is_announced_as_gone)
+{
+	const struct ctl_pod bound = {ADDR(1), 0, "x", "a"};
+	struct pod_address said;
+
+	put_pod("a", "here", EARLIER, 0);
+	ATF_REQUIRE(announced_describe(cluster, &bound, &said));
+	ATF_CHECK(said.addr == ADDR(1) && said.gone);
+	cluster_free(cluster);
+}

@@ -261,3 +261,53 @@ TEST(invalid_port_reports_are_refused)
 		    !policy_valid(POLICY_PORT, &ports[i], sizeof(ports[i])),
 		    "%zu", i);
 }
+
+TEST(port_shares_a_pod_only_by_known_sandbox_and_fitting_label)
+{
+	const struct policy_port ports[] = {
+	    {KEY(1), 0, false, true, 1, {ADDR(1)}, "x", "a"},
+	    {KEY(2), 0, false, false, 1, {ADDR(2)}},
+	    {KEY(3), 7, false, true, 1, {ADDR(3)}, "x", "b"},
+	    {KEY(4), 7, false, true, 1, {ADDR(4)}, "x", "other"}};
+
+	begin();
+	put_pod("a", "shut", 1, false);
+	put_pod("b", "shut", 3, false);
+	for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++)
+		ATF_REQUIRE(pod_ports_put(cluster, &ports[i]));
+	ATF_CHECK(rules_of(KEY(1)) == SHUT && rules_of(KEY(2)) != SHUT);
+	ATF_CHECK(rules_of(KEY(3)) == SHUT && rules_of(KEY(4)) == CLOSED);
+	end();
+}
+
+TEST(unnamed_port_keeps_its_finished_pod)
+{
+	begin();
+	put_pod("a", "shut", 1, false);
+	put_port(1, NULL, 1, false);
+	ATF_CHECK_EQ(SHUT, rules_of(KEY(1)));
+	put(&pods_watch,
+	    json_pack("{s:{s:s, s:s, s:{s:s}}, s:{s:s}, s:{s:s}}", "metadata",
+		"namespace", "x", "name", "a", "labels", "app", "shut", "spec",
+		"nodeName", "here", "status", "phase", "Succeeded"));
+	ATF_CHECK_EQ(SHUT, rules_of(KEY(1)));
+	end();
+}
+
+TEST(address_counts_for_a_pod_only_in_a_label_with_its_name)
+{
+	const struct policy_port unlabelled = {
+	    KEY(3), 3, false, false, 1, {ADDR(3)}, "x", "a"};
+	const struct pod *pod;
+
+	begin();
+	put_pod("a", "shut", 1, false);
+	pod = cluster_pod(cluster, "x", "a");
+	put_port(1, "a", 1, false);
+	put_port(2, "b", 2, false);
+	ATF_REQUIRE(pod_ports_put(cluster, &unlabelled));
+	ATF_CHECK(pod_ports_has(cluster, pod, ADDR(1)));
+	ATF_CHECK(!pod_ports_has(cluster, pod, ADDR(2)));
+	ATF_CHECK(!pod_ports_has(cluster, pod, ADDR(3)));
+	end();
+}

@@ -100,3 +100,129 @@ TEST(new_namespaces_replace_the_quietest_ones)
 	ATF_CHECK(counted("n111") == 1 && counted("n112") == 1);
 	ATF_CHECK(counted("n1") > 40 && counted("n2") == 0);
 }
+
+/* Makes a cluster whose only pod has the address 1, and is isolated. */
+static void
+begin(void)
+{
+	log_init(count_line, NULL);
+	cluster = cluster_new("here");
+	put_pod(1);
+	isolate(1);
+}
+
+/* The kernel has refused one packet from that client to the pod of begin(). */
+static void
+knock(unsigned client, uint16_t port, uint8_t protocol)
+{
+	refusals_take(cluster,
+	    &(struct policy_denied){ipaddr_from_ipv4(ADDR(client)),
+		ipaddr_from_ipv4(ADDR(1)), 0, port, protocol, 0, 1},
+	    ++now);
+}
+
+static unsigned
+count_listed(void)
+{
+	listed = 0;
+	refusals_list(now, count_row, NULL);
+	return listed;
+}
+
+TEST(tcp_and_udp_are_separate_connections)
+{
+	begin();
+	knock(9, 53, IPPROTO_TCP);
+	knock(9, 53, IPPROTO_UDP);
+	ATF_CHECK_EQ(2, count_listed());
+}
+
+TEST(counter_that_restarts_adds_all_its_packets)
+{
+	begin();
+	refuse(1, 7);
+	refuse(1, 3);
+	ATF_CHECK_EQ(10, counted("n1"));
+}
+
+TEST(connection_is_listed_for_ten_minutes)
+{
+	begin();
+	refuse(1, 1);
+	now += 600000;
+	ATF_CHECK_EQ(1, count_listed());
+	now++;
+	ATF_CHECK_EQ(0, count_listed());
+}
+
+TEST(log_has_at_most_100_lines_in_a_period)
+{
+	begin();
+	for (unsigned client = 2; client < 150; client++)
+		knock(client, 80, IPPROTO_TCP);
+	ATF_CHECK_EQ(100, lines);
+	now += 10000;
+	knock(150, 80, IPPROTO_TCP);
+	ATF_CHECK_EQ(101, lines);
+}
+
+/* Puts a pod into the namespace that begin() has isolated. */
+static void
+put_named(const char *name, const char *phase, const char *address)
+{
+	put(&pods_watch,
+	    json_pack("{s:{s:s, s:s}, s:{s:s}, s:{s:s, s:s}}", "metadata",
+		"namespace", "n1", "name", name, "spec", "nodeName", "here",
+		"status", "phase", phase, "podIP", address));
+}
+
+TEST(other_pods_at_the_same_addresses_get_their_own_record)
+{
+	begin();
+	refuse(1, 1);
+	put_named("p", "Succeeded", "10.32.0.1");
+	put_named("successor", "Running", "10.32.0.1");
+	refuse(1, 2);
+	refuse(1, 3);
+	ATF_CHECK_EQ(2, count_listed());
+	refuse(1, 4);
+	ATF_CHECK(count_listed() == 2 && lines == 2 && counted("n1") == 4);
+	put_named("client", "Running", "10.32.3.231");
+	refuse(1, 5);
+	ATF_CHECK_EQ(3, count_listed());
+}
+
+static void
+find_port(void *arg, uint32_t type, const void *row, size_t len)
+{
+	listed += type == CTL_DENIAL &&
+	    ((const struct ctl_denial *)row)->port == *(const uint16_t *)arg;
+}
+
+static bool
+lists_port(uint16_t port)
+{
+	listed = 0;
+	refusals_list(now, find_port, &port);
+	return listed > 0;
+}
+
+/* The clients 2 to 4 knock at the port of their number; client 9 scans. */
+TEST(scanner_replaces_its_own_idle_records_in_a_full_table)
+{
+	uint16_t port = 1000;
+
+	begin();
+	for (uint16_t client = 2; client <= 4; client++)
+		knock(client, client, IPPROTO_TCP);
+	while (port < 1000 + 4096 - 3)
+		knock(9, port++, IPPROTO_TCP);
+	knock(9, port++, IPPROTO_TCP);
+	ATF_CHECK(!lists_port(2) && lists_port(1000));
+	now += UINT64_C(1000) * POLICY_DENIED_SECONDS;
+	knock(9, port, IPPROTO_TCP);
+	ATF_CHECK(lists_port(3) && !lists_port(1000));
+	/* A client with few records replaces the oldest of all. */
+	knock(4, 5, IPPROTO_TCP);
+	ATF_CHECK(!lists_port(3) && lists_port(4));
+}
