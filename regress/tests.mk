@@ -114,6 +114,24 @@ WRAP_flow_log = denied_sum_counters denied_read nft_commit pipe_send proc_now
 $(OUT)/regress/unit/netcfg/policy/flow_log_test: private ALL_LDFLAGS += \
 	  $(foreach f,$(WRAP_flow_log),-Wl,--wrap=$f)
 
+# The functions that these tests define by FAKE() of unit/child_fixture.h.
+FAKE_PIPE = pipe_new pipe_free pipe_send child_protocol_error
+FAKE_encryption_scope = netcfgpipe_send
+FAKE_host_ranges = child_base child_save
+FAKE_health = $(FAKE_PIPE) bridge_stop_flooding child_send health_check_routes \
+	  $(addprefix links_,count_ports describe exposed mtu) \
+	  $(addprefix netlink_,delete_link get_link get_link_by_index \
+	  set_hairpin set_port set_up)
+FAKE_requests = $(FAKE_PIPE) \
+	  $(addprefix ruleset_sync_,busy change init mirror replace state table)
+FAKE_scope = netlink_get_link netlink_list_addresses nft_can_own nft_commit \
+	  route_lookup_marked timer_new $(addprefix scope_,drops_check \
+	  ingress_refresh ingress_setup route_add routes_sweep rules_place)
+$(patsubst %,$(OUT)/regress/unit/%_test,kube/encryption_scope kube/host_ranges \
+	  kube/node_health netcfg/health/health netcfg/policy/requests \
+	  netcfg/scope/scope): private ALL_LDFLAGS += \
+	  $(foreach f,child_settings $(FAKE_$(@F:%_test=%)),-Wl,--wrap=$f)
+
 # regress/lib/fakes/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
 $(OUT)/regress/unit/engine/mesh/mesh_growth_test $(OUT)/regress/unit/engine/mesh/mesh_large_test \

@@ -121,3 +121,22 @@ TEST(names_and_count_are_bounded)
 	}
 	local_pods_free(local_pods);
 }
+
+TEST(pod_without_valid_names_is_left_out)
+{
+	static const char *const pods[] = {
+	    "{\"metadata\":{\"name\":null}}",
+	    "{\"metadata\":{\"namespace\":null}}",
+	    "{\"metadata\":{\"namespace\":\"x/y\"}}",
+	};
+	char name[254] = "", more[512];
+
+	for (size_t i = 0; i < sizeof(pods) / sizeof(pods[0]); i++)
+		ATF_CHECK_EQ_MSG(
+		    WATCH_LEFT_OUT, put("a", pods[i]), "%s", pods[i]);
+	memset(name, 'n', sizeof(name) - 1);
+	snprintf(
+	    more, sizeof(more), "{\"metadata\":{\"namespace\":\"%s\"}}", name);
+	ATF_CHECK_EQ(WATCH_LEFT_OUT, put(name, more));
+	local_pods_free(local_pods);
+}

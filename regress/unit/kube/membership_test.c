@@ -58,6 +58,7 @@ static struct {
 	json_t *map; /* the ConfigMap, or NULL if there is none yet */
 	unsigned version;
 	bool calm;
+	bool nodes_incomplete; /* the members know only some of the nodes */
 	uint64_t now;
 	uint32_t seed;
 	unsigned takes;
@@ -406,7 +407,7 @@ member_step(struct member *m, bool lossy)
 	if (m->wait != WAIT_NONE)
 		member_answer(m, lossy && dice(8) == 0);
 	else
-		membership_tick(m->membership, true, w.now);
+		membership_tick(m->membership, !w.nodes_incomplete, w.now);
 }
 
 /*
@@ -730,5 +731,67 @@ TEST(node_that_goes_at_the_end_of_a_pass_starts_another)
 	member_leave(brief);
 	member_answer(m, false);
 	ATF_CHECK(membership_tick(m->membership, true, w.now) <= w.now + 5000);
+	world_end();
+}
+
+TEST(node_with_new_peer_id_takes_over_from_its_old_one)
+{
+	struct member *old = &w.members[1], *new = &w.members[2];
+
+	world_begin_small(0);
+	world_run();
+	member_down(old);
+	strlcpy(new->name, old->name, sizeof(new->name));
+	member_up(new);
+	world_run();
+	ATF_CHECK(w.takes == 1 && w.owner[1] == 2);
+	ATF_CHECK(world_is_stable());
+	world_end();
+}
+
+TEST(orphan_is_not_listed_while_nodes_are_incomplete)
+{
+	struct peers peers = {0};
+	char *text;
+
+	world_begin_small(0);
+	w.owner[4] = 4;
+	w.nodes_incomplete = true;
+	world_run();
+	text = json_dumps(w.map, 0);
+	ATF_REQUIRE(peers_parse(&peers, text, strlen(text)));
+	ATF_CHECK(!peers_has_peer(&peers, w.members[4].peer));
+	w.nodes_incomplete = false;
+	world_run();
+	ATF_CHECK_EQ(1, w.takes);
+	peers_clear(&peers);
+	free(text);
+	world_end();
+}
+
+/* The list has as many peers as there are nodes, but node 2 is not in it. */
+TEST(orphan_waits_although_peer_without_node_fills_the_list)
+{
+	world_begin_small(1);
+	w.owner[2] = 2;
+	member_up(&w.members[3]);
+	world_run();
+	ATF_REQUIRE(w.members[3].joined);
+	ATF_CHECK_EQ(0, w.takes);
+	world_end();
+}
+
+TEST(answer_without_request_is_ignored)
+{
+	struct member *m = &w.members[0];
+	uint64_t due;
+
+	world_begin_small(0);
+	world_run();
+	while (
+	    (due = membership_tick(m->membership, true, w.now)) == UINT64_MAX)
+		member_answer(m, false);
+	membership_done(m->membership, 500, NULL, 0, "refused", w.now);
+	ATF_CHECK_EQ(due, membership_tick(m->membership, true, w.now));
 	world_end();
 }

@@ -512,3 +512,85 @@ TEST(outer_address_is_used_only_while_inner_stays_silent)
 	    " " INNER, choose(nodes, OUTER, "n1", 300, TCP_PROBE_OPEN));
 	nodes_free(nodes);
 }
+
+TEST(ipv4_address_may_have_the_mapped_prefix)
+{
+	uint32_t addr;
+
+	ATF_REQUIRE(kube_ipv4_parse("::FFFF:10.0.0.010/", '/', &addr));
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 10), addr);
+}
+
+TEST(label_type_makes_only_a_virtual_kubelet_foreign)
+{
+	struct node_info info;
+
+	ATF_REQUIRE(parse(
+	    "{\"metadata\":{\"name\":\"a\",\"labels\":{\"type\":\"virtual-kubelet\"}}}",
+	    &info));
+	ATF_CHECK(info.foreign);
+	ATF_REQUIRE(parse(
+	    "{\"metadata\":{\"name\":\"a\",\"labels\":{\"type\":\"worker\"}}}",
+	    &info));
+	ATF_CHECK(!info.foreign);
+}
+
+static bool
+lacks_plugin(const char *message)
+{
+	json_t *object = json_pack("{s:{s:s}, s:{s:[{s:s, s:s, s:s*}]}}",
+	    "metadata", "name", "a", "status", "conditions", "type", "Ready",
+	    "status", "False", "message", message);
+	struct node_info info;
+
+	ATF_REQUIRE(node_parse(object, &info));
+	json_decref(object);
+	return info.no_plugin;
+}
+
+TEST(unready_node_lacks_plugin_only_if_its_message_says_so)
+{
+	ATF_CHECK(lacks_plugin("cni plugin not initialized"));
+	ATF_CHECK(!lacks_plugin("PLEG is not healthy"));
+	ATF_CHECK(!lacks_plugin(NULL));
+}
+
+TEST(overlong_labels_are_replaced_by_false)
+{
+	json_t *object = json_pack("{s:{s:{s:o}}}", "metadata", "labels", "k",
+	    json_sprintf("%020000d", 0));
+	char *detail = node_detail(object);
+
+	ATF_CHECK_STREQ("{\"labels\":false,\"addresses\":[]}", detail);
+	free(detail);
+	json_decref(object);
+}
+
+TEST(change_of_a_further_address_or_a_family_is_reported)
+{
+	struct nodes *nodes = nodes_new("own");
+	struct node_info info = info_of(1, ADDR(10, 0, 0, 1));
+
+	nodes_put(nodes, &info);
+	info.others[0] = ipaddr_from_ipv4(ADDR(192, 0, 2, 1));
+	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
+	info.last[0] = info.others[0];
+	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
+	ATF_REQUIRE(ipaddr_parse("fd00::1", &info.addr6));
+	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
+	info.ipv4 = true;
+	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
+	ATF_CHECK_EQ(WATCH_SAME, nodes_put(nodes, &info));
+	nodes_free(nodes);
+}
+
+TEST(own_node_is_a_member_whatever_its_labels_say)
+{
+	struct nodes *nodes = nodes_new("own");
+
+	nodes_put(nodes, &(struct node_info){"other", .foreign = true});
+	ATF_CHECK_EQ(0, nodes_count_members(nodes));
+	nodes_put(nodes, &(struct node_info){"own", .foreign = true});
+	ATF_CHECK_EQ(1, nodes_count_members(nodes));
+	nodes_free(nodes);
+}

@@ -323,3 +323,19 @@ TEST(overlong_answer_is_dropped_whole)
 	ATF_CHECK_STREQ("the API s", text);
 	answer_clear(&answer);
 }
+
+TEST(removal_keeps_annotation_that_is_no_string)
+{
+	static const char key[] = "kube-peers.weave.works/other";
+	struct peers peers = {0};
+	json_t *annotations;
+
+	require_list(&peers, "{\"Peers\":[]}");
+	ATF_REQUIRE(peers_add(&peers, P1, "a"));
+	annotations = json_object_get(
+	    json_object_get(peers.map, "metadata"), "annotations");
+	ATF_REQUIRE_EQ(0, json_object_set_new(annotations, key, json_null()));
+	ATF_REQUIRE(peers_remove(&peers, P1));
+	ATF_CHECK(json_is_null(json_object_get(annotations, key)));
+	peers_clear(&peers);
+}

@@ -1,0 +1,172 @@
+/* Which addresses of other nodes the kube process tells netcfg to cover. */
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/unit/child_fixture.h"
+#include "weaved/kube/encryption_scope.h"
+#include "weaved/shared/policy.h"
+
+#define HOST(n) (0xc0000200u + (n))
+
+static struct nodes *nodes;
+static struct policy_nodes sent; /* the last message to netcfg */
+static unsigned messages;
+
+FAKE(void, netcfgpipe_send, uint32_t type, const void *data, size_t len)
+{
+	ATF_REQUIRE(type == POLICY_NODES && policy_valid(type, data, len));
+	memcpy(&sent, data, len);
+	messages++;
+}
+
+/* Returns a node that has published node-to-node. Ours has the number 1. */
+static struct node_info
+node(unsigned n)
+{
+	struct node_info info = {.addr = IPADDR4(HOST(n)),
+	    .bridge = POD(n),
+	    .scope = SCOPE_NODE_TO_NODE,
+	    .covers_first = true,
+	    .created = "2030-01-01T00:00:00Z"};
+
+	snprintf(info.name, sizeof(info.name), "n%u", n);
+	return info;
+}
+
+static void
+put(struct node_info info)
+{
+	ATF_REQUIRE(nodes_put(nodes, &info) != WATCH_LEFT_OUT);
+	encryption_scope_nodes_changed();
+}
+
+static void
+begin(void)
+{
+	finding_mute();
+	settings.scope = SCOPE_NODE_TO_NODE;
+	ATF_REQUIRE((nodes = nodes_new("n1")) != NULL);
+	encryption_scope_init(nodes, NULL);
+	put(node(1));
+}
+
+/* Ends the list of nodes, and lets netcfg succeed. Returns the status. */
+static struct ctl_scope
+settle(void)
+{
+	struct ctl_scope row;
+
+	nodes_end(nodes);
+	encryption_scope_send();
+	encryption_scope_set_ready(true);
+	encryption_scope_warn();
+	encryption_scope_describe(&row);
+	return row;
+}
+
+TEST(nothing_is_sent_before_all_nodes_are_listed)
+{
+	begin();
+	put(node(2));
+	encryption_scope_send();
+	ATF_CHECK_EQ(0, messages);
+	ATF_CHECK_EQ(1, settle().covered);
+	ATF_CHECK(messages == 1 && sent.n == 1);
+}
+
+TEST(status_claims_nothing_before_the_first_list)
+{
+	struct ctl_scope row;
+
+	begin();
+	put(node(2));
+	encryption_scope_set_ready(true);
+	encryption_scope_describe(&row);
+	ATF_CHECK(row.in_force == SCOPE_POD_TO_POD && row.nodes == 0);
+}
+
+/* Our own Node is missing while it registers again. */
+TEST(no_node_is_covered_without_our_own)
+{
+	struct ctl_scope row;
+
+	begin();
+	put(node(2));
+	ATF_CHECK_EQ(SCOPE_NODE_TO_NODE, settle().in_force);
+	nodes_delete(nodes, "n1");
+	encryption_scope_nodes_changed();
+	row = settle();
+	ATF_CHECK(row.in_force == SCOPE_POD_TO_POD && row.covered == 0);
+	ATF_CHECK_EQ(0, sent.n);
+	ATF_CHECK_STREQ(
+	    "node-to-node", finding_detail(CAUSE_SCOPE_UNPUBLISHED));
+	put(node(1));
+	ATF_CHECK_EQ(1, settle().covered);
+}
+
+TEST(newest_node_gets_an_address_that_two_have)
+{
+	struct node_info newer = node(3);
+
+	begin();
+	put(node(2));
+	newer.addr = node(2).addr;
+	strlcpy(newer.created, "2030-01-02T00:00:00Z", sizeof(newer.created));
+	put(newer);
+	ATF_CHECK_EQ(1, settle().covered);
+	ATF_CHECK(sent.n == 1 && sent.nodes[0].bridge == POD(3));
+	ATF_CHECK_STREQ("node-to-node\tn2", finding_detail(CAUSE_SCOPE_NODES));
+}
+
+TEST(warning_omits_nodes_that_cannot_run_weaved)
+{
+	begin();
+	put((struct node_info){"linux", IPADDR4(HOST(2))});
+	put((struct node_info){"windows", IPADDR4(HOST(3)), .foreign = true});
+	ATF_CHECK_EQ(0, settle().covered);
+	ATF_CHECK_STREQ(
+	    "node-to-node\tlinux", finding_detail(CAUSE_SCOPE_NODES));
+}
+
+/* Version 0.6 covers a node's last address. */
+TEST(node_is_lacking_while_only_its_last_address_is_covered)
+{
+	struct node_info old = node(2);
+
+	begin();
+	old.covers_first = false;
+	put(old);
+	ATF_CHECK_EQ(1, settle().covered);
+	old.last[0] = ipaddr_from_ipv4(HOST(9));
+	put(old);
+	ATF_CHECK_EQ(0, settle().covered);
+	ATF_CHECK(sent.n == 1 && ipaddr_equal(sent.nodes[0].addr, old.last[0]));
+	/* Its only IPv6 address is covered, but its first IPv4 one is not. */
+	set_ipv6_prefix("fd00:32::/64");
+	ATF_REQUIRE(ipaddr_parse("2001:db8::2", &old.addr6));
+	put(old);
+	old = node(1);
+	ATF_REQUIRE(ipaddr_parse("2001:db8::1", &old.addr6));
+	put(old);
+	ATF_CHECK_EQ(0, settle().covered);
+	ATF_CHECK_EQ(2, sent.n);
+}
+
+TEST(only_families_that_the_overlay_carries_are_covered)
+{
+	struct node_info dual = node(2), ipv6_only = node(3);
+
+	settings.scope = SCOPE_NODE_TO_NODE;
+	set_ipv6_prefix("fd00:32::/64");
+	ATF_REQUIRE(ipaddr_parse("2001:db8::2", &dual.addr6));
+	ipv6_only.addr = ipv6_only.addr6 = dual.addr6;
+	ATF_CHECK(ipaddr_equal(dual.addr, encryption_scope_address(&dual, 0)));
+	ATF_CHECK(ipaddr_equal(dual.addr6, encryption_scope_address(&dual, 1)));
+	ATF_CHECK(!ipaddr_is_set(encryption_scope_address(&ipv6_only, 0)));
+	settings.ip6map.only = 1;
+	ATF_CHECK(!ipaddr_is_set(encryption_scope_address(&dual, 0)));
+	ATF_CHECK(ipaddr_is_set(encryption_scope_address(&dual, 1)));
+	strlcpy(
+	    settings.host_ranges, "kubernetes", sizeof(settings.host_ranges));
+	ATF_CHECK(!ipaddr_is_set(encryption_scope_address(&dual, 1)));
+}
