@@ -46,6 +46,7 @@ static const char *const inet_rules[] = {
     "ct direction reply meta mark set meta mark | 0x1000 ct mark set ct mark | 0x1000",
     "meta mark set meta mark & 0xffffefff",
     "update @seen { iif . meta l4proto timeout 10m counter }",
+    "update @seen { iif . meta l4proto timeout 500ms }",
     "delete @seen { iif . meta l4proto }",
     "update @seen { iif . ip protocol limit rate over 9/second burst 7 packets }",
     "limit rate 10/second burst 20 packets meta nfproto ipv6",
@@ -262,6 +263,47 @@ TEST(bad_rules_fail_the_transaction)
 	nft_add_rule(&batch, "c", "jump d");
 	nft_add_rule(&batch, "d", "jump d");
 	require_refused(&batch, "");
+}
+
+TEST(malformed_values_are_not_translated)
+{
+	static const char *const wrong[] = {"th dport 80x", "th dport +80",
+	    "th dport 1x-2", "th dport 1-x", "ct state new,old", "iifname \"\"",
+	    "iifname ab\"", "iifname \"ab", "ip saddr 1.2.3/8",
+	    "ip saddr 1.2.3.0/x", "@th,0,8x 1", "@th,0,12 1", "@th,0,0 0",
+	    "@th,0,136 1", "meta mark & x 1", "meta mark set meta mark | x",
+	    "meta mark set meta mark & x", "meta mark set oif",
+	    "meta mark set oif @m", "meta mark set oif map m",
+	    "update @s { iif timeout 5h }", "snat ip to 1.2.3",
+	    "snat ip to 1.2.3.4 : x", "limit rate 1 burst 2 bytes",
+	    "limit rate 1 bytes/second 2 bytes",
+	    "limit rate 1 bytes/second burst x bytes",
+	    "limit rate 1 bytes/second burst 2",
+	    "limit rate 1/second 2 packets",
+	    "limit rate 1/second burst x packets",
+	    "limit rate 1/second burst 2"};
+	struct nft_batch batch;
+
+	start();
+	for (size_t i = 0; i < COUNT(wrong); i++) {
+		nft_begin(&batch, NFPROTO_INET, "t");
+		nft_add_rule(&batch, "c", "%s", wrong[i]);
+		require_refused(&batch, wrong[i]);
+	}
+}
+
+TEST(set_of_unknown_type_fails_the_transaction)
+{
+	static const char *const wrong[] = {
+	    "ipv4", "ipv4_addr . none", "ipv4_addr : none"};
+	struct nft_batch batch;
+
+	start();
+	for (size_t i = 0; i < COUNT(wrong); i++) {
+		nft_begin(&batch, NFPROTO_INET, "t");
+		nft_add_set(&batch, "s", wrong[i], 0, 0);
+		require_refused(&batch, wrong[i]);
+	}
 }
 
 #define NET(net)                                                         \
