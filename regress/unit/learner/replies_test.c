@@ -177,6 +177,14 @@ TEST(answer_to_two_questions_opens_nothing)
 	ATF_CHECK(!matches("a.org"));
 }
 
+TEST(answer_to_an_update_opens_nothing)
+{
+	compose("a.org", 5, "192.0.2.1");
+	ATF_CHECK(matches("a.org"));
+	message.data[2] |= 5 << 3; /* the opcode UPDATE */
+	ATF_CHECK(!matches("a.org"));
+}
+
 TEST(overlong_name_ends_the_message)
 {
 	char name[5 * 60] = "";
@@ -200,8 +208,9 @@ TEST(truncated_packets_are_not_read_beyond_their_end)
 
 	ATF_REQUIRE(mprotect(end, page, PROT_NONE) == 0);
 	for (size_t len = 0; len < 80; len++)
-		for (int kind = 0; kind < 4; kind++) {
-			uint8_t packet[80] = {kind & 1 ? 0x60 : 0x45};
+		for (int kind = 0; kind < 8; kind++) {
+			const uint8_t ipv4 = kind & 4 ? 0x4f : 0x45;
+			uint8_t packet[80] = {kind & 1 ? 0x60 : ipv4};
 
 			packet[kind & 1 ? 6 : 9] =
 			    kind & 2 ? IPPROTO_UDP : IPPROTO_TCP;

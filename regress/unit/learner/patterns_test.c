@@ -1,0 +1,94 @@
+/* The learner's list of patterns, and its cache of CNAMEs. */
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/test.h"
+#include "weaved/learner/patterns.h"
+
+#define NAMES 100 /* more than a bucket of the cache holds */
+#define TARGET "cdn.net"
+
+static const char *
+name(unsigned n)
+{
+	static char text[32];
+
+	snprintf(text, sizeof(text), "n%u.org", n);
+	return text;
+}
+
+/* Puts the first NAMES names in force. */
+static void
+begin(void)
+{
+	struct domain_list list = {1, 1, NAMES};
+
+	for (unsigned n = 0; n < NAMES; n++)
+		ATF_REQUIRE(domain_parse(name(n), &list.ids[n]));
+	ATF_REQUIRE(patterns_take(&list));
+}
+
+/* The client learns that name n is an alias of TARGET. */
+static void
+follow(uint32_t client, unsigned n, uint64_t until)
+{
+	struct matches matches = {0};
+
+	patterns_match(name(n), 0, &matches);
+	patterns_follow(TARGET, ipaddr_from_ipv4(client), 0, until, &matches);
+}
+
+static bool
+matches_name(const char *text, unsigned n)
+{
+	struct matches matches = {0};
+	struct domain_id id;
+
+	patterns_match(text, 0, &matches);
+	ATF_REQUIRE(domain_parse(name(n), &id));
+	for (size_t i = 0; i < matches.n; i++)
+		if (memcmp(&matches.ids[i], &id, sizeof(id)) == 0)
+			return true;
+	return false;
+}
+
+TEST(list_of_patterns_is_bounded)
+{
+	struct domain_list part = {.n = DOMAIN_LIST_MAX + 1};
+
+	ATF_CHECK(!patterns_take(&part));
+	part.n = DOMAIN_LIST_MAX;
+	for (unsigned n = 0; n < 32768; n += DOMAIN_LIST_MAX)
+		ATF_REQUIRE(patterns_take(&part));
+	part.n = 1;
+	ATF_CHECK(!patterns_take(&part));
+	part.first = 1;
+	ATF_CHECK(patterns_take(&part));
+}
+
+/* There are so many names that some share a bucket with the target. */
+TEST(cname_opens_only_its_target)
+{
+	char other[32];
+
+	begin();
+	follow(1, 0, 1000);
+	ATF_CHECK(matches_name(TARGET, 0));
+	for (unsigned i = 0; i < 8192; i++) {
+		snprintf(other, sizeof(other), "cdn%u.net", i);
+		ATF_REQUIRE_MSG(!matches_name(other, 0), "%s", other);
+	}
+}
+
+TEST(client_with_many_cnames_displaces_only_its_own)
+{
+	begin();
+	follow(1, 0, 1000);
+	for (unsigned n = 1; n < NAMES - 1; n++)
+		follow(2, n, 2000 + n);
+	ATF_CHECK(matches_name(TARGET, 0) && matches_name(TARGET, NAMES - 2));
+	ATF_CHECK(!matches_name(TARGET, 1));
+	/* A client without any displaces the CNAME that expires first. */
+	follow(3, NAMES - 1, 3000);
+	ATF_CHECK(!matches_name(TARGET, 0) && matches_name(TARGET, NAMES - 1));
+}
