@@ -128,6 +128,33 @@ TEST(bad_queries_get_their_error_codes)
 	ATF_CHECK_EQ(DNS_FORMERR, error_of(query, sizeof(query)));
 }
 
+TEST(outside_names_of_another_class_are_relayed)
+{
+	static const struct {
+		const uint8_t *query;
+		size_t len;
+		enum dns_kind kind; /* in the class IN */
+	} cases[] = {
+	    {BYTES("id\1\0" ONE "\1a\11localhost\0\0\1\0\1"), DNS_LOCALHOST},
+	    {BYTES("id\1\0" ONE "\2db\0\0\x10\0\1"), DNS_SHORT},
+	    {BYTES("id\1\0" ONE QUESTION), DNS_DOTTED},
+	    {BYTES("id\1\0" ONE
+		   "\0017\0010\00232\00210\7in-addr\4arpa\0\0\x0c\0\1"),
+		DNS_REVERSE},
+	};
+	struct dns_question question;
+	uint8_t query[64];
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		memcpy(query, cases[i].query, cases[i].len);
+		ATF_REQUIRE(dns_parse(query, cases[i].len, &question));
+		ATF_CHECK_EQ_MSG(cases[i].kind, question.kind, "case %zu", i);
+		query[cases[i].len - 1] = 3; /* the class CHAOS */
+		ATF_REQUIRE(dns_parse(query, cases[i].len, &question));
+		ATF_CHECK_EQ_MSG(DNS_OUTSIDE, question.kind, "case %zu", i);
+	}
+}
+
 /* A dot or NUL within a label must not make a name pass for another one. */
 TEST(odd_label_cannot_pose_as_other_name)
 {
