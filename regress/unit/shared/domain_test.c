@@ -28,3 +28,12 @@ TEST(wildcard_is_only_the_first_label)
 	ATF_CHECK(!domain_parse("a.*.org", &id));
 	ATF_CHECK(!domain_parse("*a.org", &id));
 }
+
+TEST(learned_name_must_end_within_its_field)
+{
+	struct learned learned = {.name = "a.org"};
+
+	ATF_CHECK(domain_learned_valid(&learned));
+	memset(learned.name, 'a', sizeof(learned.name));
+	ATF_CHECK(!domain_learned_valid(&learned));
+}

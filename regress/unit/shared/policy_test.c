@@ -144,3 +144,52 @@ TEST(invalid_rules_are_refused)
 	message.chain = 0;
 	ATF_CHECK(!policy_valid(POLICY_RULES, &message, policy_rules_len(0)));
 }
+
+TEST(node_needs_a_unicast_address)
+{
+	static const struct policy_nodes part = {.own = {IPADDR4(0x0a4d0001)},
+	    .n = 1,
+	    .nodes = {{IPADDR4(0xe0000001)}}};
+
+	ATF_CHECK(!policy_valid(POLICY_NODES, &part, sizeof(part)));
+}
+
+TEST(range_must_not_end_before_it_begins)
+{
+	struct policy_ranges message = {.set = 1,
+	    .n = 1,
+	    .ranges = {{.first = {{0xfd, 1}}, .last = {{0xfd, 1}}}}};
+
+	ATF_CHECK(policy_valid(POLICY_RANGES, &message, policy_ranges_len(1)));
+	message.ranges[0].first.bytes[15] = 1;
+	ATF_CHECK(!policy_valid(POLICY_RANGES, &message, policy_ranges_len(1)));
+}
+
+TEST(tiered_is_zero_or_one)
+{
+	struct policy_begin begin = {.whole = 1, .tiered = 1};
+
+	ATF_CHECK(policy_valid(POLICY_BEGIN, &begin, sizeof(begin)));
+	begin.tiered = 2;
+	ATF_CHECK(!policy_valid(POLICY_BEGIN, &begin, sizeof(begin)));
+}
+
+TEST(rule_with_domain_needs_tiers_and_no_further_sets)
+{
+	struct policy_rules message = {.chain = 1,
+	    .n = 1,
+	    .egress = 1,
+	    .tiered = 1,
+	    .rules = {{.protocol = IPPROTO_TCP, .domain = 1}}};
+	const size_t len = policy_rules_len(1);
+
+	ATF_CHECK(policy_valid(POLICY_RULES, &message, len));
+	message.tiered = 0;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	message.tiered = 1;
+	message.rules[0].except = 2;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	message.rules[0].except = 0;
+	message.rules[0].servers = 2;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+}

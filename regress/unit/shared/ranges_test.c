@@ -68,6 +68,8 @@ TEST(no_line_is_lost_silently)
 	ATF_CHECK(table.n == 1 && table.malformed == 2);
 	parse("10.32.1.0/24" HOST(1) " # was a /23\n#10.32.2.0/24" HOST(2));
 	ATF_CHECK(table.n == 1 && table.malformed == 0);
+	parse("10.32.1.0/24" HOST(1) " # was a /23 until May");
+	ATF_CHECK(table.n == 1 && table.malformed == 0);
 }
 
 /* A bad line harms no other one. */
@@ -100,6 +102,7 @@ TEST(overlapping_lines_are_dropped)
 	static const char *const texts[] = {
 	    "10.32.1.0/24" HOST(1) "\n10.32.1.0/24" HOST(2) LAST,
 	    "10.32.1.0/24" HOST(1) "\n10.32.1.0/24" LAST,
+	    "10.32.1.0/24" HOST(1) "\n10.32.1.0/25" HOST(1) LAST,
 	    "10.32.1.0/24" HOST(1) "\n10.32.1.0/24 bad name" LAST,
 	    "10.32.1.0/24" HOST(1) "\n10.32.1.255/32" HOST(1) LAST,
 	    "10.32.3.0/24" HOST(1) "\n10.32.0.0/22" HOST(
