@@ -127,7 +127,33 @@ FAKE_requests = $(FAKE_PIPE) \
 FAKE_scope = netlink_get_link netlink_list_addresses nft_can_own nft_commit \
 	  route_lookup_marked timer_new $(addprefix scope_,drops_check \
 	  ingress_refresh ingress_setup route_add routes_sweep rules_place)
+FAKE_CLOCK = child_base event_after proc_now
+FAKE_BRIDGE = $(FAKE_CLOCK) link_cache_list netlink_get_link nft_commit
+FAKE_multicast = $(FAKE_BRIDGE) child_send denied_sum_counters nft_has_chain
+FAKE_guard = $(FAKE_BRIDGE) child_send link_cache_label port_pin \
+	  netlink_get_link_by_index port_set_static_fdb \
+	  $(addprefix guard_table_,clear make read)
+FAKE_ruleset_sync = $(FAKE_BRIDGE) denied_sum_counters domain_probe \
+	  domain_write_base $(addprefix domains_,changed inherit want) \
+	  $(addprefix nft_,copy each_element has_chain) \
+	  $(addprefix ports_,inherit scan write) \
+	  $(addprefix ruleset_,enforce table waiting)
+FAKE_in_use = $(FAKE_BRIDGE) \
+	  $(addprefix netlink_,get_link_by_index list_addresses list_fdb)
+FAKE_addr_filter = $(FAKE_PIPE) child_base
+FAKE_outage = $(FAKE_CLOCK) addr_filter_pipe pipe_send \
+	  $(addprefix upstream_,exists free query)
+FAKE_learner = $(FAKE_CLOCK) child_init replies_read \
+	  $(addprefix pipe_,new on_drain pending send)
+FAKE_own_node = $(FAKE_CLOCK) api_start nodes_own_available_or_unknown
+FAKE_policy_loop = $(FAKE_CLOCK) $(FAKE_PIPE) child_at_ping explain_address \
+	  netcfgpipe_init netcfgpipe_send pipe_pending recorder_set_connected \
+	  refusals_list $(addprefix enforcer_,announced cluster connected \
+	  describe describe_tiers disconnected new set_nodes tick warn)
 $(patsubst %,$(OUT)/regress/unit/%_test,kube/encryption_scope kube/host_ranges \
+	  dns/addr_filter dns/outage kube/own_node kube/policy_loop \
+	  learner/learner netcfg/guard/guard netcfg/multicast \
+	  netcfg/in_use netcfg/policy/ruleset_sync \
 	  kube/node_health netcfg/health/health netcfg/policy/requests \
 	  netcfg/scope/scope): private ALL_LDFLAGS += \
 	  $(foreach f,child_settings $(FAKE_$(@F:%_test=%)),-Wl,--wrap=$f)

@@ -12,7 +12,7 @@ static struct {
 	bool open;
 	unsigned protocol_errors;
 	/* the last message to the other child */
-	uint32_t type;
+	uint32_t type, id;
 	uint8_t data[IMSG_DATA_MAX];
 } played;
 
@@ -36,6 +36,7 @@ FAKE(void, pipe_send, struct pipe *pipe, uint32_t type, uint32_t id, int fd,
 {
 	ATF_REQUIRE(pipe != NULL);
 	played.type = type;
+	played.id = id;
 	if (len > 0)
 		memcpy(played.data, data, len);
 }
@@ -45,10 +46,11 @@ FAKE(void, child_protocol_error, enum proc_id proc)
 	played.protocol_errors++;
 }
 
+/* Sends a message with the request id of the last one that was received. */
 static inline void
 play(uint32_t type, void *data, size_t len)
 {
-	struct imsg imsg = {{.type = type}, data, len, -1};
+	struct imsg imsg = {{.type = type, .id = played.id}, data, len, -1};
 	const struct dispatch_entry *entry =
 	    dispatch_check(played.table, played.entries, &imsg);
 
