@@ -594,3 +594,16 @@ TEST(own_node_is_a_member_whatever_its_labels_say)
 	ATF_CHECK_EQ(1, nodes_count_members(nodes));
 	nodes_free(nodes);
 }
+
+TEST(repeated_confirmation_leaves_targets_unchanged)
+{
+	static struct sync_targets sync_targets;
+	const struct ipaddr target = ipaddr_from_ipv4(ADDR(10, 0, 0, 2));
+
+	sync_targets_applied(&sync_targets, target, true);
+	sync_targets_applied(&sync_targets, target, true);
+	ATF_CHECK_EQ(1, sync_targets.napplied);
+	sync_targets_applied(
+	    &sync_targets, ipaddr_from_ipv4(ADDR(10, 0, 0, 1)), false);
+	ATF_CHECK_EQ(1, sync_targets.napplied);
+}
