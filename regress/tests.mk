@@ -157,6 +157,10 @@ $(patsubst %,$(OUT)/regress/unit/%_test,kube/encryption_scope kube/host_ranges \
 	  kube/node_health netcfg/health/health netcfg/policy/requests \
 	  netcfg/scope/scope): private ALL_LDFLAGS += \
 	  $(foreach f,child_settings $(FAKE_$(@F:%_test=%)),-Wl,--wrap=$f)
+WRAP_weavectl = $(addprefix ctlclient_,open query version refusal set_timeout \
+	  close) setup_leave isatty sleep usleep
+$(addprefix $(OUT)/regress/unit/weavectl/,commands_test rmpeer_test): \
+	  private ALL_LDFLAGS += $(foreach f,$(WRAP_weavectl),-Wl,--wrap=$f)
 
 # regress/lib/fakes/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))

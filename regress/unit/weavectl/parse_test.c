@@ -36,6 +36,15 @@ parse(const char *text, char *error)
 	return parse_command(args, &call, error) ? call.command->words : NULL;
 }
 
+TEST(empty_word_abbreviates_nothing)
+{
+	char noun[] = "multicast", empty[] = "", error[PARSE_ERROR_MAX];
+	char *args[] = {noun, empty, NULL};
+	struct call call;
+
+	ATF_CHECK(!parse_command(args, &call, error));
+}
+
 /* Command lines, with the command or the error that each gives. */
 static const struct {
 	const char *text, *words, *error;

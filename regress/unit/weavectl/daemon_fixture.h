@@ -1,0 +1,243 @@
+/*
+ * Runs commands of weavectl against a played daemon, which answers with the
+ * rows that the test has made up. WRAP_weavectl in tests.mk lists the functions
+ * that are replaced here.
+ */
+#ifndef UNIT_WEAVECTL_DAEMON_FIXTURE_H
+#define UNIT_WEAVECTL_DAEMON_FIXTURE_H
+
+#include <atf-c.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/addr.h"
+#include "common/ctl_policy.h"
+#include "regress/lib/fakes/status_rows.h"
+#include "weavectl/hosts.h"
+#include "weavectl/parse.h"
+
+#define ID(n) "8a:3e:00:00:00:0" #n /* SAMPLE_NAME(n) as text */
+#define ADD(type, name, ...)                                          \
+	sample_add(&played.rows, (type), &(struct name){__VA_ARGS__}, \
+	    sizeof(struct name))
+#define RUN(...) run((const char *[]){__VA_ARGS__, NULL})
+#define CHECK_HAS(text, part) \
+	ATF_CHECK_MSG(strstr((text), (part)) != NULL, "%s", (text))
+#define CHECK_LACKS(text, part) \
+	ATF_CHECK_MSG(strstr((text), (part)) == NULL, "%s", (text))
+
+static struct {
+	struct report rows;
+	uint32_t version; /* of the control protocol */
+	bool down; /* connections fail */
+	uint32_t refuses; /* a type of request, or 0 */
+	enum cause refusal;
+	void (*on_connect)(void); /* may be NULL */
+	bool terminal, json; /* how weavectl is run */
+	const char *typed; /* standard input, or NULL if that is no terminal */
+
+	/* The results of the last run(). */
+	unsigned connects, requests[CTL_TYPE_MAX];
+	char changes[1024]; /* the requests that change something, in words */
+	struct ctl_removal removal;
+	char *out, *err;
+} played = {.version = CTL_VERSION};
+
+struct ctlclient *__wrap_ctlclient_open(
+    const char *, const char *, int, char *);
+int __wrap_ctlclient_query(struct ctlclient *, uint32_t, const void *, size_t,
+    ctlclient_row, void *, char *);
+uint32_t __wrap_ctlclient_version(const struct ctlclient *);
+enum cause __wrap_ctlclient_refusal(const struct ctlclient *);
+void __wrap_ctlclient_set_timeout(struct ctlclient *, int);
+void __wrap_ctlclient_close(struct ctlclient *);
+void __wrap_setup_leave(struct call *, const struct ctl_status *, void *);
+int __wrap_isatty(int);
+int __wrap_usleep(useconds_t);
+unsigned __wrap_sleep(unsigned);
+
+struct ctlclient *
+__wrap_ctlclient_open(
+    const char *path, const char *software, int timeout_ms, char *error)
+{
+	played.connects++;
+	if (played.on_connect != NULL)
+		played.on_connect();
+	ctlclient_fail(error, "down");
+	return played.down ? NULL : (struct ctlclient *)&played;
+}
+
+static void
+send_rows(uint32_t type, ctlclient_row row, void *arg)
+{
+	const struct rows *rows = &played.rows.rows[type];
+
+	for (size_t i = 0; i < rows->count; i++)
+		row(arg, type, (char *)rows->data + i * rows->size, rows->size);
+}
+
+static void
+send_parts(uint32_t parts, ctlclient_row row, void *arg)
+{
+	static const uint32_t types[][2] = {{CTL_SHOW_STATUS, CTL_PEER},
+	    {CTL_SHOW_CONNECTIONS, CTL_CONNECTION},
+	    {CTL_SHOW_TARGETS, CTL_TARGET}, {CTL_SHOW_IPAM, CTL_IPAM},
+	    {CTL_SHOW_RING, CTL_IPAM_PEER}, {CTL_SHOW_RING, CTL_ABSENCE},
+	    {CTL_SHOW_RING, CTL_REMEMBERED}, {CTL_SHOW_RING, CTL_RANGES},
+	    {CTL_SHOW_ADDRESSES, CTL_ADDRESS}};
+
+	row(arg, CTL_STATUS, &played.rows.status, sizeof(played.rows.status));
+	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+		if (parts & types[i][0])
+			send_rows(types[i][1], row, arg);
+}
+
+static void
+record(const char *verb, const char *object)
+{
+	const size_t len = strlen(played.changes);
+
+	snprintf(played.changes + len, sizeof(played.changes) - len, "%s %s;",
+	    verb, object);
+}
+
+int
+__wrap_ctlclient_query(struct ctlclient *client, uint32_t type,
+    const void *data, size_t len, ctlclient_row row, void *arg, char *error)
+{
+	const struct ctl_hosts *hosts = data;
+	char name[PEERNAME_STRLEN];
+
+	ATF_REQUIRE(client != NULL);
+	played.requests[type]++;
+	if (type == played.refuses)
+		return ctlclient_fail(error, "refused");
+	if (type == CTL_SHOW)
+		send_parts(((const struct ctl_show *)data)->parts, row, arg);
+	else if (type == CTL_HOSTS && hosts->forget != 0)
+		record("unpin", peername_format(hosts->forget, name));
+	else if (type == CTL_HOSTS && hosts->from == 0)
+		send_rows(CTL_HOST, row, arg);
+	else if (type == CTL_RMPEER)
+		record("reclaim", data);
+	else if (type == CTL_CONNECT || type == CTL_FORGET)
+		record(type == CTL_CONNECT ? "dial" : "forget", data);
+	else if (type == CTL_REMOVAL) {
+		memcpy(&played.removal, data, len);
+		record("remove", peername_format(played.removal.peer, name));
+	}
+	return 0;
+}
+
+uint32_t
+__wrap_ctlclient_version(const struct ctlclient *client)
+{
+	ATF_REQUIRE(client != NULL);
+	return played.version;
+}
+
+enum cause
+__wrap_ctlclient_refusal(const struct ctlclient *client)
+{
+	return played.refusal;
+}
+
+void
+__wrap_ctlclient_set_timeout(struct ctlclient *client, int timeout_ms)
+{
+}
+
+void
+__wrap_ctlclient_close(struct ctlclient *client)
+{
+}
+
+/* The real function would change this machine. */
+void
+__wrap_setup_leave(
+    struct call *call, const struct ctl_status *status, void *settings)
+{
+	record("undo", "setup");
+}
+
+int
+__wrap_isatty(int fd)
+{
+	return played.typed != NULL;
+}
+
+int
+__wrap_usleep(useconds_t us)
+{
+	return 0;
+}
+
+unsigned
+__wrap_sleep(unsigned seconds)
+{
+	return 0;
+}
+
+/* Runs a command as main() does, and returns its exit status. */
+static int
+run(const char **words)
+{
+	FILE *const in = stdin, *const out = stdout, *const err = stderr;
+	struct call call = {.path = "socket", .seconds = 1};
+	char error[PARSE_ERROR_MAX], typed[16];
+	size_t out_len, err_len;
+	int result;
+
+	ATF_REQUIRE_MSG(
+	    parse_command((char *const *)(uintptr_t)words, &call, error), "%s",
+	    error);
+	call.terminal = played.terminal;
+	call.json = played.json;
+	memset(played.requests, 0, sizeof(played.requests));
+	played.connects = 0;
+	played.changes[0] = '\0';
+	free(played.out);
+	free(played.err);
+	snprintf(typed, sizeof(typed), "%s\n",
+	    played.typed != NULL ? played.typed : "");
+	stdin = fmemopen(typed, strlen(typed), "r");
+	stdout = open_memstream(&played.out, &out_len);
+	stderr = open_memstream(&played.err, &err_len);
+	result = call.command->run(&call);
+	fclose(stdin);
+	fclose(stdout);
+	fclose(stderr);
+	stdin = in;
+	stdout = out;
+	stderr = err;
+	return result;
+}
+
+/* This host is host1, and host2 is in the mesh. host3 is dead, with a pin. */
+static void
+begin(void)
+{
+	ADD(CTL_STATUS, ctl_status, .name = SAMPLE_NAME(1), .port = 6783,
+	    .bridge = "no-such-bridge");
+	ADD(CTL_HOST, ctl_host, SAMPLE_NAME(1), .state = CTL_HOST_OWN,
+	    .nickname = "host1");
+	ADD(CTL_HOST, ctl_host, SAMPLE_NAME(2), 1, .state = CTL_HOST_SAME,
+	    .nickname = "host2");
+	ADD(CTL_HOST, ctl_host, SAMPLE_NAME(3), 2, .state = CTL_HOST_SAME,
+	    .nickname = "host3");
+	ADD(CTL_PEER, ctl_peer, SAMPLE_NAME(1), "host1", .self = 1);
+	ADD(CTL_PEER, ctl_peer, SAMPLE_NAME(2), "host2");
+	ADD(CTL_ABSENCE, ctl_absence, 0, 3600);
+}
+
+/* Returns a word that is too long for any field of a request. */
+static const char *
+long_word(void)
+{
+	static char word[1000];
+
+	return memset(word, 'a', sizeof(word) - 1);
+}
+
+#endif
