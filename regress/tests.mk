@@ -162,6 +162,14 @@ WRAP_weavectl = $(addprefix ctlclient_,open query version refusal set_timeout \
 $(addprefix $(OUT)/regress/unit/weavectl/,commands_test rmpeer_test): \
 	  private ALL_LDFLAGS += $(foreach f,$(WRAP_weavectl),-Wl,--wrap=$f)
 
+$(OUT)/regress/unit/parent/keys/removal_test: private ALL_LDFLAGS += \
+	  -Wl,--wrap=proc_now
+
+WRAP_netcfg_requests = spawn_pipe spawn_send spawn_protocol_error \
+	  parent_watch_host parent_enable_esp netcheck_find_name_server
+$(OUT)/regress/unit/parent/netcfg_requests_test: private ALL_LDFLAGS += \
+	  $(foreach f,$(WRAP_netcfg_requests),-Wl,--wrap=$f)
+
 # regress/lib/fakes/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
 $(OUT)/regress/unit/engine/mesh/mesh_growth_test $(OUT)/regress/unit/engine/mesh/mesh_large_test \

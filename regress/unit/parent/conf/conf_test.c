@@ -461,3 +461,108 @@ TEST(examples_of_manual_parse)
 	free(page);
 	free(path);
 }
+
+static void
+text_expect_error(const char *text, const char *wanted)
+{
+	char error[CONF_ERROR_MAX] = "";
+	struct conf *conf = conf_parse_buffer("f", text, strlen(text), error);
+
+	ATF_CHECK_MSG(conf == NULL && strstr(error, wanted) != NULL,
+	    "%s: \"%s\" lacks \"%s\"", text, error, wanted);
+	conf_free(conf);
+}
+
+TEST(unusable_values_are_refused_with_their_reason)
+{
+	static const char *const refused[][2] = {
+	    {"peers: [host-.example]", "host-.example"},
+	    {"trusted-subnets: [\"fd00::/129\"]", "not an IPv6 subnet"},
+	    {"trusted-subnets: [\"fd00::1/64\"]", "has host bits set"},
+	    {"ipalloc-default-subnet: fd00::/64", "not an IPv4 subnet"},
+	    {"ipalloc-range: 0.1.0.0/16", "is reserved"},
+	    {"ipalloc-range: 127.1.0.0/16", "is reserved"},
+	    {"ipalloc-range: 10.0.0.0/7", "from 8 to 30"},
+	    {"ipalloc-range: \"fd00::/64,\"", "at most one subnet"},
+	    {"ipalloc-default-subnet: 10.32.0.0/24", "set ipalloc-range, too"},
+	    {"dns: 0.0.0.0:53", "one IPv4 address"},
+	    {"dns: \"[fd00::1]:53\"", "one IPv4 address"},
+	    {"docker: yes\nipalloc-range: fd00::/64", "need addresses"},
+	    {"mesh: \"a\\x7f\"", "mesh"},
+	    {"kubernetes: yes\nencryption-scope: node-to-node\n"
+	     "encryption: none\nipalloc-range: 10.32.0.0/12",
+		"needs encryption"},
+	    {"kubernetes: yes\nencryption-scope: node-to-node\n"
+	     "ipalloc-range: \"\"",
+		"needs ipalloc-range"}};
+
+	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+		text_expect_error(refused[i][0], refused[i][1]);
+}
+
+TEST(long_values_are_refused_and_not_cut)
+{
+	char text[1024], error[CONF_ERROR_MAX];
+
+	snprintf(text, sizeof(text), "ipalloc-range: 10.32.0.0/12%*s,fd00::/64",
+	    600, "");
+	text_expect_error(text, "at most one subnet");
+	snprintf(
+	    text, sizeof(text), "encryption-exempt-ports: 22%*s,23", 600, "");
+	text_expect_error(text, "too long");
+	/* The name has the maximum length, so the port no longer fits. */
+	snprintf(text, sizeof(text), "a%062d.a%062d.a%062d.a%060d", 0, 0, 0, 0);
+	ATF_CHECK_MSG(conf_check_peer(text, error), "%s", error);
+	strlcat(text, ":6783", sizeof(text));
+	ATF_CHECK(!conf_check_peer(text, error));
+}
+
+TEST(exempt_ports_are_limited_and_empty_items_do_not_count)
+{
+	char text[256] = "encryption-exempt-ports: 1,";
+	struct conf *conf;
+
+	for (int port = 2; port <= CTL_EXEMPT_PORTS_MAX; port++)
+		snprintf(text + strlen(text), 8, ",%d", port);
+	conf = text_load(text);
+	ATF_CHECK_EQ(CTL_EXEMPT_PORTS_MAX, conf->set.exempt_ports.n);
+	conf_free(conf);
+	strlcat(text, ",99", sizeof(text));
+	text_expect_error(text, "more than 32 ports");
+}
+
+TEST(nickname_must_be_shortest_utf8_of_a_code_point)
+{
+	const char *overlong = "nickname=\xe0\x83\xa4";
+	const char *beyond = "nickname=\xf4\x90\x80\x80";
+	const char *last = "nickname=\xf4\x8f\xbf\xbd";
+	struct conf_source source = {
+	    .file = "/dev/null", .options = &last, .noptions = 1};
+	char error[CONF_ERROR_MAX];
+
+	conf_free(source_load(&source));
+	source.options = &overlong;
+	ATF_CHECK(conf_load(&source, error) == NULL);
+	source.options = &beyond;
+	ATF_CHECK(conf_load(&source, error) == NULL);
+}
+
+TEST(ipv6_address_in_brackets_gets_the_default_port)
+{
+	conf_expect(text_load("metrics: \"[fd00::1]\""), "[fd00::1]:6782");
+}
+
+TEST(repeated_subnet_is_kept_once)
+{
+	struct conf *conf =
+	    text_load("trusted-subnets: [10.0.0.0/8, 10.0.0.0/8]");
+
+	ATF_CHECK_EQ(1, conf->set.ntrusted);
+	conf_free(conf);
+}
+
+TEST(guard_broadcasts_does_not_override_guard_multicast)
+{
+	conf_expect(text_load("guard-multicast: 77\nguard-broadcasts: 55"),
+	    "guard-multicast: 77\n");
+}

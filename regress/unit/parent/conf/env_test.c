@@ -330,3 +330,13 @@ TEST(bad_option_or_peer_is_named)
 	    "peer \"fe80::1\": a peer needs a unicast address "
 	    "that is not link-local");
 }
+
+TEST(bad_defaults_are_refused)
+{
+	const struct conf_source source = {
+	    .file = "/dev/null", ENVIRONMENT("WEAVED_DEFAULTS=--mtu=x")};
+	char error[CONF_ERROR_MAX] = "";
+
+	ATF_CHECK(conf_load(&source, error) == NULL);
+	ATF_CHECK_MSG(strstr(error, "WEAVED_DEFAULTS: ") == error, "%s", error);
+}

@@ -149,3 +149,73 @@ TEST(key_is_forgotten_only_once_saved)
 	ask_hosts(NAME(2));
 	ATF_CHECK(!pinned(2) && !members_has(NAME(2)));
 }
+
+TEST(key_of_zeros_is_a_damaged_line)
+{
+	char text[256];
+
+	setup();
+	snprintf(text, sizeof(text),
+	    "0a:00:00:00:00:03 %064d 1 zero\n0a:00:00:00:00:04 none 1 good\n",
+	    0);
+	write_file("state/hosts", text);
+	known_hosts_start();
+	ATF_CHECK_EQ(NAME(4), known_hosts_at(0)->name);
+}
+
+/* Starts with a file of "n" hosts without a key. Later ones are older. */
+static void
+load_keyless(unsigned n)
+{
+	FILE *file = fopen("state/hosts", "w");
+
+	ATF_REQUIRE(file != NULL);
+	for (unsigned i = 0; i < n; i++)
+		fprintf(file, "0a:00:00:01:%02x:%02x none %u\n", i >> 8,
+		    i & 255, 1700000000 - i);
+	ATF_REQUIRE_EQ(0, fclose(file));
+	known_hosts_start();
+}
+
+TEST(full_table_replaces_the_oldest_keyless_host_even_with_strict_keys)
+{
+	setup();
+	load_keyless(CTL_HOSTS_MAX + 1);
+	ATF_CHECK_EQ(NAME(0x10000 + CTL_HOSTS_MAX - 1),
+	    known_hosts_at(CTL_HOSTS_MAX - 1)->name);
+	conf.set.strict_keys = true;
+	ATF_CHECK(admits(2, 2));
+	ATF_CHECK_EQ(NAME(2), known_hosts_at(CTL_HOSTS_MAX - 1)->name);
+}
+
+TEST(session_without_a_peer_id_gets_no_pin)
+{
+	struct session session = {.keys.serial = FIRST};
+
+	setup();
+	make_key(2, session.key);
+	ATF_CHECK(known_hosts_admit(&session, NULL));
+	ATF_CHECK(!pinned(2));
+	conf.set.strict_keys = true;
+	ATF_CHECK(!known_hosts_admit(&session, NULL));
+	known_hosts_evict(0, true);
+	ATF_CHECK(known_hosts_at(0)->state != CTL_HOST_EVICTED);
+}
+
+TEST(oldest_gone_host_is_dropped_from_a_full_list)
+{
+	FILE *file;
+
+	setup();
+	ATF_REQUIRE((file = fopen("state/hosts", "w")) != NULL);
+	for (unsigned i = 0; i <= CTL_HOSTS_PAGE; i++)
+		fprintf(file, "gone 0a:00:00:01:%02x:%02x old%u.\n", i >> 8,
+		    i & 255, i);
+	ATF_REQUIRE_EQ(0, fclose(file));
+	known_hosts_start();
+	ATF_REQUIRE(admits(2, 2) && known_hosts_save());
+	ATF_CHECK(!atf_utils_grep_file("old0\\.", "state/hosts"));
+	ATF_CHECK(atf_utils_grep_file("old1\\.", "state/hosts"));
+	ATF_CHECK(
+	    atf_utils_grep_file("old%d\\.", "state/hosts", CTL_HOSTS_PAGE));
+}

@@ -85,3 +85,43 @@ TEST(departure_survives_a_power_cut)
 	ATF_REQUIRE_EQ(1, state_load_members(parent.state, saved));
 	ATF_CHECK_EQ(NAME(2), saved[0].name);
 }
+
+TEST(absent_host_is_awaited_for_one_day)
+{
+	const struct state_member saved[] = {
+	    {NAME(2), time(NULL) - 86400}, {NAME(3), time(NULL) - 86000}};
+
+	setup();
+	ATF_REQUIRE_EQ(0, state_save_members(parent.state, saved, 2));
+	members_free();
+	members_start();
+	ATF_CHECK(!members_has(NAME(2)) && members_has(NAME(3)));
+}
+
+TEST(routers_of_weave_net_are_listed_only_on_request)
+{
+	static struct imsg_peers list = {
+	    2, .peers = {{NAME(2), 3}, {NAME(3), 2}}};
+	static struct rotation_peer peers[ROTATION_PEERS_MAX];
+
+	setup();
+	members_set_up(NAME(4), true);
+	members_left(NAME(4));
+	members_set_up(NAME(4), false);
+	members_handle_part(NULL, &(struct imsg){.data = &list});
+	members_end_list();
+	ATF_REQUIRE_EQ(1, members_list(peers, false));
+	ATF_CHECK_EQ(NAME(2), peers[0].name);
+	ATF_CHECK_EQ(2, members_list(peers, true));
+}
+
+TEST(missing_host_without_a_peer_id_is_ignored)
+{
+	static struct rotation_peer peers[ROTATION_PEERS_MAX];
+	struct session_body nobody = misses(3, 1);
+
+	setup();
+	memset(nobody.password, 0, PEERNAME_LEN);
+	say(join(2, 2), nobody);
+	ATF_CHECK_EQ(1, members_list(peers, false));
+}

@@ -1,5 +1,6 @@
 /* The test plays an engine that reports removals, true and invented ones. */
 #include <sys/endian.h>
+#include <sys/stat.h>
 
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
@@ -11,6 +12,16 @@
 #define UNANSWERED UINT32_MAX
 
 static struct session *member;
+static uint64_t skipped; /* time by which the clock is ahead, ms */
+
+uint64_t __real_proc_now(void);
+uint64_t __wrap_proc_now(void);
+
+uint64_t
+__wrap_proc_now(void)
+{
+	return __real_proc_now() + skipped;
+}
 
 static uint32_t
 add_target(const char *text)
@@ -47,7 +58,7 @@ report(uint64_t peer, uint32_t id, uint32_t target)
 	uint32_t left;
 
 	while ((left = report_once(peer, id, target)) == UNANSWERED)
-		usleep(10000);
+		skipped += 10;
 	return left;
 }
 
@@ -124,4 +135,52 @@ TEST(parent_limits_the_rate_of_notices)
 	for (uint32_t id = 1; id <= 10000; id++)
 		answered += report_once(DEAD, id, 0) != UNANSWERED;
 	ATF_CHECK_MSG(answered >= 100 && answered < 1000, "%u", answered);
+}
+
+TEST(sealed_notice_expires)
+{
+	begin();
+	say(member, notice(DEAD, ID));
+	skipped += 10000;
+	ATF_CHECK_EQ(CTL_REMOVAL_KEY, report(DEAD, ID, 0));
+	ATF_CHECK(pinned(DEAD));
+}
+
+TEST(notices_beyond_the_rate_are_not_flooded)
+{
+	uint64_t sent;
+
+	begin();
+	sent = member->sent;
+	for (uint32_t id = 1; id <= 2000; id++)
+		say(member, notice(DEAD, id));
+	sent = member->sent - sent;
+	ATF_CHECK_MSG(sent >= 100 && sent < 1000, "%u", (unsigned)sent);
+}
+
+TEST(target_stays_if_unsaved_or_a_node)
+{
+	uint32_t target;
+
+	begin();
+	target = add_target("10.0.0.3");
+	ATF_REQUIRE(mkdir("state/targets", 0700) == 0);
+	say(member, notice(DEAD, ID));
+	ATF_CHECK_EQ(CTL_REMOVAL_UNSAVED, report(DEAD, ID, target));
+	ATF_REQUIRE(rmdir("state/targets") == 0);
+	ATF_REQUIRE(!TAILQ_EMPTY(&parent.targets));
+	TAILQ_FIRST(&parent.targets)->discovered = true;
+	say(member, notice(DEAD, ID + 1));
+	ATF_CHECK_EQ(CTL_REMOVAL_NODE, report(DEAD, ID + 1, target));
+	ATF_CHECK(!TAILQ_EMPTY(&parent.targets));
+}
+
+TEST(connected_or_evicted_host_is_not_forgotten)
+{
+	begin();
+	ATF_CHECK_EQ(CTL_REMOVAL_ALIVE, known_hosts_remove(NAME(2), true));
+	ATF_CHECK(pinned(2));
+	known_hosts_evict(NAME(DEAD), false);
+	ATF_CHECK_EQ(0, known_hosts_remove(NAME(DEAD), true));
+	ATF_CHECK_MSG(!known_hosts_record(NAME(DEAD)), "still evicted");
 }

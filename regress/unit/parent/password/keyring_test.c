@@ -712,3 +712,62 @@ TEST(description_follows_steps)
 	ATF_CHECK(strstr(row.other, "/password.prev") != NULL);
 	keyring_free(keyring);
 }
+
+/* Before each step, somebody writes a third password to the file. */
+TEST(no_step_overwrites_a_foreign_password)
+{
+	struct keyring *keyring;
+	struct reason why;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	write_file("password", THIRD);
+	ATF_CHECK(!stage(keyring, NEW, &why));
+	ATF_CHECK_EQ(CAUSE_PASSWORD_NOT_USED, why.cause);
+	check_files(THIRD, NULL, NULL);
+
+	write_file("password", OLD);
+	require_stage(keyring, NEW);
+	write_file("password", THIRD);
+	ATF_CHECK(!keyring_commit(keyring, &why));
+	ATF_CHECK_EQ(CAUSE_PASSWORD_NEITHER, why.cause);
+	check_files(THIRD, NEW, NULL);
+
+	write_file("password", OLD);
+	require_commit(keyring);
+	write_file("password", THIRD);
+	ATF_CHECK(!keyring_abort(keyring, 0, &why));
+	ATF_CHECK_EQ(CAUSE_PASSWORD_NEITHER, why.cause);
+	ATF_CHECK(!keyring_finish(keyring, 0, &why));
+	ATF_CHECK_EQ(CAUSE_PASSWORD_NOT_NEW, why.cause);
+	check_files(THIRD, NULL, OLD);
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
+	keyring_free(keyring);
+}
+
+TEST(rotation_is_not_resumed_if_the_file_changed_at_the_start)
+{
+	const struct password_source from = {
+	    .origin = PASSWORD_FILE, .path = "./password"};
+	struct keyring *keyring;
+
+	write_file("password", THIRD);
+	write_file("password.next", NEW);
+	ATF_REQUIRE((keyring = keyring_new(&from, password_from(OLD))) != NULL);
+	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
+	keyring_free(keyring);
+}
+
+TEST(copy_has_both_passwords_of_its_own)
+{
+	struct keyring *keyring, *copy;
+	struct reason why;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
+	ATF_REQUIRE((copy = keyring_copy(keyring, &why)) != NULL);
+	keyring_free(keyring);
+	check_state(copy, CTL_ROTATION_STAGED, OLD, NEW);
+	keyring_free(copy);
+}

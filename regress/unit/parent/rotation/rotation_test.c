@@ -726,3 +726,79 @@ TEST(late_answer_does_not_permit_abort)
 		ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, nodes[i].live.step);
 	teardown();
 }
+
+/* Runs the nodes until such a message is in transit, and returns a copy. */
+static struct session_body
+await_message(enum rotation_kind kind, int from, int to)
+{
+	for (int n = 0; n < 6000; n++) {
+		for (size_t i = oldest; i < sent; i++) {
+			const struct message *m = &messages[i % MESSAGES];
+
+			if (m->from == from && m->to == to &&
+			    m->body.kind == kind)
+				return m->body;
+		}
+		run_step(1);
+	}
+	atf_tc_fail("no message of kind %d", (int)kind);
+}
+
+TEST(empty_or_long_password_is_refused)
+{
+	static const uint8_t password[SESSION_PASSWORD_MAX + 1] = {7};
+
+	setup(1);
+	for (size_t len = 0; len <= sizeof(password); len += sizeof(password)) {
+		ATF_CHECK(!rotation_lead(nodes[0].rotation, CTL_ROTATE_FINISH,
+		    password, len, false, now, &nodes[0].why));
+		check_why(0, CAUSE_MESH_LENGTH, "");
+	}
+	teardown();
+}
+
+/* op_progress() fails if the leader takes note of either answer. */
+TEST(answer_of_a_stranger_or_with_an_unknown_step_is_ignored)
+{
+	struct session_body body;
+
+	setup(1);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
+	body = await_message(ROTATE_MESH_STATE, 2, 0);
+	rotation_receive(nodes[0].rotation, 99, false, &body, now);
+	body.step = CTL_ROTATION_STEP_MAX;
+	rotation_receive(nodes[0].rotation, 3, false, &body, now);
+	ATF_CHECK(finish_leading(0, 1) && all_are(CTL_ROTATION_BEFORE, 7));
+	teardown();
+}
+
+TEST(command_for_another_step_changes_nothing)
+{
+	struct session_body body;
+
+	setup(1);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
+	body = await_message(ROTATE_MESH_COMMIT, 0, 2);
+	body.kind = ROTATE_MESH_FINISH;
+	rotation_receive(nodes[2].rotation, 1, false, &body, now);
+	ATF_CHECK_EQ(CTL_ROTATION_STAGED, nodes[2].files.step);
+	body = await_message(ROTATE_MESH_FINISH, 0, 2);
+	body.kind = ROTATE_MESH_COMMIT;
+	rotation_receive(nodes[2].rotation, 1, false, &body, now);
+	body.kind = ROTATE_MESH_UNSTAGE;
+	rotation_receive(nodes[2].rotation, 1, false, &body, now);
+	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, nodes[2].files.step);
+	ATF_CHECK(finish_leading(0, 1) && all_are(CTL_ROTATION_BEFORE, 7));
+	teardown();
+}
+
+TEST(force_never_skips_a_leader_that_cannot_finish)
+{
+	setup(1);
+	nodes[0].held = true;
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, true));
+	ATF_CHECK(!finish_leading(0, 1));
+	ATF_CHECK_EQ_MSG(CAUSE_MESH_SOURCE, nodes[0].why.cause, "%s", said(0));
+	ATF_CHECK(all_are(CTL_ROTATION_COMMITTED, 7));
+	teardown();
+}

@@ -11,6 +11,7 @@
 #include "regress/lib/test.h"
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/state/state.h"
+#include "weaved/parent/state/state_write.h"
 
 static struct state *opened; /* stays open until the process ends */
 
@@ -280,4 +281,91 @@ TEST(only_an_older_mtime_shows_a_restore)
 	ATF_REQUIRE(state_save_had_peers(state) == 0);
 	state_describe_ipam(state, &conf);
 	ATF_CHECK(!conf.copied);
+}
+
+TEST(damaged_exposed_addresses_are_skipped)
+{
+	struct ctl_expose list[CTL_EXPOSE_MAX];
+	struct state *state = open_state();
+	size_t n;
+
+	write_file("a/b/exposed",
+	    "10.32.0.1/12 ipam\n10.32.0.9/33\na20:9::/12\n"
+	    "10.32.0.2/12 no-masquerade\n");
+	ATF_REQUIRE_EQ(0, state_load_exposed(state, list, &n));
+	ATF_REQUIRE_EQ(2, n);
+	ATF_CHECK_EQ(CTL_ORIGIN_IPAM, list[0].origin);
+	ATF_CHECK_EQ(CTL_ORIGIN_OPERATOR, list[1].origin);
+}
+
+TEST(damaged_rotation_record_is_ignored)
+{
+	static const char *const damaged[] = {
+	    "ab 7 cd 6\n", "abc 7 cd 6 1\n", "ab 7 cde 6 1\n"};
+	struct state *state = open_state();
+	struct rotation_saved record;
+
+	write_file("a/b/rotation", "ab 7 cd 6 1\n");
+	state_load_rotation(state, false, &record);
+	ATF_REQUIRE_EQ(7, record.generation);
+	for (size_t i = 0; i < sizeof(damaged) / sizeof(damaged[0]); i++) {
+		write_file("a/b/rotation", damaged[i]);
+		state_load_rotation(state, false, &record);
+		ATF_CHECK_MSG(record.generation == 0 && record.id[0] == 0, "%s",
+		    damaged[i]);
+	}
+}
+
+/* The clock was set back, so the age of the file is unknown. */
+TEST(neighbours_from_the_future_are_ignored)
+{
+	const struct timespec later[2] = {{time(NULL) + 60}, {time(NULL) + 60}};
+	struct endpoint neighbour = {IPADDR4(0x0a000001), 6783};
+	struct state *state = open_state();
+
+	ATF_REQUIRE(state_save_neighbours(state, "key", &neighbour, 1) == 0);
+	ATF_REQUIRE(utimensat(AT_FDCWD, "a/b/neighbours", later, 0) == 0);
+	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", &neighbour, 1));
+}
+
+TEST(host_key_in_quarantine_is_not_lost)
+{
+	struct state *state = open_state();
+	uint8_t seed[KX3_KEY_LEN];
+	bool lost;
+
+	ATF_REQUIRE_EQ(0, state_save_name(state, 2));
+	ATF_REQUIRE_EQ(0, state_save_hosts(state, "\n", 1));
+	ATF_REQUIRE_EQ(0, state_host_seed(state, 1, seed, &lost));
+	ATF_CHECK(lost);
+	ATF_REQUIRE_EQ(0, state_quarantine(state));
+	ATF_REQUIRE_EQ(0, state_save_hosts(state, "\n", 1));
+	ATF_REQUIRE_EQ(0, state_host_seed(state, 2, seed, &lost));
+	ATF_CHECK(!lost);
+	/* A second quarantine keeps the first one under another name. */
+	ATF_REQUIRE_EQ(0, state_save_name(state, 4));
+	ATF_CHECK_EQ(0, state_quarantine(state));
+	ATF_CHECK_EQ(0, access("a/b/original.000000000004/name", F_OK));
+}
+
+TEST(append_needs_a_file_with_room)
+{
+	const struct rlimit small = {5, RLIM_INFINITY};
+	const struct state_write more = {STATE_APPEND, AT_FDCWD, "f", "cd", 2};
+	int error;
+
+	ATF_CHECK_ERRNO(ENOENT, state_write(NULL, &more) == -1);
+	write_file("f", "ab");
+	ATF_CHECK_EQ(0, state_write(NULL, &more));
+	ATF_CHECK(atf_utils_compare_file("f", "abcd"));
+	ATF_REQUIRE_EQ(0, truncate("f", STATE_FILE_MAX - 2));
+	ATF_CHECK_EQ(0, state_write(NULL, &more));
+	ATF_CHECK_ERRNO(EFBIG, state_write(NULL, &more) == -1);
+	/* Only one of the two bytes fits, as on a full disk. */
+	write_file("f", "abcd");
+	signal(SIGXFSZ, SIG_IGN);
+	ATF_REQUIRE(setrlimit(RLIMIT_FSIZE, &small) == 0);
+	error = state_write(NULL, &more) == -1 ? errno : 0;
+	setrlimit(RLIMIT_FSIZE, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY});
+	ATF_CHECK_EQ(ENOSPC, error);
 }
