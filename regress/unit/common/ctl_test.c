@@ -14,3 +14,10 @@ TEST(every_row_has_a_sender)
 		    type);
 	}
 }
+
+TEST(unknown_type_is_invalid)
+{
+	ATF_CHECK(ctl_valid(CTL_RELOAD, "", 0));
+	ATF_CHECK(!ctl_valid(CTL_TYPE_MAX, "", 0));
+	ATF_CHECK(!ctl_valid(UINT32_MAX, "", 0));
+}

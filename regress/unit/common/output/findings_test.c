@@ -317,3 +317,30 @@ TEST(wrong_password_is_expected_only_of_an_evicted_host)
 	ADD(CTL_DEPARTED, ctl_departed, PEER);
 	WARNS(NOT_ESTABLISHED);
 }
+
+TEST(superseded_failures_are_no_findings)
+{
+	begin();
+	FAILED(CAUSE_NEIGHBOUR, .targeted = 1);
+	WELL();
+	/* The peer has come back at another address. */
+	FAILED(CAUSE_DIAL, .peer = PEER, .targeted = 1);
+	CONNECTION(.has_peer = 1, .peer = PEER, .address = "127.0.0.9:4000");
+	WELL();
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_SUBNET_FULL, CTL_WARNING, "a; b");
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_ELECTING, .pending_allocates = 1);
+	WARNS(SUBNET_FULL);
+}
+
+TEST(page_lists_at_most_a_hundred_failures)
+{
+	char *text;
+
+	begin();
+	for (int i = 0; i < 103; i++)
+		FAILED(CAUSE_BAD_HEADER, .cause = "it failed");
+	text = print(4);
+	ATF_CHECK_EQ(100, count(text, "<tr><td>127.0.0.2<td>"));
+	ATF_CHECK_EQ(1, count(text, "<p>and 3 more\n"));
+	free(text);
+}

@@ -105,3 +105,38 @@ TEST(colours_do_not_widen_columns)
 	setenv("NO_COLOR", "1", 1);
 	check_table("A     B\ngone  x\n");
 }
+
+TEST(failed_connection_is_named_by_its_path)
+{
+	FILE *out = begin();
+
+	ADD(CTL_CONNECTION, ctl_connection, CTL_FAILED, .address = "192.0.2.3",
+	    .peer = SAMPLE_NAME(3), .retry_in = CTL_NEVER);
+	ADD(CTL_PATH, ctl_path, SAMPLE_NAME(3), .nickname = "host3");
+	output_terminal(&report, OUTPUT_CONNECTIONS, out);
+	fclose(out);
+	ATF_CHECK_MSG(strstr(text, "host3  <- 192.0.2.3") != NULL, "%s", text);
+	ATF_CHECK_MSG(strstr(text, "next try") == NULL, "%s", text);
+	report_free(&report);
+}
+
+TEST(connection_without_a_path_mentions_none)
+{
+	FILE *out = begin();
+	char *without;
+
+	ADD(CTL_CONNECTION, ctl_connection, CTL_PENDING, .has_peer = 1,
+	    .address = "192.0.2.3", .peer = SAMPLE_NAME(3));
+	output_terminal(&report, OUTPUT_CONNECTIONS, out);
+	output_text(&report, OUTPUT_CONNECTIONS, out);
+	fclose(out);
+	ATF_REQUIRE((without = strdup(text)) != NULL);
+	ADD(CTL_PATH, ctl_path, SAMPLE_NAME(3), .kind = CTL_PATH_NONE,
+	    .neighbour = 1);
+	output_terminal(&report, OUTPUT_CONNECTIONS, out = begin());
+	output_text(&report, OUTPUT_CONNECTIONS, out);
+	fclose(out);
+	ATF_CHECK_STREQ(without, text);
+	free(without);
+	report_free(&report);
+}
