@@ -1,4 +1,6 @@
 /* Which client may make which request, and which process may answer it. */
+#include "common/ctl_policy.h"
+#include "common/names.h"
 #include "regress/lib/test.h"
 #include "regress/unit/control/clients_fixture.h"
 
@@ -109,6 +111,39 @@ TEST(invalid_contents_are_refused)
 		    &peer, cases[i].type, 40, cases[i].data, cases[i].len);
 		world_run(&world);
 		peer_expect_end(&world, &peer, 40, cases[i].cause);
+	}
+	ATF_CHECK_EQ(0, world.nasked);
+	imsgbuf_free(peer.buf);
+	clients_free(world.clients);
+}
+
+TEST(malformed_pod_or_container_is_refused)
+{
+	const struct ctl_explain asks[] = {{"a b", "c/d"}, {"a/b", "c\nd"}};
+	const struct ctl_pod pods[] = {{0, 0, "a", "b"}, {1, 2, "a", "b"},
+	    {1, 0, "a b", "b"}, {1, 0, "a", "b\033"}};
+	struct ctl_name names[] = {
+	    {"a b", "db", .addr = 1}, {"", "db", .addr = 1}};
+	struct world world;
+	struct peer peer;
+
+	memset(names[1].id, 'a', sizeof(names[1].id) - 1);
+	world_open(&world);
+	peer = peer_ready(&world, 0);
+	for (size_t i = 0; i < sizeof(asks) / sizeof(asks[0]); i++) {
+		peer_send(&peer, CTL_EXPLAIN, 40, &asks[i], sizeof(asks[i]));
+		world_run(&world);
+		peer_expect_end(&world, &peer, 40, CAUSE_POD_SYNTAX);
+	}
+	for (size_t i = 0; i < sizeof(pods) / sizeof(pods[0]); i++) {
+		peer_send(&peer, CTL_POD, 40, &pods[i], sizeof(pods[i]));
+		world_run(&world);
+		peer_expect_end(&world, &peer, 40, CAUSE_POD_SYNTAX);
+	}
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		peer_send(&peer, CTL_NAME_ADD, 40, &names[i], sizeof(names[i]));
+		world_run(&world);
+		peer_expect_end(&world, &peer, 40, CAUSE_ID_CHARACTERS);
 	}
 	ATF_CHECK_EQ(0, world.nasked);
 	imsgbuf_free(peer.buf);

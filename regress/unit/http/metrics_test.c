@@ -432,3 +432,79 @@ TEST(readiness_follows_policies)
 			free(text);
 		}
 }
+
+TEST(connections_are_counted_by_known_state_and_type)
+{
+	struct ctl_connection fast = connection(2, CTL_ESTABLISHED);
+	struct ctl_connection newer = connection(3, UINT32_MAX);
+	struct report report = report_new();
+	char *text;
+
+	strlcpy(fast.overlay, "fastdp", sizeof(fast.overlay));
+	fast.encrypted = 1;
+	report_put(&report, CTL_CONNECTION, &fast, sizeof(fast));
+	report_put(&report, CTL_CONNECTION, &newer, sizeof(newer));
+	text = report_metrics(&report);
+	require_line(text,
+	    "weave_connections{state=\"established\",type=\"fastdp\","
+	    "encryption=\"yes\"} 1");
+	free(text);
+}
+
+TEST(starting_process_is_not_up)
+{
+	const struct ctl_process row = {"dns", 7, .sandbox = CTL_STARTING};
+	struct report report = report_new();
+	char *text;
+
+	report_put(&report, CTL_PROCESS, &row, sizeof(row));
+	text = report_metrics(&report);
+	require_line(text, "weaved_process_up{process=\"dns\"} 0");
+	free(text);
+}
+
+TEST(paths_beyond_limit_get_no_series)
+{
+	struct ctl_path row = {.kind = CTL_PATH_DIRECT};
+	struct report report = report_new();
+	char *text;
+
+	for (row.peer = 1; row.peer <= METRICS_PEERS_MAX + 1; row.peer++)
+		report_put(&report, CTL_PATH, &row, sizeof(row));
+	text = report_metrics(&report);
+	ATF_CHECK_EQ(METRICS_PEERS_MAX, count_lines(text, "weaved_peer_path{"));
+	free(text);
+}
+
+/* Returns the status of /healthz while "process" is silent. */
+static int
+healthz(time_t now, const char *process)
+{
+	struct ctl_cause silent = {CAUSE_PROCESS_SILENT, CTL_WARNING};
+	struct report report = report_new();
+	FILE *out = fopen("/dev/null", "w");
+	int status;
+
+	ATF_REQUIRE(out != NULL);
+	snprintf(silent.text, sizeof(silent.text),
+	    "the %s process does not answer", process);
+	report_put(&report, CTL_CAUSE, &silent, sizeof(silent));
+	report.now = now;
+	status = view_print(view_find("/healthz", false), &report, out);
+	fclose(out);
+	report_free(&report);
+	return status;
+}
+
+TEST(liveness_fails_after_15_seconds_of_unbroken_silence)
+{
+	ATF_CHECK_EQ(200, healthz(1000, "dns"));
+	ATF_CHECK_EQ(200, healthz(1014, "dns"));
+	ATF_CHECK_EQ(503, healthz(1015, "dns"));
+	ATF_CHECK_EQ(503, healthz(1135, "dns"));
+	/* After a long gap between probes, the count starts again. */
+	ATF_CHECK_EQ(200, healthz(1256, "dns"));
+	ATF_CHECK_EQ(503, healthz(1271, "dns"));
+	/* A restart does not help a resolver that waits for a name server. */
+	ATF_CHECK_EQ(200, healthz(1272, "resolver"));
+}
