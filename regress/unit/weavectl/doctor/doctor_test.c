@@ -461,3 +461,59 @@ TEST(unknown_or_ambiguous_peer_is_refused)
 	    CAUSE_SHARED_NICKNAME, doctor_find(&report, "host2", &doctor));
 	report_free(&report);
 }
+
+/* Expects "part" in what doctor prints about the peer. */
+static void
+expect_text(const struct doctor *doctor, const char *part)
+{
+	struct doctor_checks checks;
+	char *text;
+	size_t len;
+	FILE *out;
+
+	doctor_examine(doctor, &checks);
+	ATF_REQUIRE((out = open_memstream(&text, &len)) != NULL);
+	doctor_text(&checks, out);
+	fclose(out);
+	ATF_CHECK_MSG(strstr(text, part) != NULL, "%s", text);
+	free(text);
+}
+
+TEST(host_that_misses_most_owners_may_itself_be_cut_off)
+{
+	struct report report = report_of(NULL);
+	struct doctor doctor;
+
+	/* Three hosts are in the mesh, and the first owner is one of them. */
+	for (uint64_t peer = NAME3; peer <= NAME4 + 2; peer++) {
+		const struct ctl_ipam_peer owner = {
+		    peer, "owner", 16, .reachable = peer == NAME3};
+
+		ADD(&report, CTL_IPAM_PEER, owner);
+		if (peer == NAME3)
+			continue;
+		doctor = find(&report, "8a:3e:00:00:00:04");
+		expect_text(&doctor,
+		    peer == NAME4 + 2 ? "or this host is cut off from it"
+				      : "if it will never return");
+	}
+	report_free(&report);
+}
+
+TEST(direct_path_does_not_replace_the_connection_to_a_target)
+{
+	const struct ctl_path path = {.peer = NAME3, .kind = CTL_PATH_DIRECT};
+	struct report report = report_of(NULL);
+	struct doctor_checks checks;
+	struct doctor doctor;
+
+	ADD(&report, CTL_PATH, path);
+	doctor = find(&report, "8a:3e:00:00:00:03");
+	expect_text(&doctor, "none is needed");
+	doctor.target = true;
+	doctor_examine(&doctor, &checks);
+	for (size_t i = 0; i < checks.count; i++)
+		ATF_CHECK(
+		    strstr(checks.list[i].text, "none is needed") == NULL);
+	report_free(&report);
+}
