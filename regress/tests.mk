@@ -162,11 +162,16 @@ WRAP_weavectl = $(addprefix ctlclient_,open query version refusal set_timeout \
 $(addprefix $(OUT)/regress/unit/weavectl/,commands_test rmpeer_test): \
 	  private ALL_LDFLAGS += $(foreach f,$(WRAP_weavectl),-Wl,--wrap=$f)
 
+$(OUT)/regress/unit/weavectl/docker_networks_test: private ALL_LDFLAGS += \
+	  -Wl,--wrap=http_ask
+
 WRAP_nftrace = confine_end confine_run
 WRAP_host = $(addprefix doctor_,find_route path_mtu probe range_is_free)
 WRAP_pings = connect doctor_path_mtu doctor_socket poll recv send
 WRAP_trace_steps = $(addprefix doctor_,diagnose open_ns probe probe_udp try) \
 	  acd_probe fopen netlink_lookup route_lookup_marked
+WRAP_trace_target = doctor_find_bridge doctor_probe netlink_lookup \
+	  pod_bridge_addresses pod_list port_read
 WRAP_route_lookup = netlink_dump_unbuffered netlink_query
 WRAP_pod_check = pod_find_port $(addprefix netlink_,open close get_link \
 	  list_addresses list_routes)
