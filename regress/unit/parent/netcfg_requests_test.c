@@ -13,7 +13,7 @@
 #define ADDR(n) (0x0a200000u + (n)) /* in ipalloc-range */
 #define OUTSIDE 0x0a630001u
 #define ADDRESS(a) (&(struct ctl_expose){.addr = (a), .len = 12})
-#define TELL(handler, kind, number, pointer)                        \
+#define DELIVER(handler, kind, number, pointer)                     \
 	handler(NULL,                                               \
 	    &(struct imsg){.hdr = {.type = (kind), .id = (number)}, \
 		.data = (pointer),                                  \
@@ -90,21 +90,21 @@ setup(void)
 static void
 answer(uint32_t id, uint32_t cause)
 {
-	TELL(parent_handle_netcfg_answer, 0, id, &(struct reason){cause});
+	DELIVER(parent_handle_netcfg_answer, 0, id, &(struct reason){cause});
 }
 
 /* The operator exposes an address, and netcfg confirms that. */
 static void
 expose(uint32_t addr)
 {
-	TELL(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(addr));
+	DELIVER(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(addr));
 	answer(1, CAUSE_NONE);
 }
 
 static void
 scanned(bool complete)
 {
-	TELL(parent_handle_netcfg_scanned, 0, 0,
+	DELIVER(parent_handle_netcfg_scanned, 0, 0,
 	    &(struct imsg_scanned){complete});
 }
 
@@ -117,14 +117,14 @@ scan(uint32_t id)
 static void
 in_use(void)
 {
-	TELL(parent_handle_in_use, 0, 0,
+	DELIVER(parent_handle_in_use, 0, 0,
 	    (&(struct imsg_in_use){"pod", ADDR(7), 12}));
 }
 
 TEST(invalid_address_is_a_protocol_error)
 {
 	setup();
-	TELL(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(0x7f000001));
+	DELIVER(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(0x7f000001));
 	ATF_CHECK_EQ(1, errors);
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_EXPOSE].count);
 }
@@ -135,9 +135,9 @@ TEST(answer_must_be_valid_and_for_the_oldest_request)
 
 	setup();
 	memset(unterminated.detail, 'a', sizeof(unterminated.detail));
-	TELL(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(ADDR(1)));
+	DELIVER(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(ADDR(1)));
 	answer(2, CAUSE_NONE);
-	TELL(parent_handle_netcfg_answer, 0, 1, &unterminated);
+	DELIVER(parent_handle_netcfg_answer, 0, 1, &unterminated);
 	ATF_CHECK_EQ(2, errors);
 	ATF_CHECK_EQ(0, sent[IMSG_END].count);
 }
@@ -146,7 +146,7 @@ TEST(requests_beyond_the_limits_are_not_sent)
 {
 	setup();
 	for (uint32_t id = 1; id <= CLIENTS_MAX + 1; id++)
-		TELL(parent_handle_hide, IMSG_HIDE, id, ADDRESS(ADDR(1)));
+		DELIVER(parent_handle_hide, IMSG_HIDE, id, ADDRESS(ADDR(1)));
 	ATF_CHECK_EQ(CLIENTS_MAX, sent[IMSG_NETCFG_HIDE].count);
 	ATF_CHECK_EQ(CLIENTS_MAX + 1, sent[IMSG_END].id);
 	ATF_CHECK_EQ(CAUSE_NETCFG_BUSY, sent[IMSG_END].word);
@@ -159,7 +159,7 @@ TEST(requests_beyond_the_limits_are_not_sent)
 TEST(only_the_same_own_request_is_not_repeated)
 {
 	setup();
-	TELL(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(ADDR(1)));
+	DELIVER(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(ADDR(1)));
 	parent_request_netcfg(IMSG_EXPOSE, ADDRESS(ADDR(1)));
 	parent_request_netcfg(IMSG_EXPOSE, ADDRESS(ADDR(1)));
 	ATF_CHECK_EQ(2, sent[IMSG_NETCFG_EXPOSE].count);
@@ -185,7 +185,7 @@ TEST(end_of_netcfg_fails_clients_and_repeats_own_removals)
 {
 	setup();
 	expose(ADDR(1));
-	TELL(parent_handle_expose, IMSG_EXPOSE, 5, ADDRESS(ADDR(2)));
+	DELIVER(parent_handle_expose, IMSG_EXPOSE, 5, ADDRESS(ADDR(2)));
 	parent_request_netcfg(IMSG_EXPOSE, ADDRESS(ADDR(3)));
 	netcfg_down = true;
 	parent_netcfg_gone();
@@ -223,20 +223,20 @@ TEST(engine_can_hide_only_an_exposed_address)
 {
 	setup();
 	expose(ADDR(2));
-	TELL(parent_handle_ipam_hide, 0, 0, &(uint32_t){ADDR(3)});
+	DELIVER(parent_handle_ipam_hide, 0, 0, &(uint32_t){ADDR(3)});
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
-	TELL(parent_handle_ipam_hide, 0, 0, &(uint32_t){ADDR(2)});
+	DELIVER(parent_handle_ipam_hide, 0, 0, &(uint32_t){ADDR(2)});
 	ATF_CHECK_EQ(1, sent[IMSG_NETCFG_HIDE].count);
 }
 
 TEST(assigned_address_stays_hidden_if_the_operator_hid_it)
 {
 	setup();
-	TELL(parent_handle_ipam_host, 0, 0, ADDRESS(ADDR(1)));
+	DELIVER(parent_handle_ipam_host, 0, 0, ADDRESS(ADDR(1)));
 	answer(0, CAUSE_NONE);
-	TELL(parent_handle_hide, IMSG_HIDE, 1, ADDRESS(ADDR(1)));
+	DELIVER(parent_handle_hide, IMSG_HIDE, 1, ADDRESS(ADDR(1)));
 	answer(1, CAUSE_NONE);
-	TELL(parent_handle_ipam_host, 0, 0, ADDRESS(ADDR(1)));
+	DELIVER(parent_handle_ipam_host, 0, 0, ADDRESS(ADDR(1)));
 	ATF_CHECK_EQ(1, sent[IMSG_NETCFG_EXPOSE].count);
 }
 
@@ -246,7 +246,7 @@ TEST(address_that_would_hide_the_name_server_is_refused)
 
 	setup();
 	name_server = ADDR(53);
-	TELL(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(ADDR(1)));
+	DELIVER(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(ADDR(1)));
 	ATF_CHECK_EQ(CAUSE_EXPOSE_NAME_SERVER, sent[IMSG_END].word);
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_EXPOSE].count);
 	conf.set.ip6map.only = true;

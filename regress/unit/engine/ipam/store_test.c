@@ -21,7 +21,7 @@ write_file(void)
 	ipams_kill(&net, 0);
 }
 
-/* Corrects the checksum for the first len bytes. Returns true if they decode. */
+/* Corrects the checksum of len bytes. Returns true if they decode. */
 static bool
 decodes(size_t len)
 {

@@ -210,7 +210,7 @@ TEST(reset_cancelled_before_the_peer_answers_gives_nothing_away)
 	ipams_free(&net);
 }
 
-TEST(heir_that_keeps_an_old_ring_is_asked_three_more_times)
+TEST(successor_that_keeps_an_old_ring_is_asked_three_more_times)
 {
 	const uint8_t *old;
 	size_t len, asked = 0;

@@ -11,12 +11,12 @@
 #define NOTHING (-1)
 
 static uint8_t data[128];
-static int heard; /* the last enum igmp_change, or NOTHING */
+static int last_change; /* the last enum igmp_change, or NOTHING */
 
 static void
-hear(void *arg, struct ipaddr group, enum igmp_change change)
+record_change(void *arg, struct ipaddr group, enum igmp_change change)
 {
-	heard = (int)change;
+	last_change = (int)change;
 }
 
 /* Reads a frame that ends after len bytes of "data". */
@@ -25,9 +25,9 @@ read_first(size_t len)
 {
 	struct frame frame = {data, len};
 
-	heard = NOTHING;
+	last_change = NOTHING;
 	frame_decode(&frame);
-	return igmp_read(&frame, hear, NULL);
+	return igmp_read(&frame, record_change, NULL);
 }
 
 static void
@@ -71,7 +71,8 @@ TEST(record_that_may_end_listening_is_a_leave)
 		data[IGMP + 11] = records[i].sources;
 		data[IGMP + 12] = 239;
 		ATF_CHECK_EQ(IGMP_REPORT, read_first(IGMP + 20));
-		ATF_CHECK_EQ_MSG(records[i].change, heard, "record %zu", i);
+		ATF_CHECK_EQ_MSG(
+		    records[i].change, last_change, "record %zu", i);
 	}
 }
 
@@ -79,10 +80,10 @@ TEST(mldv1_report_joins_and_done_leaves)
 {
 	make_mld(131);
 	ATF_CHECK_EQ(IGMP_REPORT, read_first(MLD + 24));
-	ATF_CHECK_EQ(IGMP_JOINED, heard);
+	ATF_CHECK_EQ(IGMP_JOINED, last_change);
 	make_mld(132);
 	ATF_CHECK_EQ(IGMP_REPORT, read_first(MLD + 24));
-	ATF_CHECK_EQ(IGMP_LEFT, heard);
+	ATF_CHECK_EQ(IGMP_LEFT, last_change);
 }
 
 TEST(pim_reveals_a_router)

@@ -113,7 +113,7 @@ begin(void)
 
 /* The kernel has refused one packet from that client to the pod of begin(). */
 static void
-knock(unsigned client, uint16_t port, uint8_t protocol)
+refuse_packet(unsigned client, uint16_t port, uint8_t protocol)
 {
 	refusals_take(cluster,
 	    &(struct policy_denied){ipaddr_from_ipv4(ADDR(client)),
@@ -132,8 +132,8 @@ count_listed(void)
 TEST(tcp_and_udp_are_separate_connections)
 {
 	begin();
-	knock(9, 53, IPPROTO_TCP);
-	knock(9, 53, IPPROTO_UDP);
+	refuse_packet(9, 53, IPPROTO_TCP);
+	refuse_packet(9, 53, IPPROTO_UDP);
 	ATF_CHECK_EQ(2, count_listed());
 }
 
@@ -159,10 +159,10 @@ TEST(log_has_at_most_100_lines_in_a_period)
 {
 	begin();
 	for (unsigned client = 2; client < 150; client++)
-		knock(client, 80, IPPROTO_TCP);
+		refuse_packet(client, 80, IPPROTO_TCP);
 	ATF_CHECK_EQ(100, lines);
 	now += 10000;
-	knock(150, 80, IPPROTO_TCP);
+	refuse_packet(150, 80, IPPROTO_TCP);
 	ATF_CHECK_EQ(101, lines);
 }
 
@@ -214,15 +214,15 @@ TEST(scanner_replaces_its_own_idle_records_in_a_full_table)
 
 	begin();
 	for (uint16_t client = 2; client <= 4; client++)
-		knock(client, client, IPPROTO_TCP);
+		refuse_packet(client, client, IPPROTO_TCP);
 	while (port < 1000 + 4096 - 3)
-		knock(9, port++, IPPROTO_TCP);
-	knock(9, port++, IPPROTO_TCP);
+		refuse_packet(9, port++, IPPROTO_TCP);
+	refuse_packet(9, port++, IPPROTO_TCP);
 	ATF_CHECK(!lists_port(2) && lists_port(1000));
 	now += UINT64_C(1000) * POLICY_DENIED_SECONDS;
-	knock(9, port, IPPROTO_TCP);
+	refuse_packet(9, port, IPPROTO_TCP);
 	ATF_CHECK(lists_port(3) && !lists_port(1000));
 	/* A client with few records replaces the oldest of all. */
-	knock(4, 5, IPPROTO_TCP);
+	refuse_packet(4, 5, IPPROTO_TCP);
 	ATF_CHECK(!lists_port(3) && lists_port(4));
 }

@@ -758,7 +758,7 @@ TEST(empty_or_long_password_is_refused)
 }
 
 /* op_progress() fails if the leader takes note of either answer. */
-TEST(answer_of_a_stranger_or_with_an_unknown_step_is_ignored)
+TEST(answer_of_a_non_member_or_with_an_unknown_step_is_ignored)
 {
 	struct session_body body;
 
