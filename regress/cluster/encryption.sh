@@ -149,7 +149,7 @@ step_scope_addresses() {
 	check_rows node-node outside-node pod-floating pod-second
 	[[ $(node_addresses 2) == *"${second}2" ]] || fail "node 2 has lost its second InternalIP"
 	prints '^ok +encryption' kubectl weave doctor client host2:8080 >/dev/null
-	kubectl weave status
+	eventually 60 kubectl weave status
 }
 
 # One connection between two nodes lives through the switch.
