@@ -574,7 +574,7 @@ step_upgrade() {
 	system delete daemonset weave-net --cascade=orphan >/dev/null
 	install_chart
 	prints '"maxSurge":1' system get daemonset weave-net -o 'jsonpath={.spec.updateStrategy}'
-	! prints 'pod-to-node|snooping' system get daemonset weave-net -o yaml ||
+	! system get daemonset weave-net -o yaml | grep -E 'pod-to-node|snooping' ||
 	    fail "the upgrade was taken for a first installation"
 	rolled_out
 	end_traffic
