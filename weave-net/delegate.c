@@ -184,7 +184,7 @@ wait_until_ended(const struct child *child)
 
 /*
  * Returns the plugin's wait(2) status, or -1 if it had to be killed. "result"
- * is that of exchange_io(); -1 kills the plugin at once.
+ * is that of exchange_io(); -1 kills the plugin immediately.
  */
 static int
 finish(struct child *child, int result)

@@ -43,7 +43,7 @@
 struct netlink {
 	struct nl_sock *sock;
 	struct nl_cb *cb;
-	/* netlink_query() sets the fields below anew for each request. */
+	/* netlink_query() resets the fields below for each request. */
 	bool answered; /* the answer to the current request is complete */
 	int error; /* errno from that answer, or 0 */
 	uint32_t seq; /* sequence number of the current request */

@@ -1,6 +1,6 @@
 /*
  * Tests whether TCP, UDP and ICMP reach an address, for "weavectl doctor".
- * doctor_probe() runs the three tests at once, each with a socket in
+ * doctor_probe() runs the three tests concurrently, each with a socket in
  * attempt->waits. begin_*() sends, on_*() handles a ready socket, and
  * end_test() closes it:
  *

@@ -3,9 +3,9 @@
  * query only triggers a probe for the root zone, which every server has cached
  * or refuses immediately. netcfg raises the warning, and ends it by a timer.
  *
- * An outage is a series of failed probes. It ends with an answer, or after
- * DNS_SILENT_MS without a further failure. Once it has lasted LASTING_MS, each
- * failed probe is reported to netcfg.
+ * An outage is a series of failed probes. It ends when a probe is answered, or
+ * when none has failed for DNS_SILENT_MS. If an outage is older than
+ * LASTING_MS, each failed probe is reported to netcfg.
  */
 #include "weaved/privsep/child.h"
 #include "weaved/dns/addr_filter.h"

@@ -7,7 +7,7 @@
  * IMSG_IN_USE for each address, and then with IMSG_NETCFG_SCANNED. A scan has
  * one of two causes:
  *
- *  1. A new engine waits to be activated. The scan is sent at once, even if
+ *  1. A new engine waits to be activated. The scan is sent immediately, even if
  *     others are unanswered, and is repeated if netcfg exits. The answer
  *     activates the engine.
  *  2. The running engine requests a scan. IPAM's requests have an id, which

@@ -7,8 +7,9 @@
  * pod or a policy. namespace_find_or_add() adds the entry on demand, without a
  * reference count, and namespace_free_if_unused() follows each removal.
  *
- * A deleted pod leaves the tree at once. But while ports hold it (pod_ports.h),
- * it stays allocated with "deleted" set, until the last pod_release().
+ * A deleted pod is removed from the tree. While ports refer to it
+ * (pod_ports.h), it stays allocated with "deleted" set, until the last
+ * pod_release().
  */
 #include <stdlib.h>
 #include <string.h>

@@ -433,7 +433,7 @@ list_read(struct reader *r, const struct conf_key *key)
 	return -1;
 }
 
-/* Reads a list for a key that parses all items at once, joined by commas. */
+/* Reads a list and passes it to the key as one comma-separated string. */
 static int
 list_read_joined(struct reader *r, const struct conf_key *key)
 {

@@ -71,7 +71,7 @@ TEST(smaller_side_stops_allocating)
 	ipams_free(&net);
 }
 
-/* Nodes 0 and 1 were down while the three others divided the range anew. */
+/* Nodes 0 and 1 were down while the three others divided the range again. */
 TEST(node_without_pods_joins_larger_ring)
 {
 	peer_up(5, 2);
