@@ -166,6 +166,7 @@ $(OUT)/regress/unit/weavectl/docker_networks_test: private ALL_LDFLAGS += \
 	  -Wl,--wrap=http_ask
 
 WRAP_nftrace = confine_end confine_run
+WRAP_confine = fork
 WRAP_host = $(addprefix doctor_,find_route path_mtu probe range_is_free)
 WRAP_pings = connect doctor_path_mtu doctor_socket poll recv send
 WRAP_trace_steps = $(addprefix doctor_,diagnose open_ns probe probe_udp try) \

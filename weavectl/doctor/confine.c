@@ -216,6 +216,10 @@ confine_run(const char *const argv[])
 		_exit(1);
 	}
 	close(ends[1]);
+	if (program.pid == -1) {
+		close(ends[0]);
+		return NULL;
+	}
 	program.fd = ends[0];
 	program.deadline =
 	    clock_ms(CLOCK_MONOTONIC) + CONFINE_PROGRAM_S * UINT64_C(1000);
