@@ -179,6 +179,9 @@ WRAP_pod_check = pod_find_port $(addprefix netlink_,open close get_link \
 $(OUT)/regress/unit/weavectl/doctor/% $(OUT)/regress/unit/common/net/%: \
 	  private ALL_LDFLAGS += $(foreach f,$(WRAP_$(@F:%_test=%)),-Wl,--wrap=$f)
 
+$(OUT)/regress/unit/parent/state/stalled_save_test: private ALL_LDFLAGS += \
+	  -Wl,--wrap=state_write
+
 $(OUT)/regress/unit/parent/keys/removal_test: private ALL_LDFLAGS += \
 	  -Wl,--wrap=proc_now
 

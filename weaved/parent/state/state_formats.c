@@ -250,8 +250,10 @@ state_save_targets(
 	 * After EBUSY the write stays queued, but the caller reports failure.
 	 * So queue the old contents, which undo the change.
 	 */
-	if (result == -1 && errno == EBUSY)
+	if (result == -1 && errno == EBUSY) {
 		state_replace(state, STATE_TARGETS, old, old_len);
+		errno = EBUSY;
+	}
 	free(old);
 	free(bytes);
 	return result;
