@@ -1,9 +1,13 @@
 #include "weaved/netcfg/bridge.h"
 
-#include <arpa/inet.h>
+#include <netinet/in.h>
+
+#include <linux/ipv6_route.h>
 #include <linux/rtnetlink.h>
 
 #include "common/net/netlink_message.h"
+
+static struct nl_msg *route_message(int, int, const struct ipnet *);
 
 int
 bridge_stop_snooping(struct netlink *netlink, int bridge)
@@ -20,27 +24,50 @@ bridge_stop_snooping(struct netlink *netlink, int bridge)
 	return netlink_request(netlink, msg);
 }
 
-/* The new route looks like the kernel's, so it goes away with the address. */
-int
-bridge_set_route_mtu(struct netlink *netlink, int bridge,
-    const struct ctl_expose *address, uint32_t mtu)
+/*
+ * Returns a request for the route to the subnet of an address. It looks like
+ * the kernel's, so it goes away with the address.
+ */
+static struct nl_msg *
+route_message(int flags, int bridge, const struct ipnet *address)
 {
-	const struct rtmsg head = {.rtm_family = AF_INET,
+	const struct rtmsg head = {.rtm_family = address->family,
 	    .rtm_dst_len = address->len,
 	    .rtm_table = RT_TABLE_MAIN,
 	    .rtm_protocol = RTPROT_KERNEL,
 	    .rtm_scope = RT_SCOPE_LINK,
 	    .rtm_type = RTN_UNICAST};
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_NEWROUTE, flags, head);
+	struct ipnet subnet = *address;
+
+	ipnet_clear_host_bits(&subnet);
+	netlink_put(msg, RTA_DST, subnet.bytes, ipnet_size(address));
+	netlink_put(msg, RTA_PREFSRC, address->bytes, ipnet_size(address));
+	NETLINK_PUT(msg, RTA_OIF, uint32_t, bridge);
+	if (address->family == AF_INET6)
+		NETLINK_PUT(msg, RTA_PRIORITY, uint32_t, IP6_RT_PRIO_ADDRCONF);
+	return msg;
+}
+
+int
+bridge_add_route(
+    struct netlink *netlink, int bridge, const struct ipnet *address)
+{
+	return netlink_request(
+	    netlink, route_message(NLM_F_CREATE | NLM_F_EXCL, bridge, address));
+}
+
+int
+bridge_set_route_mtu(struct netlink *netlink, int bridge,
+    const struct ctl_expose *address, uint32_t mtu)
+{
+	const struct ipnet net = ipnet_from_ipv4(address->addr, address->len);
 	struct nlattr *metrics;
 	struct nl_msg *msg;
 
 	if (address->len == 0 || address->len == 32)
 		return 0;
-	msg = NETLINK_MESSAGE(RTM_NEWROUTE, NLM_F_REPLACE, head);
-	NETLINK_PUT(msg, RTA_DST, uint32_t,
-	    htonl(address->addr & ~(UINT32_MAX >> address->len)));
-	NETLINK_PUT(msg, RTA_PREFSRC, uint32_t, htonl(address->addr));
-	NETLINK_PUT(msg, RTA_OIF, uint32_t, bridge);
+	msg = route_message(NLM_F_REPLACE, bridge, &net);
 	if (mtu != 0) {
 		metrics = netlink_nest(msg, RTA_METRICS);
 		NETLINK_PUT(msg, RTAX_MTU, uint32_t, mtu);

@@ -15,6 +15,13 @@
  */
 int bridge_stop_snooping(struct netlink *netlink, int bridge);
 /*
+ * Adds the route that the kernel makes for this address of the bridge. Fails
+ * if the subnet has a route with that metric, even by another link, or if the
+ * bridge lacks the address.
+ */
+int bridge_add_route(
+    struct netlink *netlink, int bridge, const struct ipnet *address);
+/*
  * Gives an MTU to the route that the kernel has made for this address of the
  * bridge. 0 stands for the bridge's own MTU.
  */

@@ -107,6 +107,7 @@ static bool drop_address(const struct ctl_expose *, struct reason *);
 static void adopt_address(void *, const struct ipnet *);
 static void count_present(void *, const struct ipnet *);
 static bool restore_addresses(char *);
+static bool restore_route(const struct ipnet *);
 static void collect_weave_net_link(void *, const struct netlink_link *);
 static void remove_weave_net_links(void);
 static void collect_own_veth(void *, const struct netlink_link *);
@@ -870,6 +871,43 @@ restore_addresses(char *error)
 	}
 	set_route_mtu();
 	return true;
+}
+
+/* Returns true if the route for this address of the bridge was missing. */
+static bool
+restore_route(const struct ipnet *address)
+{
+	char text[IPNET_STRLEN];
+
+	if (bridge_add_route(links.netlink, links.bridge, address) == -1)
+		return false;
+	log_warn("%s had lost the route for %s; added it again",
+	    links.conf.bridge, ipnet_format(address, text));
+	return true;
+}
+
+void
+links_restore_routes(void)
+{
+	struct netlink_link bridge;
+	struct ipnet nets[2];
+	bool restored = false;
+
+	/* In a VRF, the bridge's routes are not in the main table. */
+	if (netlink_get_link(links.netlink, links.conf.bridge, &bridge) == -1 ||
+	    bridge.master != 0)
+		return;
+	for (size_t i = 0; i < links.conf.nexposed; i++) {
+		const struct ctl_expose *exposed = &links.conf.exposed[i];
+		size_t n = ip6map_expand(
+		    &links.conf.ip6map, exposed->addr, exposed->len, nets);
+
+		/* The kernel makes no route for a single address. */
+		while (exposed->len < 32 && n-- > 0)
+			restored |= restore_route(&nets[n]);
+	}
+	if (restored)
+		set_route_mtu();
 }
 
 void

@@ -113,5 +113,10 @@ bool links_erase(struct reason *why);
 uint32_t links_mtu(struct reason *warning);
 /* Restores and logs whatever somebody has removed since links_setup(). */
 void links_repair(void);
+/*
+ * Does the same for the routes of the bridge's addresses. The caller polls,
+ * because a host's other routes can change too often to follow their events.
+ */
+void links_restore_routes(void);
 
 #endif

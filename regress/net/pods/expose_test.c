@@ -598,6 +598,9 @@ TEST(exposed_address_is_restored)
 	NET_WAIT(is_exposed(pair.a));
 	net_run(pair.a->ns, "ip link del weave");
 	NET_WAIT(is_exposed(pair.a));
+	/* It also restores the route that the kernel made for the address. */
+	net_run(pair.a->ns, "ip route flush dev weave");
+	NET_WAIT(pings(pair.y->ns, ADDRESS));
 	/*
 	 * The address stays when the daemon stops, and returns after a reboot.
 	 * Deleting the bridge and all rules simulates the reboot.

@@ -319,26 +319,39 @@ start_with_ipv6_pod(const char *range)
 }
 
 static void
-lose_ipv6_route(const char *range)
+block_ipv6_route(const char *range)
 {
 	start_with_ipv6_pod(range);
-	net_run(a->ns,
-	    "ip -6 route show dev weave | grep -o '^fd00[^ ]*' | "
-	    "xargs ip -6 route delete");
+	net_run(a->ns, "ip -6 rule add to fd00:32::/64 prohibit");
 	NET_WAIT(
 	    exits_saying(a, "status", 0, "does not reach its pod fd00:32:"));
-	net_run(a->ns, "ip -6 route add fd00:32::/64 dev weave");
+	net_run(a->ns, "ip -6 rule delete to fd00:32::/64 prohibit");
 	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
 }
 
-TEST(lost_ipv6_route_in_dual_stack_warns)
+TEST(blocked_ipv6_route_in_dual_stack_warns)
 {
-	lose_ipv6_route("10.32.0.0/12,fd00:32::/64");
+	block_ipv6_route("10.32.0.0/12,fd00:32::/64");
 }
 
-TEST(lost_ipv6_route_without_ipv4_warns)
+TEST(blocked_ipv6_route_without_ipv4_warns)
 {
-	lose_ipv6_route("fd00:32::/108");
+	block_ipv6_route("fd00:32::/108");
+}
+
+TEST(restored_routes_go_away_with_their_address)
+{
+	start_with_ipv6_pod("10.32.0.0/12,fd00:32::/64");
+	net_run(a->ns,
+	    "ip route flush dev weave && ip -6 route flush root fd00::/16");
+	NET_WAIT(host_log_has(a, "had lost the route for 10.32.") &&
+	    host_log_has(a, "had lost the route for fd00:32:"));
+	net_run(a->ns,
+	    "ip route | grep '^10.32.0.0/12 dev weave' && "
+	    "ip -6 route | grep '^fd00:32:.* dev weave'");
+	ATF_REQUIRE(exits_saying(a, "ip hide", 0, ""));
+	net_run(a->ns,
+	    "! { ip route; ip -6 route; } | grep -E '^(10.32.|fd00:32:)'");
 }
 
 TEST(ipv6_switched_off_on_bridge_warns)
