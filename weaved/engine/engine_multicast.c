@@ -91,13 +91,24 @@ engine_multicast_snoop(const struct frame *frame, uint64_t now)
 	if (local &&
 	    be16dec(frame->data + offsetof(struct ether_header, ether_type)) ==
 		ETHERTYPE_REVARP)
-		snoop_probe(snoop, now);
+		engine_multicast_guest_arrived(now);
 	pass = snoop_frame(snoop, frame, local, now);
 	/* This may be a worker, and the main thread runs the tick. */
 	if (engine.lanes > 1 &&
 	    (snoop->changed != changed || snoop->step_due != due))
 		workers_wake(engine.mesh);
 	return pass;
+}
+
+/* A guest keeps its groups when it migrates, and need not report them again. */
+void
+engine_multicast_guest_arrived(uint64_t now)
+{
+	if (state.snoop.state == CTL_SNOOPING_OFF)
+		return;
+	snoop_probe(&state.snoop, now);
+	if (engine.lanes > 1)
+		workers_wake(engine.mesh);
 }
 
 /*

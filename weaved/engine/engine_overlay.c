@@ -20,6 +20,7 @@ const struct overlay_ops engine_overlay_ops = {
     .address_owner = engine_ipam_owner,
     .arp = engine_ipam_arp,
     .snoop = engine_multicast_snoop,
+    .moved_here = engine_multicast_guest_arrived,
     .wanted = engine_multicast_wanted,
     .want = paths_want,
     .relay = paths_next_relay,

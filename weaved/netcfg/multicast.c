@@ -73,7 +73,7 @@ static struct {
 	/* the counters at the last poll */
 	uint32_t tap_dropped;
 	uint64_t guard_dropped;
-	int64_t bridge_dropped, input_dropped; /* by a firewall */
+	int64_t bridge_dropped, host_dropped; /* by a firewall */
 	struct log_problem refused, firewall;
 } multicast;
 
@@ -87,8 +87,8 @@ static void count_reports(struct nft_batch *, const char *, const char *);
 static void write_rules(struct nft_batch *);
 static void write_hairpin_changes(
     struct nft_batch *, const struct links *, const struct links *, bool);
-static void write_input_hook(struct nft_batch *, const char *, int);
-static bool commit_input_table(struct reason *);
+static void write_host_hooks(struct nft_batch *, const char *, int);
+static bool commit_host_table(struct reason *);
 static bool tables_exist(void);
 static void write_tables(const struct links *);
 static bool record_new_drops(uint8_t, int64_t *);
@@ -239,38 +239,50 @@ write_hairpin_changes(struct nft_batch *batch, const struct links *links,
 	}
 }
 
+/*
+ * Counts in the set "name" the queries that this host gets, and the reports
+ * that it sends.
+ */
 static void
-write_input_hook(struct nft_batch *batch, const char *name, int priority)
+write_host_hooks(struct nft_batch *batch, const char *name, int priority)
 {
 	const struct settings *set = &multicast.conf.set;
+	char output[32];
 
+	snprintf(output, sizeof(output), "%s-reports", name);
 	nft_add_set(batch, name, "ether_type", NFT_SET_EVAL, 2);
 	nft_add_hook(batch, name, "filter", NF_INET_LOCAL_IN, priority);
+	nft_add_hook(batch, output, "filter", NF_INET_LOCAL_OUT, priority);
 	nft_add_rule(batch, name,
 	    "iifname \"%s\" ip daddr 224.0.0.1 " IGMP_WITH_SOURCE
 	    " " COUNT_IN_SET,
 	    set->bridge, name);
-	if (set->ip6map.prefix.family != 0)
-		nft_add_rule(batch, name,
-		    "iifname \"%s\" " MLD_QUERY " " COUNT_IN_SET, set->bridge,
-		    name);
+	nft_add_rule(batch, output,
+	    "oifname \"%s\" ip protocol igmp " COUNT_IN_SET, set->bridge, name);
+	if (set->ip6map.prefix.family == 0)
+		return;
+	nft_add_rule(batch, name, "iifname \"%s\" " MLD_QUERY " " COUNT_IN_SET,
+	    set->bridge, name);
+	nft_add_rule(batch, output,
+	    "oifname \"%s\" " GUARD_MLD_REPORT " " COUNT_IN_SET, set->bridge,
+	    name);
 }
 
 /*
- * The host's own programs get queries through the input chains of its firewall,
- * which the bridge's hooks do not see. So a table of the family "inet" counts
- * the queries before and after these chains.
+ * The queries and reports of the host's own programs pass the input and output
+ * chains of its firewall, which the bridge's hooks do not see. So a table of
+ * the family "inet" counts them before and after these chains.
  */
 static bool
-commit_input_table(struct reason *why)
+commit_host_table(struct reason *why)
 {
 	struct nft_batch batch;
 
 	nft_begin(&batch, NFPROTO_INET, multicast.table);
 	if (multicast.conf.set.multicast_snooping) {
 		nft_replace_table(&batch);
-		write_input_hook(&batch, "sent", INT_MIN + 1);
-		write_input_hook(&batch, "passed", INT_MAX - 1);
+		write_host_hooks(&batch, "sent", INT_MIN + 1);
+		write_host_hooks(&batch, "passed", INT_MAX - 1);
 	} else {
 		nft_remove_table(&batch);
 	}
@@ -306,9 +318,8 @@ write_tables(const struct links *links)
 	nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
 	write_rules(&batch);
 	write_hairpin_changes(&batch, links, &(struct links){0}, true);
-	multicast.in_sync =
-	    nft_commit(&batch, &why) && commit_input_table(&why);
-	multicast.bridge_dropped = multicast.input_dropped = 0;
+	multicast.in_sync = nft_commit(&batch, &why) && commit_host_table(&why);
+	multicast.bridge_dropped = multicast.host_dropped = 0;
 	if (!multicast.in_sync) {
 		log_problem(&multicast.refused,
 		    "pods may get their own multicast twice, and snooping does not notice firewalls: %s",
@@ -365,7 +376,7 @@ record_new_drops(uint8_t family, int64_t *known)
 
 /*
  * Returns true if a firewall has dropped queries or reports since the last
- * poll. Drops at the input count only if the host has an address in the mesh,
+ * poll. Those of the host itself count only if it has an address in the mesh,
  * because otherwise it has no listeners of its own.
  */
 static bool
@@ -373,12 +384,12 @@ poll_firewall_drops(void)
 {
 	const bool on_bridge =
 	    record_new_drops(NFPROTO_BRIDGE, &multicast.bridge_dropped);
-	const bool at_input =
-	    record_new_drops(NFPROTO_INET, &multicast.input_dropped);
+	const bool at_host =
+	    record_new_drops(NFPROTO_INET, &multicast.host_dropped);
 	size_t exposed;
 
 	links_exposed(&exposed);
-	if (!on_bridge && !(at_input && exposed > 0))
+	if (!on_bridge && !(at_host && exposed > 0))
 		return false;
 	log_problem(&multicast.firewall,
 	    "a firewall has dropped IGMP or MLD on the bridge; while it does, this host gets all multicast");

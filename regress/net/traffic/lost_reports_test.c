@@ -128,6 +128,23 @@ TEST(rarp_of_a_migrated_guest_starts_a_probe)
 	ATF_CHECK_EQ(1, host_counter(near, "multicast.flooded"));
 }
 
+/* The far host has the guest's MAC address from its broadcasts. */
+TEST(guest_that_moves_without_rarp_starts_a_probe)
+{
+	guard = "no"; /* it does not cover guests */
+	begin();
+	net_run(sender->ns,
+	    "ip link set eth0 address 02:00:00:00:00:77 && "
+	    "ip neighbour flush all && ping -qc1 %s && ip link set eth0 down",
+	    listener->address);
+	settle();
+	net_run(listener->ns,
+	    "ip link set eth0 address 02:00:00:00:00:77 && "
+	    "! ping -qc1 -W0.1 %s",
+	    sender->address);
+	SOON(learns());
+}
+
 /* The other hosts would otherwise send all groups to a busy node. */
 TEST(new_pod_starts_no_probe_until_its_port_bounces)
 {
@@ -249,6 +266,21 @@ TEST(exposed_host_gets_all_while_its_input_chain_drops_queries)
 	ATF_CHECK(learns());
 	net_run(far->ns, "nft delete table inet firewall");
 	NET_WAIT(!learns());
+}
+
+TEST(exposed_host_gets_all_while_its_output_chain_drops_reports)
+{
+	char out[4096];
+
+	begin();
+	firewall("output", "ip protocol igmp drop");
+	ATF_REQUIRE_EQ(0, host_ctl(far, out, sizeof(out), "ip expose"));
+	net_run(far->ns, "ip address add " GROUP "/32 dev weave autojoin");
+	NET_WAIT(host_log_has(far, "a firewall has dropped IGMP or MLD"));
+	SOON(learns());
+	net_run(far->ns, "nft delete table inet firewall");
+	NET_WAIT(!learns());
+	ATF_CHECK_EQ(1, host_counter(far, "multicast.groups"));
 }
 
 /* One pod has the first query's source, and the other no route to it. */

@@ -15,7 +15,8 @@
  * Ports (netcfg/multicast.c notices these)
  *  1. A port joins the bridge with memberships, as a moved virtual machine
  *     does. Only a pod's port that comes up for the first time has none. If the
- *     guest follows its port later, the engine notices its RARP.
+ *     guest follows its port later, the engine notices its RARP, or that its
+ *     MAC address has moved here.
  *  2. A port forwards again after it, or the bridge, was down or detached.
  *  3. netcfg starts, and so may have missed any of this.
  * Queues and filters (netcfg/multicast.c too, except for 5)

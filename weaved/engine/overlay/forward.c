@@ -205,6 +205,8 @@ forward_learn(struct forward *forward, const struct frame *frame, uint64_t now)
 	forward->counters->mac_moves++;
 	if (before == forward->ours)
 		forward->counters->local_mac_moves++;
+	if (frame->first == forward->ours && forward->moved_here != NULL)
+		forward->moved_here(now);
 	flap_count_move(
 	    &forward->flap, peername_get(frame->data + FRAME_MAC), now);
 }

@@ -84,9 +84,10 @@ struct forward {
 	 * Received frames are then never flooded on.
 	 */
 	void (*choose)(void *arg, struct frame *frame, uint64_t now);
-	/* See overlay_ops.snoop and .wanted. Both may be NULL. */
+	/* See overlay_ops.snoop, .wanted and .moved_here. Each may be NULL. */
 	bool (*snoop)(const struct frame *frame, uint64_t now);
 	bool (*wanted)(const struct frame *frame, bool relays);
+	void (*moved_here)(uint64_t now);
 	/*
 	 * A flooded frame is sent once to each next hop. This counts these
 	 * copies, except for the first copy of each frame.

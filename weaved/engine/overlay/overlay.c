@@ -53,6 +53,7 @@ overlay_new(const struct overlay_conf *conf, const struct overlay_ops *ops,
 	    .recv_arp = ops->arp,
 	    .snoop = ops->snoop,
 	    .wanted = ops->wanted,
+	    .moved_here = ops->moved_here,
 	    .choose = conf->ranged ? ranged_send : NULL,
 	    .arg = overlay};
 	return overlay;

@@ -84,13 +84,15 @@ struct overlay_ops {
 	/* See forward.recv_arp. May be NULL. */
 	void (*arp)(uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
 	/*
-	 * Multicast snooping; both may be NULL. snoop() sees each frame to a
+	 * Multicast snooping; each may be NULL. snoop() sees each frame to a
 	 * group, and returns false if it must not pass between bridge and mesh.
 	 * wanted() returns false if the peer frame->last does not need this
-	 * broadcast, nor, if it "relays", any peer behind it.
+	 * broadcast, nor, if it "relays", any peer behind it. moved_here() is
+	 * called when a MAC address of another host appears on our bridge.
 	 */
 	bool (*snoop)(const struct frame *frame, uint64_t now);
 	bool (*wanted)(const struct frame *frame, bool relays);
+	void (*moved_here)(uint64_t now);
 	/* See mesh_own_packet(). May be NULL. */
 	bool (*own_packet)(struct mesh *mesh, bool tcp, struct endpoint from,
 	    struct endpoint to, uint64_t now);
