@@ -5,11 +5,13 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/files/replace.h"
 
 #define LEFT "left"
+#define LOST "lost its state\n" /* the text in that file, if it is not empty */
 
 static const char *path_of(const char *, const char *, char[PATH_MAX]);
 
@@ -62,6 +64,24 @@ membership_mark_left(const char *directory)
 	char path[PATH_MAX];
 
 	return replace_path(path_of(directory, LEFT, path), "", 0);
+}
+
+bool
+membership_is_lost(const char *directory)
+{
+	char path[PATH_MAX];
+	struct stat mark;
+
+	return stat(path_of(directory, LEFT, path), &mark) == 0 &&
+	    mark.st_size > 0;
+}
+
+int
+membership_mark_lost(const char *directory)
+{
+	char path[PATH_MAX];
+
+	return replace_path(path_of(directory, LEFT, path), LOST, strlen(LOST));
 }
 
 void

@@ -19,6 +19,12 @@ bool membership_has_saved_hosts(const char *directory);
 bool membership_has_left(const char *directory, const char *file);
 /* Returns -1 with errno on failure. */
 int membership_mark_left(const char *directory);
+/*
+ * The same mark, for a host that has not left, but has lost its state. Its mesh
+ * may still use the addresses of this host.
+ */
+bool membership_is_lost(const char *directory);
+int membership_mark_lost(const char *directory);
 void membership_unmark_left(const char *directory);
 
 #endif

@@ -131,8 +131,11 @@ def member_without_its_state_warns(a, b):
     for host, other in (b, a), (a, b):
         host.must('systemctl stop weaved && rm -r /var/lib/weaved && ip link delete weave && systemctl start weaved')
         wait(lambda: f'a warning: {host.verdict()}', lambda: 'lost its state' in host.verdict())
+        host.must('systemctl restart weaved')
+        host.must('weavectl -w 3 ip allocate early', status=1)
         host.must('weavectl join', other.must('weavectl peer token'))
         check('lost its state' not in host.verdict(), host.verdict())
+        host.must('weavectl ip allocate late')
 
 
 def join_succeeds_beside_a_dead_host(a, b, c):

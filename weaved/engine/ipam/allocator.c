@@ -562,6 +562,9 @@ ipam_establish(struct ipam *ipam, uint64_t now)
 		members = ipam->conf.nodes;
 	if (members == 0)
 		members = ipam->ops->targets(ipam->arg) + 1;
+	/* The mesh of a host that has lost its state has a ring already. */
+	if (ipam->conf.lost && ipam->conf.count == 0)
+		members = MAX(members, 2);
 	ipam->paxos.quorum = paxos_quorum(members);
 	if (ipam->conf.init == IPAM_INIT_CONSENSUS)
 		log_info("IPAM: dividing the addresses among the peers; %zu "

@@ -74,6 +74,7 @@ struct ipam_conf {
 	bool damaged;
 	bool restored; /* the stored state came from a backup */
 	bool had_peers; /* this host has been connected to peers before */
+	bool lost; /* this host has lost its state, and met no peer since */
 	/* pods have only the IPv6 addresses that embed their IPv4 ones */
 	bool no_arp;
 	/*

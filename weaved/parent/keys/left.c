@@ -37,7 +37,7 @@ left_start(const struct passwords_read *read)
 {
 	const char *directory = parent.conf->state_directory;
 
-	if (has_lost_state(read) && membership_mark_left(directory) == -1)
+	if (has_lost_state(read) && membership_mark_lost(directory) == -1)
 		log_warn_errno(
 		    "cannot record that this host has lost its state");
 	marked = membership_has_left(directory, NULL);
