@@ -57,6 +57,7 @@ static void classify_hosts(struct plan *);
 static bool last_proof_differs(const struct ctl_host *);
 static void print_group(
     const struct plan *, unsigned, FILE *, const char *, const char *);
+static void warn_of_present_hosts(const struct plan *);
 static bool confirm(const struct plan *, FILE *);
 static const char *take_row(void *, uint32_t, const void *, size_t);
 static json_t *names_json(const struct plan *, unsigned);
@@ -222,6 +223,24 @@ print_group(const struct plan *plan, unsigned group, FILE *out,
 	}
 }
 
+/*
+ * A host that has joined after a removal knows only the removed host's
+ * replacement, which may have the same nickname.
+ */
+static void
+warn_of_present_hosts(const struct plan *plan)
+{
+	char name[TEXT_CLEAN_MAX];
+
+	for (size_t i = 1; i < plan->n; i++)
+		if (plan->fates[i] == EVICTED &&
+		    hosts_peer(&plan->report, plan->hosts[i].name) != NULL)
+			print_error(
+			    "%s is in the mesh now. If you mean an "
+			    "earlier host of that name, give its peer ID",
+			    text_clean(plan->hosts[i].nickname, name));
+}
+
 static bool
 confirm(const struct plan *plan, FILE *out)
 {
@@ -234,7 +253,10 @@ confirm(const struct plan *plan, FILE *out)
 	    "These hosts are cut off until you copy",
 	    text_clean(plan->report.status.password_source, file));
 	fflush(out);
-	return plan->yes || hosts_confirm();
+	if (plan->yes)
+		return true;
+	warn_of_present_hosts(plan);
+	return hosts_confirm();
 }
 
 /* Notes which hosts have finished the rotation to the new password. */

@@ -122,6 +122,15 @@ TEST(removal_ends_the_warnings)
 	SAYS(a, "status", 0, "ok: 0 peers");
 }
 
+/* This host may be too new to know an earlier host with the same name. */
+TEST(prompt_says_that_a_named_host_is_in_the_mesh)
+{
+	begin(NET_ENCRYPTED, "no");
+	SAYS(a, "peer evict host3 </dev/null", 1, "host3 is in the mesh now");
+	ATF_CHECK(!exits_saying(
+	    a, "peer evict host4 </dev/null", 1, "is in the mesh now"));
+}
+
 TEST(removed_host_can_be_evicted)
 {
 	begin(NET_ENCRYPTED, "no");
