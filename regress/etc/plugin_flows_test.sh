@@ -133,6 +133,16 @@ trial_is_printed_as_by_weavectl_body() {
 	done <"$WEAVED_SRCDIR/regress/golden/trial.patterns"
 }
 
+try_warns_that_a_deny_refuses_connections_to_itself_body() {
+	cluster
+	jq -n '{apiVersion: "policy.networking.k8s.io/v1alpha2", kind: "ClusterNetworkPolicy",
+	    metadata: {name: "c"}, spec: {ingress: [{action: "Deny"}]}}' >c.json
+	weave_says 1 '^warning: a Deny also refuses' policy try -f c.json
+	change c.json '.spec.ingress[0].action = "Pass"'
+	weave_says 1 'would refuse' policy try -f c.json
+	atf_check -o not-match:warning cat out
+}
+
 # The nodes get these policies.
 tried() {		# JSON
 	atf_check -o inline:"$1\n" jq -c '[.items[] | .metadata.namespace, .metadata.name,
@@ -273,6 +283,14 @@ suggestions_survive_moving_pods_body() {
 	    'deployment-db to 169.254.20.10/32 53/TCP' 'deployment-db from pods(app=web) 30000-49500/TCP' \
 	    'deployment-db from pods(app=web) 5432/TCP'
 	atf_check -o not-match:'8081|probed|10.32.0.9|local from 10' cat rules
+}
+
+suggestion_warns_of_a_node_port_body() {
+	cluster
+	change a.flows '.Flows += [flow(app("web"); node("b"; "10.0.2.7"); 30672),
+	    flow(app("db"); node("b"; "10.0.2.7"); 6443)]'
+	weave_says 0 '^# If 30672 is a NodePort' policy suggest -n shop
+	atf_check -o not-match:'If 6443' cat out
 }
 
 # The status is 0 unless the file changes something that policies depend on.

@@ -82,6 +82,8 @@ try_file() {
 	    die "found no NetworkPolicy or ClusterNetworkPolicy to try"
 	echo '{"same": [], "doubts": []}' >"$work/changes"
 	$delete || find_changes
+	! holds 'any(.items[].spec | .ingress[]?, .egress[]?; .action == "Deny")' "$work/input" ||
+	    echo "warning: a Deny also refuses a pod's connections to itself through a Service, which are not recorded" >&2
 	if holds '.items != []' "$work/input"; then
 		ask_records policy try -f -
 	else
