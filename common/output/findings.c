@@ -698,7 +698,7 @@ pass_on_unestablished(struct summary *summary, struct finding merged)
 	    merged.warning ? "" : ", but other hosts relay");
 	snprintf(forget, sizeof(forget),
 	    "run weavectl doctor; if no member has that address any "
-	    "more, nor the DNS name that led to it, run weavectl peer forget %s",
+	    "more, run weavectl peer forget %s",
 	    text_clean(row->address, clean));
 	merged.advice = row->targeted == CTL_TARGETED_ADDED
 	    ? forget

@@ -88,6 +88,16 @@ def evict_does_not_take_the_replacement_for_a_removed_host(a, stolen):
     await_ok(a, stolen)
 
 
+def warning_does_not_advise_forgetting_an_address_of_a_dns_name(a):
+    a.power_off()
+    write(f'{a.disk}/top/hosts', '10.77.0.99 hub.test\n')
+    a.boot()
+    mesh(a)
+    a.must('weavectl peer add hub.test')
+    wait(lambda: f'a warning: {a.verdict()}', lambda: '10.77.0.99' in a.verdict())
+    check('peer forget' not in a.verdict(), a.verdict())
+
+
 def warning_names_command_for_target_of_an_earlier_join(a):
     mesh(a)
     a.must('weavectl peer add 10.77.0.2 && systemctl restart weaved')

@@ -18,6 +18,9 @@ random_sequences_keep_membership_consistent_body() {
 	run sequences.py "$SOAK_SEED" "${SOAK_SEQUENCES:-$count}"
 }
 
+warning_does_not_advise_forgetting_an_address_of_a_dns_name_body() {
+	run cases.py warning_does_not_advise_forgetting_an_address_of_a_dns_name
+}
 member_without_its_state_warns_body() {
 	run cases.py member_without_its_state_warns
 }

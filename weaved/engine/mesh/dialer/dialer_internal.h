@@ -104,7 +104,11 @@ struct attempt {
 	/* set by dialer_mark_wanted() if this address should be dialled */
 	bool wanted;
 	bool targeted; /* a target has this address */
-	bool added; /* see dialer_target_mark_added() */
+	/*
+	 * see dialer_target_mark_added(); not set by a host name, which may soon
+	 * lead elsewhere
+	 */
+	bool added;
 	bool invited; /* invited_until has not passed */
 	bool not_from_dns; /* no look-up of a host name gave this address */
 	/* the target whose host name resolved to this address */

@@ -79,11 +79,12 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 		if (attempt == NULL)
 			continue;
 		attempt->targeted = true;
-		attempt->added |= target->added;
-		if (target->host[0] == '\0')
+		if (target->host[0] == '\0') {
 			attempt->not_from_dns = true;
-		else
+			attempt->added |= target->added;
+		} else {
 			attempt->owner = target;
+		}
 		if ((target->port != 0 ||
 			!is_connected_at(view, at.addr, true)) &&
 		    !(ipv6 && by_ipv4))
