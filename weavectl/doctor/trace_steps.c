@@ -555,7 +555,13 @@ step_listeners(struct trace *trace, struct doctor_check *check)
 			    sizeof("..."));
 		hosts++;
 	}
-	if (!ipaddr_is_wide_group(trace->at.addr))
+	if (!ipaddr_is_wide_group(trace->at.addr) &&
+	    ipaddr_is_ipv6(trace->at.addr) &&
+	    trace->report->rows[CTL_RANGES].count > 0) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "with host ranges, link-local IPv6 stays on its host");
+		doctor_advise(check, "use IPv4, or a group such as ff05::1:3");
+	} else if (!ipaddr_is_wide_group(trace->at.addr))
 		doctor_set_result(check, DOCTOR_OK,
 		    "%s is a link-local group, which all hosts get",
 		    trace->address);

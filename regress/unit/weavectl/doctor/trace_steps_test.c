@@ -438,6 +438,18 @@ TEST(link_local_group_needs_no_listener)
 	EXPECT("listeners", OK, "link-local group");
 }
 
+TEST(link_local_ipv6_does_not_cross_host_ranges)
+{
+	const struct ctl_ranges ranges = {0};
+
+	begin("ff02::fb");
+	walk(NULL);
+	EXPECT("listeners", OK, "link-local group");
+	report_add(&report, CTL_RANGES, &ranges, sizeof(ranges));
+	walk(NULL);
+	EXPECT("listeners", PROBLEM, "stays on its host");
+}
+
 TEST(pod_is_named_by_its_primary_name)
 {
 	char name[TEXT_CLEAN_MAX];
