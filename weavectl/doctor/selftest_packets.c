@@ -297,7 +297,8 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	    found ? "resolves" : "does not resolve",
 	    routed ? "the first pod" : "this host");
 	if (!found)
-		doctor_advise(&check, "see whether weaved listens there");
+		doctor_advise(&check,
+		    "see whether weaved listens there, and check the firewall and ip rule");
 	if (routed)
 		diagnose(pod, at, DOCTOR_UDP, true, &check);
 	close(fd);
