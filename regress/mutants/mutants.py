@@ -17,6 +17,7 @@ A mutant either disables it, as if it were not written, or inverts it.
 3. Each mutant runs only with cases in which it would make a difference, the most
    promising first, until one fails twice or hangs, or BUDGET is used up.
 """
+import collections
 import concurrent.futures
 import glob
 import hashlib
@@ -31,7 +32,7 @@ import time
 
 FIRST_MUTANT = 1 << 20
 FALSE, TRUE, INVERTED = range(3)
-BUDGET = 120  # s that the cases of one mutant may take when they pass
+BUDGET = 300  # s that the cases of one mutant may take when they pass
 PRODUCT = ["common", "weaved", "weavectl", "weave-net"]
 OTHER_TEXT = re.compile(
     r'/\*.*?\*/|"(?:\\.|[^"\\])*"|\'(?:\\.|[^\'\\])*\'|^#(?:\\\n|[^\n])*', re.S | re.M)
@@ -192,12 +193,26 @@ def record(number, case, count, product):
     return seconds, set(indexes)
 
 
-def survives(number, change, path, records):
+def most_promising_first(cases, path, found, records):
+    """A case is promising if it is quick, is named like the file, and gives the
+    file's conditions values that few other cases give them."""
+    words = set(re.split(r"[/_]", path[:-2])) - {"weaved"}
+    in_file = {i for i in range(2 * len(found)) if found[i // 2][0] == path}
+    users = collections.Counter(i for case in cases for i in records[case][1] & in_file)
+
+    def promise(case):
+        seconds, values = records[case]
+        rarity = sum(1 / users[i] for i in values & in_file)
+        return rarity * (1 + len(words & set(re.split(r"[/_:]", case)))) / seconds
+
+    return sorted(cases, key=promise, reverse=True)
+
+
+def survives(number, change, found, records):
     """Returns None if a test notices the mutant, and otherwise why none does."""
     wanted = {2 * number + value for value in (FALSE, TRUE) if value != change}
-    words = set(re.split(r"[/_]", path[:-2])) - {"weaved"}
-    cases = [case for case in records if wanted & records[case][1]]
-    cases.sort(key=lambda c: (-len(words & set(re.split(r"[/_:]", c))), records[c][0]))
+    cases = most_promising_first([case for case in records if wanted & records[case][1]],
+                                 found[number][0], found, records)
     spent = 0
     for tried, case in enumerate(cases):
         seconds = records[case][0]
@@ -226,7 +241,7 @@ def main():
         records = dict(zip(cases, pool.map(
             lambda i: record(i, cases[i], len(found), product), range(len(cases)))))
         for (number, change), why in zip(mutants, pool.map(
-                lambda m: survives(*m, found[m[0]][0], records), mutants)):
+                lambda m: survives(*m, found, records), mutants)):
             path, line, text, _ = found[number]
             noticed += why is None
             if why is not None:
