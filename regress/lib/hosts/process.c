@@ -18,9 +18,13 @@
 #define CHUNK 65536
 /*
  * Largest mapping that is searched, bytes. Only a sanitizer's shadow memory is
- * larger. It has terabytes, and none of the program's data.
+ * larger. It has parts from 256 MB to terabytes, and none of the program's data.
  */
+#ifdef WEAVED_SANITIZE
+#define MAPPING_MAX (UINT64_C(1) << 27)
+#else
 #define MAPPING_MAX (UINT64_C(1) << 30)
+#endif
 
 static size_t process_scan(int, uint64_t, uint64_t, const void *, size_t);
 static FILE *process_open_memory(pid_t, const char *, int *);
