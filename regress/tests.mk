@@ -556,6 +556,8 @@ check-strict-now:
 	    test data: PUBLIC_DATA=PATH; see docs/hacking.md))
 	@$(MAKE) --no-print-directory lint DEEP=yes
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
+	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes \
+	    SANITIZE=address,undefined
 
 .PHONY: $(ONCE) bench bench-counted bench-recovery check \
 	  check-bare check-cluster check-cluster-steps \
