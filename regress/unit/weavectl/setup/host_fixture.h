@@ -1,0 +1,371 @@
+/*
+ * A host for "init", "join" and "leave". Its files are below the working
+ * directory; its clock, its service manager and its daemon are played.
+ */
+#ifndef UNIT_WEAVECTL_SETUP_HOST_FIXTURE_H
+#define UNIT_WEAVECTL_SETUP_HOST_FIXTURE_H
+
+#include <sys/stat.h>
+
+#include <fcntl.h>
+#include <jansson.h>
+#include <netdb.h>
+#include <unistd.h>
+
+#include "common/ctl_hosts.h"
+#include "common/files/history.h"
+#include "common/files/membership.h"
+#include "regress/lib/fakes/faked_steps.h"
+#include "weavectl/parse.h"
+#include "weavectl/setup/service.h"
+
+#define CONF "etc/weaved/weaved.conf"
+#define CONF_BEFORE "log-level: info\n"
+#define PASSWORD "etc/weaved/password"
+#define RUN(...) run((const char *[]){__VA_ARGS__, NULL})
+
+/* A connection that the daemon shows from some time on. */
+struct dial {
+	const char *address;
+	enum ctl_connection_state state;
+	enum cause cause;
+	enum ctl_slot slot;
+	bool inbound, immediate_retry;
+	uint64_t from; /* ms */
+};
+
+static struct {
+	uint64_t now; /* ms */
+	void (*on_pause)(void); /* may be NULL */
+	uid_t uid;
+	bool running, systemd, has_bridge, terminal, json;
+	struct ctl_status status;
+	struct dial dials[5];
+	enum cause warning;
+	char staged[CTL_PASSWORD_MAX + 1];
+} host;
+
+int __real_open(const char *, int, ...);
+FILE *__real_fopen(const char *, const char *);
+int __real_mkdir(const char *, mode_t);
+int __real_unlink(const char *);
+int __real_getaddrinfo(
+    const char *, const char *, const struct addrinfo *, struct addrinfo **);
+
+static const char *
+local_path(const char *path)
+{
+	return path +
+	    (strncmp(path, "/etc/", 5) == 0 || strncmp(path, "/run/", 5) == 0);
+}
+
+FAKE(int, open, const char *path, int flags, mode_t mode)
+{
+	if (strcmp(path, SERVICE_CONF) == 0 && step_fails("open conf"))
+		return -1;
+	return __real_open(local_path(path), flags, mode);
+}
+
+FAKE(FILE *, fopen, const char *path, const char *mode)
+{
+	return __real_fopen(local_path(path), mode);
+}
+
+FAKE(int, mkdir, const char *path, mode_t mode)
+{
+	return step_fails("mkdir") ? -1 : __real_mkdir(local_path(path), mode);
+}
+
+FAKE(int, unlink, const char *path)
+{
+	return __real_unlink(local_path(path));
+}
+
+FAKE(int, flock, int fd, int how)
+{
+	return step_fails("lock") ? -1 : 0;
+}
+
+FAKE(int, fsync, int fd)
+{
+	return step_fails("fsync") ? -1 : 0;
+}
+
+FAKE(uid_t, geteuid, void)
+{
+	return host.uid;
+}
+
+FAKE(unsigned, if_nametoindex, const char *name)
+{
+	return host.has_bridge;
+}
+
+/* The only name is member.test, at 192.0.2.1. */
+FAKE(int, getaddrinfo, const char *name, const char *service,
+    const struct addrinfo *hints, struct addrinfo **found)
+{
+	struct addrinfo numeric = *hints;
+
+	numeric.ai_flags = AI_NUMERICHOST;
+	return __real_getaddrinfo(
+	    strcmp(name, "member.test") == 0 ? "192.0.2.1" : name, service,
+	    &numeric, found);
+}
+
+FAKE(uint64_t, clock_us, clockid_t clock)
+{
+	return host.now * 1000;
+}
+
+FAKE(int, usleep, useconds_t us)
+{
+	host.now += us / 1000;
+	ATF_REQUIRE(host.now < 60000);
+	if (host.on_pause != NULL)
+		host.on_pause();
+	return 0;
+}
+
+/* Returns the contents of a file, or "". The next call overwrites them. */
+static const char *
+contents(const char *path)
+{
+	static char text[2048];
+	FILE *file = fopen(path, "r");
+
+	text[0] = '\0';
+	if (file != NULL) {
+		text[fread(text, 1, sizeof(text) - 1, file)] = '\0';
+		fclose(file);
+	}
+	return text;
+}
+
+static void
+put_file(const char *path, const char *mode, const char *text)
+{
+	FILE *file = fopen(path, mode);
+
+	ATF_REQUIRE(file != NULL);
+	fputs(text, file);
+	fclose(file);
+}
+
+static bool
+program_fails(const char *name)
+{
+	if (!step_fails("%s", name))
+		return false;
+	print_error("%s fails", name);
+	return true;
+}
+
+/* The defaults, then weaved.conf, then the options "-o KEY=VALUE". */
+FAKE(json_t *, programs_settings, const char *const *arguments, bool quiet)
+{
+	char text[4096] = "control-socket: socket\nstate-directory: state\n"
+			  "password-file: " PASSWORD "\nbridge: weave\n"
+			  "port: 6783\nhost-ranges: no\n";
+
+	if (program_fails("settings"))
+		return NULL;
+	strlcat(text, contents(CONF), sizeof(text));
+	for (; *arguments != NULL; arguments += 2)
+		snprintf(strchr(text, '\0'), 300, "%.*s: \"%s\"\n",
+		    (int)strcspn(arguments[1], "="), arguments[1],
+		    strchr(arguments[1], '=') + 1);
+	return settings_parse(text);
+}
+
+FAKE(json_t *, programs_daemon_settings, const char *socket)
+{
+	return __wrap_programs_settings((const char *[]){NULL}, false);
+}
+
+FAKE(bool, programs_check, void)
+{
+	return !program_fails("check");
+}
+
+FAKE(bool, programs_control, const char *verb)
+{
+	if (program_fails(verb))
+		return false;
+	host.running |= strcmp(verb, "restart") == 0;
+	return true;
+}
+
+FAKE(bool, programs_have_systemd, void)
+{
+	return host.systemd;
+}
+
+FAKE(int, selftest_run, struct call *call)
+{
+	return step_fails("selftest") ? EXIT_FAILED : EXIT_DONE;
+}
+
+FAKE(struct ctlclient *, ctlclient_open, const char *path, const char *software,
+    int timeout_ms, char *error)
+{
+	strlcpy(error, "down", CTLCLIENT_ERROR_MAX);
+	return step_fails("connect") || !host.running
+	    ? NULL
+	    : (struct ctlclient *)&host;
+}
+
+FAKE(void, ctlclient_set_timeout, struct ctlclient *client, int timeout_ms)
+{
+}
+
+FAKE(void, ctlclient_close, struct ctlclient *client)
+{
+}
+
+static void
+send_status(ctlclient_row row, void *arg)
+{
+	const struct ctl_cause warning = {host.warning, CTL_WARNING};
+
+	row(arg, CTL_STATUS, &host.status, sizeof(host.status));
+	if (host.warning != CAUSE_NONE)
+		row(arg, CTL_CAUSE, &warning, sizeof(warning));
+	for (const struct dial *d = host.dials; d->address != NULL; d++) {
+		const struct ctl_cause cause = {
+		    d->cause, CTL_CONNECTION, "the cause"};
+		struct ctl_connection connection = {d->state, !d->inbound,
+		    .slot = d->slot, .retry_in = !d->immediate_retry};
+
+		if (host.now < d->from)
+			continue;
+		strlcpy(connection.address, d->address, CTL_TEXT_MAX);
+		row(arg, CTL_CONNECTION, &connection, sizeof(connection));
+		row(arg, CTL_CAUSE, &cause, sizeof(cause));
+	}
+}
+
+static bool
+rotation_fails(const struct ctl_rotate *request)
+{
+	static const char *const verbs[] = {
+	    "status", "stage", "commit", "finish", "abort"};
+
+	if (step_fails("%s%s%.*s", verbs[request->action],
+		request->length > 0 ? " " : "", request->length,
+		request->password))
+		return true;
+	memcpy(host.staged, request->password, request->length);
+	if (request->action == CTL_ROTATE_COMMIT)
+		put_file(PASSWORD, "w", host.staged);
+	return false;
+}
+
+static bool
+invitation_fails(const struct ctl_invite *request)
+{
+	struct endpoint at = {.port = request->port};
+	char text[ENDPOINT_STRLEN];
+
+	memcpy(at.addr.bytes, request->addr, sizeof(request->addr));
+	return step_fails("invite %s at %s",
+	    request->anybody ? "anybody" : "members",
+	    endpoint_format(at, text));
+}
+
+FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
+    const void *data, size_t len, ctlclient_row row, void *arg, char *error)
+{
+	ATF_REQUIRE(client != NULL);
+	switch (type) {
+	case CTL_ROTATE:
+		return step_result(rotation_fails(data), error);
+	case CTL_INVITE:
+		return step_result(invitation_fails(data), error);
+	case CTL_CONNECT:
+		return step_result(
+		    step_fails("target %s", (const char *)data), error);
+	case CTL_ERASE:
+		return step_result(step_fails("erase"), error);
+	}
+	ATF_REQUIRE_EQ(CTL_SHOW, type);
+	if (step_fails("show"))
+		return step_result(true, error);
+	send_status(row, arg);
+	return 0;
+}
+
+/* Makes the host as the package leaves it. */
+static void
+new_host(void)
+{
+	static const char *const files[] = {PASSWORD, PASSWORD ".history",
+	    "socket", "state/name", "state/address-book", "state/left"};
+
+	__real_mkdir("etc", 0755);
+	__real_mkdir("etc/weaved", 0755);
+	__real_mkdir("state", 0755);
+	for (size_t i = 0; i < NROWS(files); i++)
+		unlink(files[i]);
+	put_file(CONF, "w", CONF_BEFORE);
+	memset(&host, 0, sizeof(host));
+	host.systemd = true;
+	host.status = (struct ctl_status){.port = 6783,
+	    .discovery = 1,
+	    .bridge = "weave",
+	    .password_source = PASSWORD};
+	steps_begin(NULL, 0);
+}
+
+/* Makes a host whose daemon runs with a password that weavectl has written. */
+static void
+running_host(const char *password)
+{
+	new_host();
+	put_file(PASSWORD, "w", password);
+	ATF_REQUIRE_EQ(0, history_begin(PASSWORD, password, strlen(password)));
+	put_file("socket", "w", "");
+	put_file("state/name", "w", "");
+	host.running = true;
+	steps_begin(NULL, 0);
+}
+
+/* Runs a command that waits for up to 10 s, and returns its exit status. */
+static inline int
+run(const char **words)
+{
+	struct call call = {.path = "socket", .seconds = 10};
+	char error[PARSE_ERROR_MAX];
+
+	ATF_REQUIRE_MSG(
+	    parse_command((char *const *)(uintptr_t)words, &call, error), "%s",
+	    error);
+	call.terminal = host.terminal;
+	call.json = host.json;
+	capture_begin();
+	return capture_end(call.command->run(&call));
+}
+
+/* Checks that a command has failed at once, and has undone its changes. */
+static inline void
+check_undone(int result)
+{
+	const char *later = steps.later;
+
+	ATF_CHECK_EQ_MSG(EXIT_FAILED, result, "%s", steps.list);
+	CHECK_HAS(printed.err, "weavectl: ");
+	ATF_CHECK(occurrences(printed.err, "weavectl: ") <= 1u +
+		(failed_at("restart") || failed_at("connect") ||
+		    failed_at("settings")));
+	CHECK_TEXT(CONF_BEFORE, contents(CONF));
+	ATF_CHECK(access(PASSWORD, F_OK) == -1);
+	ATF_CHECK(access(PASSWORD ".history", F_OK) == -1);
+	if (strstr(steps.list, "restart;") == NULL)
+		CHECK_TEXT("", later);
+	else if (failed_at("restart") || failed_at("connect"))
+		CHECK_TEXT("stop;", later);
+	else
+		CHECK_TEXT("erase;stop;", later);
+}
+
+#endif
