@@ -7,9 +7,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "common/names.h"
 #include "common/ctl_policy.h"
 #include "common/names.h"
+#include "common/net/route_lookup.h"
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/test.h"
 #include "weavectl/doctor/trace_internal.h"
@@ -465,4 +465,112 @@ TEST(pod_is_named_by_its_primary_name)
 	/* This address begins with the same four bytes. */
 	ATF_REQUIRE(ipnet_parse_address("a20:7::", &trace.net));
 	ATF_CHECK_STREQ("", trace_name_pod(&trace, name));
+}
+
+TEST(encryption_is_promised_only_if_the_scope_covers_the_target)
+{
+	struct ctl_scope *scope;
+
+	begin("192.0.2.1");
+	ADD(CTL_SCOPE, ctl_scope, .exempt = {2, {22, 443}});
+	scope = report.rows[CTL_SCOPE].data;
+	trace.client_netlink = (struct netlink *)&network;
+	walk(&client_ok);
+	EXPECT("encryption", NOTE, "set encryptionScope=pod-to-node");
+	scope->setting = scope->in_force = SCOPE_POD_TO_NODE;
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_SCOPE_NODES, CTL_WARNING, "some nodes");
+	walk(&client_ok);
+	EXPECT("encryption", OK, "take the overlay");
+	trace.at.port = 443;
+	walk(&client_ok);
+	EXPECT("encryption", NOTE, "encryption-exempt-ports");
+	network.link = BRIDGE + 1;
+	walk(&client_ok);
+	EXPECT("encryption", NOTE, "only the first InternalIP");
+	network.link = ROUTE_LOCAL;
+	walk(&client_ok);
+	ATF_CHECK(line("encryption") == NULL);
+}
+
+TEST(group_needs_a_listener_or_a_host_that_gets_all)
+{
+	begin("239.1.1.1");
+	ADD(CTL_MULTICAST, ctl_multicast, SAMPLE_NAME(2),
+	    {[10] = 0xff, 0xff, 239, 1, 1, 2});
+	walk(NULL);
+	EXPECT("listeners", PROBLEM, "no pod of any host");
+	ADD(CTL_MULTICAST, ctl_multicast, SAMPLE_NAME(3),
+	    .state = CTL_SNOOPING_ROUTER);
+	walk(NULL);
+	EXPECT("listeners", UNKNOWN, "get all multicast");
+}
+
+TEST(local_pod_needs_a_forwarding_port_with_its_mtu_and_its_label)
+{
+	begin_local_pod();
+	trace.pod.inside = (struct netlink_link){2, .mtu = 1376};
+	trace.port_label.has_mac = true;
+	ADD(CTL_GUARD_STATE, ctl_guard, 1, 1);
+	walk(NULL);
+	EXPECT("guard", PROBLEM, "was not given 10.32.0.7");
+	trace.port_label.addresses[trace.port_label.naddresses++] = trace.net;
+	walk(NULL);
+	EXPECT("guard", OK, "its own addresses");
+	EXPECT("answer", OK, "answers");
+	trace.pod.inside.mac[0] = 2;
+	walk(NULL);
+	EXPECT("guard", PROBLEM, "its present MAC address");
+	trace.pod.inside.mtu = 1500;
+	walk(NULL);
+	EXPECT("mtu", PROBLEM, "uses 1500, but its port 1376");
+	trace.pod.port.forwards = false;
+	walk(&client_ok);
+	EXPECT("link", PROBLEM, "is down");
+}
+
+TEST(outside_address_needs_this_host_as_a_gateway)
+{
+	begin("192.0.2.1");
+	walk(NULL);
+	EXPECT("address", OK, "outside the mesh");
+	EXPECT("answer", OK, "answers TCP");
+	EXPECT("masquerade", UNKNOWN, "no pod has tried");
+	trace.client_netlink = (struct netlink *)&network;
+	walk(&(struct doctor_check){"client", DOCTOR_PROBLEM});
+	ATF_CHECK(line("masquerade") == NULL);
+	trace.gateway = (struct ipaddr){0};
+	walk(NULL);
+	EXPECT("route", PROBLEM, "weavectl ip expose");
+	walk(&client_ok);
+	EXPECT("route", NOTE, "weavectl ip expose");
+	EXPECT("forwarding", OK, "forwards");
+
+	begin("192.0.2.1");
+	network.sysctl_off = "forward";
+	walk(NULL);
+	EXPECT("forwarding", PROBLEM, "net/ipv4/ip_forward=1");
+	begin("2001:db8::1");
+	network.sysctl_off = "forward";
+	walk(NULL);
+	EXPECT("forwarding", PROBLEM, "conf/all/forwarding=1");
+}
+
+TEST(firewall_concerns_pods_only_with_br_netfilter)
+{
+	begin_local_pod();
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_CHAIN_DROPS, CTL_WARNING, "it drops");
+	walk(NULL);
+	EXPECT("firewall", PROBLEM, "it drops");
+	network.sysctl_off = "bridge-nf";
+	walk(NULL);
+	ATF_CHECK(line("firewall") == NULL);
+	trace.inside = false;
+	walk(NULL);
+	EXPECT("firewall", PROBLEM, "it drops");
+
+	begin("10.32.0.7");
+	trace.inside = true;
+	walk(NULL);
+	EXPECT("address", UNKNOWN, "IPAM does not know");
+	ATF_CHECK(line("path") == NULL);
 }

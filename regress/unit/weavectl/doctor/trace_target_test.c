@@ -5,10 +5,12 @@
 #include <sys/socket.h>
 
 #include <errno.h>
+#include <netdb.h>
 #include <string.h>
 
+#include "common/names.h"
 #include "regress/lib/fakes/status_rows.h"
-#include "regress/lib/test.h"
+#include "regress/lib/fakes/faked_steps.h"
 #include "weavectl/doctor/trace_internal.h"
 
 #define ADD(type, name, ...) \
@@ -22,6 +24,7 @@ static struct port_label label;
 static struct netlink *client;
 static bool has_bridge = true;
 static unsigned probes;
+static bool weaved_answers, has_gateway;
 
 bool __wrap_doctor_find_bridge(
     struct netlink *, const struct ctl_status *, struct netlink_link *);
@@ -40,17 +43,18 @@ __wrap_doctor_find_bridge(struct netlink *netlink,
 	return has_bridge;
 }
 
-/* No weaved answers. */
 void
 __wrap_doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe)
 {
 	probes++;
+	probe->has_header = weaved_answers;
 }
 
 int
 __wrap_pod_bridge_addresses(const char *bridge, struct ipnet *nets, char *error)
 {
-	return 0;
+	nets[0] = ipnet_from_ipv4(0x0a630001, 24);
+	return has_gateway;
 }
 
 int
@@ -75,6 +79,13 @@ __wrap_netlink_lookup(
 {
 	*route = (struct netlink_route){.dst.len = ipaddr_is_ipv6(to) ? 64 : 0};
 	return 0;
+}
+
+/* No name has an address. */
+FAKE(int, getaddrinfo, const char *name, const char *service,
+    const struct addrinfo *hints, struct addrinfo **found)
+{
+	return EAI_NONAME;
 }
 
 /* This host has one pod, with a short id and without a name. */
@@ -148,4 +159,94 @@ TEST(port_of_a_connection_means_the_peer)
 	ATF_CHECK_STREQ("", resolve("192.0.2.2:7000"));
 	ATF_CHECK_EQ(0, probes);
 	ATF_CHECK_STREQ("192.0.2.2", resolve("192.0.2.2:80"));
+}
+
+TEST(pod_is_found_by_its_names_and_keeps_port_and_protocol)
+{
+	static const char *const texts[] = {"WEB", "shop/web", "0123456789",
+	    "0123", "web:53/UDP", "web:53/tcp", "web:53"};
+
+	begin();
+	label = (struct port_label){.namespace = "shop", .name = "web"};
+	strlcpy(pod.id, "net/eth0/0123456789", sizeof(pod.id));
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		ATF_CHECK_STREQ("10.32.0.7", resolve(texts[i]));
+		ATF_CHECK_EQ(i < 4 ? 0 : 53, trace.at.port);
+		ATF_CHECK_EQ(i == 4, trace.udp);
+		ATF_CHECK_EQ(9, trace.pod.port.index);
+	}
+	ATF_CHECK_STREQ("", resolve("0124:x"));
+	ATF_CHECK_STREQ("", resolve("web:53/x"));
+	ATF_CHECK_STREQ("10.32.0.8", resolve("10.32.0.8"));
+	ATF_CHECK_EQ(0, trace.pod.port.index);
+}
+
+TEST(name_in_the_dns_leads_to_the_pod_and_to_its_host)
+{
+	char name[TEXT_CLEAN_MAX];
+
+	begin();
+	ADD(CTL_NAME, ctl_name, "x", "alias." NAMES_DOMAIN, .addr = 0x0a200109);
+	ADD(CTL_NAME, ctl_name, "fedcba", "db." NAMES_DOMAIN,
+	    .addr = 0x0a200109, .primary = 1);
+	ADD(CTL_NAME, ctl_name, "y", "web." NAMES_DOMAIN, .addr = 0x0a200007);
+	for (uint32_t i = 0; i < 3; i++) {
+		ADD(CTL_RING_ENTRY, ctl_ring_entry, SAMPLE_NAME(1 + i),
+		    0x0a200000 + 256 * i, 256);
+		ADD(CTL_IPAM_PEER, ctl_ipam_peer, SAMPLE_NAME(1 + i));
+	}
+	ATF_CHECK_STREQ("10.32.1.9", resolve("fedc"));
+	ATF_CHECK_STREQ("10.32.1.9", resolve("alias"));
+	ATF_CHECK(trace.owner != NULL && trace.owner->peer == SAMPLE_NAME(2));
+	ATF_CHECK_STREQ("db", trace_name_pod(&trace, name));
+
+	/* A name in the label is better, unless it is only a path. */
+	strlcpy(label.name, "_run_x", sizeof(label.name));
+	ATF_CHECK_STREQ("10.32.0.7", resolve("web"));
+	ATF_CHECK_STREQ("web", trace_name_pod(&trace, name));
+	strlcpy(label.name, "blue", sizeof(label.name));
+	ATF_CHECK_STREQ("10.32.0.7", resolve("web"));
+	ATF_CHECK_STREQ("blue", trace_name_pod(&trace, name));
+}
+
+TEST(host_is_left_to_the_examination_of_peers)
+{
+	begin();
+	ADD(CTL_PEER, ctl_peer, SAMPLE_NAME(2), "a1");
+	ADD(CTL_PEER_CONNECTION, ctl_peer_connection, SAMPLE_NAME(2),
+	    .address = "192.0.2.2:6783");
+	ADD(CTL_TARGET, ctl_target, "192.0.2.3");
+	ADD(CTL_TARGET, ctl_target, "10.32.0.3");
+	ADD(CTL_IPAM_PEER, ctl_ipam_peer, SAMPLE_NAME(4), "gone");
+	ADD(CTL_CONNECTION, ctl_connection, CTL_FAILED, .peer = SAMPLE_NAME(4),
+	    .address = "10.32.0.4:6783");
+	ATF_CHECK_STREQ("", resolve("a1"));
+	ATF_CHECK_STREQ("", resolve("8a:3e:00:00:00:02"));
+	ATF_CHECK_STREQ("", resolve("192.0.2.2"));
+	ATF_CHECK_STREQ("", resolve("192.0.2.3"));
+	ATF_CHECK_STREQ("", resolve("192.0.2.3:6783"));
+	ATF_CHECK_STREQ("", resolve("10.32.0.3:80"));
+	ATF_CHECK_STREQ("", resolve("gone"));
+	ATF_CHECK_STREQ("", resolve("192.0.2.9:6783"));
+	ATF_CHECK_STREQ("10.32.0.4", resolve("10.32.0.4"));
+	ATF_CHECK_EQ(0, probes);
+	ATF_CHECK_STREQ("192.0.2.9", resolve("192.0.2.9"));
+	weaved_answers = true;
+	ATF_CHECK_STREQ("", resolve("192.0.2.9"));
+	ATF_CHECK_STREQ("239.1.1.1", resolve("239.1.1.1"));
+
+	/* As a client or its target, the same words name pods or addresses. */
+	trace = (struct trace){&report};
+	ATF_CHECK(trace_resolve(&trace, "a1", false));
+	trace = (struct trace){&report};
+	ATF_CHECK(trace_resolve(&trace, "192.0.2.3", false));
+}
+
+TEST(without_a_pod_network_any_address_is_a_peer)
+{
+	report.status.port = 6783;
+	ATF_CHECK_STREQ("", resolve("192.0.2.9"));
+	has_gateway = true;
+	ATF_CHECK_STREQ("192.0.2.9", resolve("192.0.2.9"));
+	ATF_CHECK_STREQ("", resolve("2001:db8::9"));
 }
