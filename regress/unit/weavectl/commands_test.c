@@ -198,3 +198,63 @@ TEST(help_of_a_command_explains_only_its_options)
 	ATF_CHECK_EQ(EXIT_USAGE, RUN("help", "dance"));
 	CHECK_HAS(played.err, "unknown command: dance");
 }
+
+static const char *settings[2]; /* before and after a reload */
+
+static bool
+send_settings(uint32_t type, const void *data, ctlclient_row row, void *arg)
+{
+	struct ctl_settings_text text = {""};
+
+	if (type != CTL_SETTINGS)
+		return true;
+	strlcpy(text.text, settings[played.requests[CTL_RELOAD]], 100);
+	return row(arg, CTL_SETTINGS_TEXT, &text, sizeof(text)) == NULL;
+}
+
+TEST(reload_says_on_a_terminal_if_nothing_has_changed)
+{
+	played.on_request = send_settings;
+	settings[0] = settings[1] = "mtu: 1400\n";
+	ATF_CHECK_EQ(EXIT_DONE, RUN("config", "reload"));
+	ATF_CHECK_STREQ("", played.out);
+	played.terminal = true;
+	ATF_CHECK_EQ(EXIT_DONE, RUN("config", "reload"));
+	ATF_CHECK_STREQ("no setting has changed\n", played.out);
+	played.refuses = CTL_RELOAD;
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("config", "reload"));
+	ATF_CHECK_STREQ("", played.out);
+	played.refuses = 0;
+	settings[1] = "mtu: 1300\n";
+	ATF_CHECK_EQ(EXIT_DONE, RUN("config", "reload"));
+	ATF_CHECK_STREQ("", played.out);
+	played.refuses = CTL_SETTINGS;
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("config", "show"));
+	ATF_CHECK_STREQ("weavectl: refused\n", played.err);
+}
+
+TEST(peer_forget_finds_a_target_that_is_a_name)
+{
+	begin();
+	ADD(CTL_TARGET, ctl_target, "host2");
+	ADD(CTL_TARGET, ctl_target, ID(9));
+	connect_host2();
+	ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "forget", "192.0.2.2:6783"));
+	ATF_CHECK_STREQ("forget host2;", played.changes);
+	/* Two unknown addresses are not the same. */
+	ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "forget", ID(8)));
+	ATF_CHECK_STREQ("forget " ID(8) ";", played.changes);
+	played.terminal = true;
+	ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "add", "host1"));
+	ATF_CHECK_EQ(1, played.requests[CTL_SHOW]);
+}
+
+TEST(ip_range_needs_the_key_of_this_host)
+{
+	begin();
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "range", "10.32.1.0/24"));
+	CHECK_HAS(played.err, "has no key");
+	((struct ctl_host *)played.rows.rows[CTL_HOST].data)->key[0] = 4;
+	ATF_CHECK_EQ(EXIT_DONE, RUN("ip", "range", "10.32.1.0/24"));
+	CHECK_HAS(played.out, "10.32.1.0/24 " ID(1) " BAAA");
+}

@@ -7,6 +7,7 @@
 #define UNIT_WEAVECTL_DAEMON_FIXTURE_H
 
 #include <atf-c.h>
+#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,6 +15,7 @@
 #include "common/addr.h"
 #include "common/ctl_policy.h"
 #include "regress/lib/fakes/status_rows.h"
+#include "regress/lib/fakes/faked_steps.h"
 #include "weavectl/hosts.h"
 #include "weavectl/parse.h"
 
@@ -22,10 +24,6 @@
 	sample_add(&played.rows, (type), &(struct name){__VA_ARGS__}, \
 	    sizeof(struct name))
 #define RUN(...) run((const char *[]){__VA_ARGS__, NULL})
-#define CHECK_HAS(text, part) \
-	ATF_CHECK_MSG(strstr((text), (part)) != NULL, "%s", (text))
-#define CHECK_LACKS(text, part) \
-	ATF_CHECK_MSG(strstr((text), (part)) == NULL, "%s", (text))
 
 static struct {
 	struct report rows;
@@ -34,15 +32,18 @@ static struct {
 	uint32_t refuses; /* a type of request, or 0 */
 	enum cause refusal;
 	void (*on_connect)(void); /* may be NULL */
+	/* sees each request first; returns false to refuse it; may be NULL */
+	bool (*on_request)(uint32_t, const void *, ctlclient_row, void *);
 	bool terminal, json; /* how weavectl is run */
 	const char *typed; /* standard input, or NULL if that is no terminal */
+	int redirected; /* a descriptor that is no terminal even so, or -1 */
 
 	/* The results of the last run(). */
 	unsigned connects, requests[CTL_TYPE_MAX];
 	char changes[1024]; /* the requests that change something, in words */
 	struct ctl_removal removal;
 	char *out, *err;
-} played = {.version = CTL_VERSION};
+} played = {.version = CTL_VERSION, .redirected = -1};
 
 struct ctlclient *__wrap_ctlclient_open(
     const char *, const char *, int, char *);
@@ -87,7 +88,9 @@ send_parts(uint32_t parts, ctlclient_row row, void *arg)
 	    {CTL_SHOW_RING, CTL_REMEMBERED}, {CTL_SHOW_RING, CTL_RANGES},
 	    {CTL_SHOW_ADDRESSES, CTL_ADDRESS}};
 
-	row(arg, CTL_STATUS, &played.rows.status, sizeof(played.rows.status));
+	if (parts != CTL_SHOW_ADDRESSES)
+		row(arg, CTL_STATUS, &played.rows.status,
+		    sizeof(played.rows.status));
 	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
 		if (parts & types[i][0])
 			send_rows(types[i][1], row, arg);
@@ -111,7 +114,9 @@ __wrap_ctlclient_query(struct ctlclient *client, uint32_t type,
 
 	ATF_REQUIRE(client != NULL);
 	played.requests[type]++;
-	if (type == played.refuses)
+	if (type == played.refuses ||
+	    (played.on_request != NULL &&
+		!played.on_request(type, data, row, arg)))
 		return ctlclient_fail(error, "refused");
 	if (type == CTL_SHOW)
 		send_parts(((const struct ctl_show *)data)->parts, row, arg);
@@ -164,7 +169,7 @@ __wrap_setup_leave(
 int
 __wrap_isatty(int fd)
 {
-	return played.typed != NULL;
+	return played.typed != NULL && fd != played.redirected;
 }
 
 int
@@ -177,6 +182,13 @@ unsigned
 __wrap_sleep(unsigned seconds)
 {
 	return 0;
+}
+
+/* No name has an address. */
+FAKE(int, getaddrinfo, const char *name, const char *service,
+    const struct addrinfo *hints, struct addrinfo **found)
+{
+	return EAI_NONAME;
 }
 
 /* Runs a command as main() does, and returns its exit status. */
@@ -215,7 +227,7 @@ run(const char **words)
 }
 
 /* This host is host1, and host2 is in the mesh. host3 is dead, with a pin. */
-static void
+static inline void
 begin(void)
 {
 	ADD(CTL_STATUS, ctl_status, .name = SAMPLE_NAME(1), .port = 6783,
@@ -232,7 +244,7 @@ begin(void)
 }
 
 /* Returns a word that is too long for any field of a request. */
-static const char *
+static inline const char *
 long_word(void)
 {
 	static char word[1000];

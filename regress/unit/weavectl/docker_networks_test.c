@@ -4,7 +4,7 @@
 
 #include "common/names.h"
 #include "regress/lib/fakes/status_rows.h"
-#include "regress/lib/test.h"
+#include "regress/lib/fakes/faked_steps.h"
 #include "weavectl/docker_networks.h"
 #include "weavectl/http.h"
 
@@ -22,7 +22,7 @@ char *
 __wrap_http_ask(const struct sockaddr *to, socklen_t to_len, int seconds,
     const char *request)
 {
-	return strdup(answer);
+	return answer != NULL ? strdup(answer) : NULL;
 }
 
 static void
@@ -73,4 +73,27 @@ TEST(pid_needs_a_whole_answer_and_a_name_that_fits)
 	ATF_CHECK_EQ(0, docker_container_pid(memset(name, 'a', 129)));
 	play("{\"State\": {\"Pid\": 42}}");
 	ATF_CHECK_EQ(0, docker_container_pid("db"));
+}
+
+TEST(only_a_plain_name_becomes_part_of_a_request)
+{
+	play(HEAD "{\"State\": {\"Pid\": 42}}");
+	ATF_CHECK_EQ(0, docker_container_pid(".."));
+	ATF_CHECK_EQ(0, docker_container_pid("a/b"));
+	play(NULL);
+	ATF_CHECK_EQ(0, docker_container_pid("db"));
+	ATF_CHECK_EQ(0, count_names(HEAD "[{\"Id\": \"1\"}]"));
+}
+
+TEST(warning_lists_our_networks_in_words_that_a_shell_keeps)
+{
+	play(HEAD "[{\"Name\": \"a\", \"Driver\": \"weave\"},"
+		  "{\"Name\": \"b\", \"IPAM\": {\"Driver\": \"weavemesh\"}},"
+		  "{\"Name\": \"c\", \"Driver\": \"bridge\"},"
+		  "{\"Name\": \"d;e\", \"Id\": \"1f\", \"Driver\": \"weave\"},"
+		  "{\"Name\": \"-f\", \"Driver\": \"weave\"}]");
+	capture_begin();
+	docker_networks_warn();
+	capture_end(0);
+	CHECK_HAS(printed.err, "docker network rm a b 1f\n");
 }

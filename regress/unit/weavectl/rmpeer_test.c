@@ -105,7 +105,7 @@ TEST(daemon_without_absences_removes_nothing)
 	ATF_CHECK_STREQ("", played.out);
 	ADD(CTL_CONNECTION, ctl_connection, CTL_FAILED,
 	    .address = "192.0.2.3:6783", .peer = SAMPLE_NAME(3));
-	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "reclaim", "192.0.2.3"));
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "reclaim", "192.0.2.33"));
 	ATF_CHECK_STREQ("", played.changes);
 }
 
@@ -204,4 +204,80 @@ TEST(leave_prints_no_text_with_json)
 	ATF_CHECK_EQ(EXIT_DONE, RUN("leave"));
 	ATF_CHECK_STREQ("undo setup;", played.changes);
 	ATF_CHECK_STREQ("", played.out);
+}
+
+static bool
+send_answers(uint32_t type, const void *data, ctlclient_row row, void *arg)
+{
+	static const struct ctl_removal_host answers[] = {{SAMPLE_NAME(1)},
+	    {SAMPLE_NAME(2), CTL_REMOVAL_KEY | CTL_REMOVAL_NODE},
+	    {SAMPLE_NAME(4), CTL_REMOVAL_KEY}};
+
+	for (size_t i = 0; type == CTL_REMOVAL && i < NROWS(answers); i++)
+		row(arg, CTL_REMOVAL_HOST, &answers[i], sizeof(*answers));
+	return true;
+}
+
+TEST(removal_says_what_is_left_to_do_on_which_host)
+{
+	begin();
+	played.on_request = send_answers;
+	ADD(CTL_CONNECTION, ctl_connection, CTL_FAILED, .outbound = 1,
+	    .peer = SAMPLE_NAME(4), .address = "192.0.2.4:6783");
+	ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "remove", "--yes", "host3"));
+	ATF_CHECK_EQ(0, played.removal.port);
+	CHECK_HAS(played.out, "forgotten on 1 of 3");
+	CHECK_HAS(played.out, "left to do on host2: the cluster still");
+	CHECK_HAS(played.out, "left to do on host2, " ID(4) ": its key");
+	ATF_CHECK_EQ(3, occurrences(played.out, "\n"));
+}
+
+TEST(address_names_only_the_host_that_was_there)
+{
+	begin();
+	ADD(CTL_REMEMBERED, ctl_remembered, SAMPLE_NAME(3), MAPPED(3));
+	ADD(CTL_REMEMBERED, ctl_remembered, SAMPLE_NAME(2), MAPPED(2));
+	ADD(CTL_CONNECTION, ctl_connection, CTL_FAILED, .outbound = 1,
+	    .peer = SAMPLE_NAME(3), .address = "192.0.2.33:7000");
+	ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "trust", "192.0.2.33"));
+	ATF_CHECK_STREQ("unpin " ID(3) ";", played.changes);
+	ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "remove", "--yes", "192.0.2.3"));
+	ATF_CHECK_STREQ(HOST3_REMOVED, played.changes);
+	/* The address that we have dialled is better than that of the book. */
+	ATF_CHECK_EQ(7000, played.removal.port);
+
+	ATF_CHECK_EQ(EXIT_DONE, RUN("ip", "reclaim", "192.0.2.33"));
+	CHECK_HAS(played.changes, "reclaim " ID(3) ";");
+	played.refuses = CTL_SHOW;
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "reclaim", "192.0.2.33"));
+	ATF_CHECK_STREQ("weavectl: refused\n", played.err);
+}
+
+TEST(of_two_namesakes_only_a_single_dead_one_is_removed)
+{
+	begin();
+	ADD(CTL_HOST, ctl_host, SAMPLE_NAME(4), 3, .state = CTL_HOST_SAME,
+	    .nickname = "host2");
+	ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "remove", "--yes", "host2"));
+	CHECK_HAS(played.changes, "remove " ID(4));
+	ADD(CTL_HOST, ctl_host, SAMPLE_NAME(5), 4, .state = CTL_HOST_SAME,
+	    .nickname = "host2");
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("peer", "remove", "--yes", "host2"));
+	ATF_CHECK_STREQ("", played.changes);
+}
+
+TEST(leave_asks_only_if_question_and_answer_are_on_a_terminal)
+{
+	static const int redirected[] = {STDIN_FILENO, STDERR_FILENO, -1};
+
+	begin();
+	played.typed = "n";
+	played.refuses = CTL_ERASE;
+	for (size_t i = 0; i < NROWS(redirected); i++) {
+		played.redirected = redirected[i];
+		RUN("leave");
+		ATF_CHECK_EQ(redirected[i] != -1, played.requests[CTL_ERASE]);
+	}
+	RUN("leave", "--yes");
+	ATF_CHECK_EQ(1, played.requests[CTL_ERASE]);
 }
