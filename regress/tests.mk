@@ -54,10 +54,13 @@ FUZZ	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/fuzz/*_fuzz.c))
 
 $(TESTLIB): $(patsubst %.c,$(OUT)/obj/%.o,$(filter regress/lib/%,$(TEST_SRC)))
 
+# A program that defines __wrap_NAME() replaces the function NAME() by it.
+WRAPPED	= $$(nm $< | sed -n 's/.* T __wrap_/-Wl,--wrap=/p')
+
 $(OUT)/regress/%_test: $(OUT)/obj/regress/%_test.o $(TESTLIB) $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -lssl -lcrypto -latf-c
+	$Q$(CC) $(ALL_LDFLAGS) $(WRAPPED) -o $@ $^ $(LIBS) -lssl -lcrypto -latf-c
 
 $(OUT)/regress/%_test: regress/%_test.sh regress/lib/cases.awk
 	@mkdir -p $(@D)
@@ -80,12 +83,12 @@ $(OUT)/regress/fuzz/%_fuzz_test: $(OUT)/obj/regress/fuzz/%_fuzz.o \
 	    $(OUT)/obj/regress/fuzz/corpus_main.o $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -latf-c
+	$Q$(CC) $(ALL_LDFLAGS) $(WRAPPED) -o $@ $^ $(LIBS) -latf-c
 
 $(OUT)/regress/fuzz/%_fuzz: $(OUT)/obj/regress/fuzz/%_fuzz.o $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	$Q$(CC) -fsanitize=fuzzer $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
+	$Q$(CC) -fsanitize=fuzzer $(ALL_LDFLAGS) $(WRAPPED) -o $@ $^ $(LIBS)
 
 $(OUT)/regress/fuzz/cipher_fuzz $(OUT)/regress/fuzz/cipher_fuzz_test: \
 	  $(OUT)/obj/regress/lib/vectors/plain_aegis.o
@@ -95,100 +98,6 @@ $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 	  fuzz/ranged_frame_fuzz fuzz/ranged_frame_fuzz_test \
 	  fuzz/switch_fuzz fuzz/switch_fuzz_test bench/overlay_bench): \
 	  $(OUT)/obj/regress/lib/fakes/fake_mesh.o
-
-# These fuzzers replace the functions by which their parser gets its input.
-WRAP_diagnosis = confine_end confine_run fopen netlink_dump \
-	  netlink_dump_unbuffered netlink_get_link_by_index netlink_query recv
-WRAP_exempt = watch_loop_new netcfgpipe_send
-WRAP_health = arc4random child_base child_init child_run pipe_new pipe_send \
-	  timer_new writev
-WRAP_legacy = open getsockopt setsockopt
-WRAP_port = netlink_query netlink_request
-WRAP_removal = proc_now mesh_peer_known mesh_targets_of mesh_removal_send \
-	  engine_gone_on_removal child_send
-WRAP_weave_api = connect send
-$(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
-	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)
-
-WRAP_flow_log = denied_sum_counters denied_read nft_commit pipe_send proc_now
-$(OUT)/regress/unit/netcfg/policy/flow_log_test: private ALL_LDFLAGS += \
-	  $(foreach f,$(WRAP_flow_log),-Wl,--wrap=$f)
-
-# The functions that these tests define by FAKE() of unit/child_fixture.h.
-FAKE_PIPE = pipe_new pipe_free pipe_send child_protocol_error
-FAKE_encryption_scope = netcfgpipe_send
-FAKE_host_ranges = child_base child_save
-FAKE_health = $(FAKE_PIPE) bridge_stop_flooding child_send health_check_routes \
-	  $(addprefix links_,count_ports describe exposed mtu) \
-	  $(addprefix netlink_,delete_link get_link get_link_by_index \
-	  set_hairpin set_port set_up)
-FAKE_requests = $(FAKE_PIPE) \
-	  $(addprefix ruleset_sync_,busy change init mirror replace state table)
-FAKE_scope = netlink_get_link netlink_list_addresses nft_can_own nft_commit \
-	  route_lookup_marked timer_new $(addprefix scope_,drops_check \
-	  ingress_refresh ingress_setup route_add routes_sweep rules_place)
-FAKE_CLOCK = child_base event_after proc_now
-FAKE_BRIDGE = $(FAKE_CLOCK) link_cache_list netlink_get_link nft_commit
-FAKE_multicast = $(FAKE_BRIDGE) child_send denied_sum_counters nft_has_chain
-FAKE_guard = $(FAKE_BRIDGE) child_send link_cache_label port_pin \
-	  netlink_get_link_by_index port_set_static_fdb \
-	  $(addprefix guard_table_,clear make read)
-FAKE_ruleset_sync = $(FAKE_BRIDGE) denied_sum_counters domain_probe \
-	  domain_write_base $(addprefix domains_,changed inherit want) \
-	  $(addprefix nft_,copy each_element has_chain) \
-	  $(addprefix ports_,inherit scan write) \
-	  $(addprefix ruleset_,enforce table waiting)
-FAKE_in_use = $(FAKE_BRIDGE) \
-	  $(addprefix netlink_,get_link_by_index list_addresses list_fdb)
-FAKE_addr_filter = $(FAKE_PIPE) child_base
-FAKE_outage = $(FAKE_CLOCK) addr_filter_pipe pipe_send \
-	  $(addprefix upstream_,exists free query)
-FAKE_learner = $(FAKE_CLOCK) child_init replies_read \
-	  $(addprefix pipe_,new on_drain pending send)
-FAKE_own_node = $(FAKE_CLOCK) api_start nodes_own_available_or_unknown
-FAKE_policy_loop = $(FAKE_CLOCK) $(FAKE_PIPE) child_at_ping explain_address \
-	  netcfgpipe_init netcfgpipe_send pipe_pending recorder_set_connected \
-	  refusals_list $(addprefix enforcer_,announced cluster connected \
-	  describe describe_tiers disconnected new set_nodes tick warn)
-$(patsubst %,$(OUT)/regress/unit/%_test,kube/encryption_scope kube/host_ranges \
-	  dns/addr_filter dns/outage kube/own_node kube/policy_loop \
-	  learner/learner netcfg/guard/guard netcfg/multicast \
-	  netcfg/in_use netcfg/policy/ruleset_sync \
-	  kube/node_health netcfg/health/health netcfg/policy/requests \
-	  netcfg/scope/scope): private ALL_LDFLAGS += \
-	  $(foreach f,child_settings $(FAKE_$(@F:%_test=%)),-Wl,--wrap=$f)
-WRAP_weavectl = $(addprefix ctlclient_,open query version refusal set_timeout \
-	  close) setup_leave isatty sleep usleep
-$(addprefix $(OUT)/regress/unit/weavectl/,commands_test rmpeer_test): \
-	  private ALL_LDFLAGS += $(foreach f,$(WRAP_weavectl),-Wl,--wrap=$f)
-
-$(OUT)/regress/unit/weavectl/docker_networks_test: private ALL_LDFLAGS += \
-	  -Wl,--wrap=http_ask
-
-WRAP_nftrace = confine_end confine_run
-WRAP_confine = fork
-WRAP_host = $(addprefix doctor_,find_route path_mtu probe range_is_free)
-WRAP_pings = connect doctor_path_mtu doctor_socket poll recv send
-WRAP_trace_steps = $(addprefix doctor_,diagnose open_ns probe probe_udp try) \
-	  acd_probe fopen netlink_lookup route_lookup_marked
-WRAP_trace_target = doctor_find_bridge doctor_probe netlink_lookup \
-	  pod_bridge_addresses pod_list port_read
-WRAP_route_lookup = netlink_dump_unbuffered netlink_query
-WRAP_pod_check = pod_find_port $(addprefix netlink_,open close get_link \
-	  list_addresses list_routes)
-$(OUT)/regress/unit/weavectl/doctor/% $(OUT)/regress/unit/common/net/%: \
-	  private ALL_LDFLAGS += $(foreach f,$(WRAP_$(@F:%_test=%)),-Wl,--wrap=$f)
-
-$(OUT)/regress/unit/parent/state/stalled_save_test: private ALL_LDFLAGS += \
-	  -Wl,--wrap=state_write
-
-$(OUT)/regress/unit/parent/keys/removal_test: private ALL_LDFLAGS += \
-	  -Wl,--wrap=proc_now
-
-WRAP_netcfg_requests = spawn_pipe spawn_send spawn_protocol_error \
-	  parent_watch_host parent_enable_esp netcheck_find_name_server
-$(OUT)/regress/unit/parent/netcfg_requests_test: private ALL_LDFLAGS += \
-	  $(foreach f,$(WRAP_netcfg_requests),-Wl,--wrap=$f)
 
 # regress/lib/fakes/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))

@@ -14,7 +14,7 @@
 
 #include "regress/lib/test.h"
 
-/* Begins a function that replaces the product's; regress/tests.mk lists it. */
+/* Begins a function that replaces the product's; see WRAPPED in tests.mk. */
 #define FAKE(type, name, ...)            \
 	type __wrap_##name(__VA_ARGS__); \
 	type __wrap_##name(__VA_ARGS__)

@@ -1,7 +1,6 @@
 /*
  * Runs commands of weavectl against a played daemon, which answers with the
- * rows that the test has made up. WRAP_weavectl in tests.mk lists the functions
- * that are replaced here.
+ * rows that the test has made up.
  */
 #ifndef UNIT_WEAVECTL_DAEMON_FIXTURE_H
 #define UNIT_WEAVECTL_DAEMON_FIXTURE_H

@@ -1,7 +1,4 @@
-/*
- * What doctor concludes on the way to a pod or an address. No packet is sent:
- * WRAP_trace_steps in tests.mk lists the functions that are replaced here.
- */
+/* What doctor concludes on the way to a pod or address. No packet is sent. */
 #include <sys/socket.h>
 
 #include <errno.h>

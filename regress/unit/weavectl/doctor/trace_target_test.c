@@ -1,7 +1,4 @@
-/*
- * Which pod or host doctor takes an argument for. The kernel is played:
- * WRAP_trace_target in tests.mk lists the functions that are replaced here.
- */
+/* Which pod or host doctor takes an argument for. The kernel is played. */
 #include <sys/socket.h>
 
 #include <errno.h>
