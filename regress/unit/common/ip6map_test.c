@@ -63,3 +63,20 @@ TEST(embedding_is_reversible)
 	ATF_REQUIRE(ipnet_parse("10.32.0.1/12", &net));
 	ATF_CHECK(!ip6_unmap(&ip6map, &net));
 }
+
+TEST(mapping_needs_an_ipv6_prefix_and_an_ipv4_subnet)
+{
+	const struct ip6map good = ip6map_of("fd00::/64", true);
+	const struct ip6map bad[] = {
+	    {0x0a200000, 12, 2, .prefix = good.prefix},
+	    {0x0a200001, 12, .prefix = good.prefix},
+	    {0, 0, .prefix = good.prefix},
+	    {0, 32, .prefix = good.prefix},
+	    ip6map_of("10.0.0.0/8", false),
+	    ip6map_of("::/0", false),
+	};
+
+	ATF_CHECK(ip6map_valid(&good));
+	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+		ATF_CHECK_MSG(!ip6map_valid(&bad[i]), "case %zu", i);
+}
