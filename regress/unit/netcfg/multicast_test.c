@@ -1,5 +1,6 @@
 /* When netcfg has the engine query the listeners of multicast again. */
 #include "regress/unit/netcfg/bridge_fixture.h"
+#include "regress/unit/netcfg/policy/batch_fixture.h"
 #include "weaved/netcfg/multicast.h"
 
 static unsigned probes;
@@ -66,4 +67,18 @@ TEST(poll_does_not_repeat_refused_tables)
 	start();
 	advance(1000);
 	ATF_CHECK_EQ(0, kernel.commits);
+}
+
+TEST(set_follows_the_hairpin_mode_of_ports)
+{
+	start();
+	forget_calls();
+	kernel.ports[1].hairpin = true;
+	multicast_update();
+	add_port(2)->hairpin = true;
+	multicast_update();
+	CHECK_CALLS("hairpin +8; hairpin +8");
+	kernel.ports[1].hairpin = false;
+	multicast_update();
+	CHECK_CALLS("hairpin -8");
 }

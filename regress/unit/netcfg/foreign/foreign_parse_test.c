@@ -158,3 +158,127 @@ TEST(iptables_test_for_udp_port_53_is_recognised)
 	parse_match("udp", &info, sizeof(info));
 	ATF_CHECK(!rule.dns);
 }
+
+static void
+add_payload(uint32_t base, uint32_t offset, uint32_t len)
+{
+	begin_expr("payload");
+	mnl_attr_put_u32(hdr, NFTA_PAYLOAD_BASE, htonl(base));
+	mnl_attr_put_u32(hdr, NFTA_PAYLOAD_OFFSET, htonl(offset));
+	mnl_attr_put_u32(hdr, NFTA_PAYLOAD_LEN, htonl(len));
+	end_expr();
+}
+
+TEST(fields_of_addresses_and_ports_are_recognised)
+{
+	enum {
+		IP = NFT_PAYLOAD_NETWORK_HEADER,
+		TH = NFT_PAYLOAD_TRANSPORT_HEADER
+	};
+	static const struct {
+		uint32_t base, offset, len;
+		bool origin, destination, ports;
+	} cases[] = {
+	    {IP, 12, 4, .origin = true},
+	    {IP, 8, 16, .origin = true},
+	    {IP, 16, 4, .destination = true},
+	    {IP, 24, 16, .destination = true},
+	    {TH, 2, 2, .ports = true},
+	    {IP, 8, 1},
+	    {IP, 2, 2},
+	    {TH, 0, 2},
+	    {TH, 12, 4},
+	    {TH, 16, 4},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		begin_rule(sizeof(rule.handle));
+		add_payload(cases[i].base, cases[i].offset, cases[i].len);
+		add_cmp(NFT_CMP_EQ, "\0\x35", 2);
+		ATF_REQUIRE(parse());
+		ATF_CHECK_MSG(rule.origin == cases[i].origin &&
+			rule.destination == cases[i].destination &&
+			rule.ports == cases[i].ports &&
+			rule.dns == cases[i].ports,
+		    "case %zu", i);
+	}
+}
+
+TEST(only_equality_with_port_53_is_a_test_for_dns)
+{
+	static const struct {
+		uint32_t op;
+		const char *value;
+		size_t len;
+	} cases[] = {
+	    {NFT_CMP_NEQ, "\0\x35", 2},
+	    {NFT_CMP_EQ, "\0\x36", 2},
+	    {NFT_CMP_EQ, "\0\x35\0\1", 4},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		begin_rule(sizeof(rule.handle));
+		add_payload(NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2);
+		add_cmp(cases[i].op, cases[i].value, cases[i].len);
+		ATF_CHECK_MSG(parse() && !rule.dns, "case %zu", i);
+	}
+}
+
+TEST(index_of_input_link_is_an_origin_unless_it_is_loopback)
+{
+	static const struct {
+		uint32_t key, value[2];
+		size_t len;
+		bool origin;
+	} cases[] = {
+	    {NFT_META_IIF, {2}, 4, true},
+	    {NFT_META_IIF, {1}, 8, true},
+	    {NFT_META_IIF, {1}, 4},
+	    {NFT_META_MARK, {2}, 4},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		begin_rule(sizeof(rule.handle));
+		add_meta(cases[i].key);
+		add_cmp(NFT_CMP_EQ, cases[i].value, cases[i].len);
+		ATF_CHECK_MSG(
+		    parse() && rule.origin == cases[i].origin, "case %zu", i);
+	}
+}
+
+TEST(name_of_interface_is_compared_with_the_bridge)
+{
+	static const struct {
+		uint32_t op;
+		const char *name;
+		size_t len; /* without the NUL for a prefix */
+		enum foreign_link link;
+	} cases[] = {
+	    {NFT_CMP_EQ, "weave", 6, LINK_BRIDGE},
+	    {NFT_CMP_NEQ, "weave", 6, LINK_NOT_BRIDGE},
+	    {NFT_CMP_EQ, "eth0", 5, LINK_OTHER},
+	    {NFT_CMP_NEQ, "eth0", 5, LINK_UNKNOWN},
+	    {NFT_CMP_EQ, "we", 2, LINK_UNKNOWN},
+	    {NFT_CMP_NEQ, "we", 2, LINK_OTHER},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		begin_rule(sizeof(rule.handle));
+		add_meta(NFT_META_OIFNAME);
+		add_cmp(cases[i].op, cases[i].name, cases[i].len);
+		ATF_CHECK_MSG(
+		    parse() && rule.out == cases[i].link, "case %zu", i);
+	}
+}
+
+TEST(only_log_with_a_group_goes_to_a_program)
+{
+	for (int group = 0; group < 2; group++) {
+		begin_rule(sizeof(rule.handle));
+		begin_expr("log");
+		if (group)
+			mnl_attr_put_u16(hdr, NFTA_LOG_GROUP, htons(86));
+		end_expr();
+		ATF_CHECK(parse() && rule.nflog == group);
+	}
+}

@@ -162,3 +162,47 @@ TEST(refused_multicast_counts_as_broadcast_but_has_own_finding)
 	ATF_CHECK_STREQ("web", finding_detail(CAUSE_GUARD_MULTICAST));
 	ATF_CHECK_STREQ("", finding_detail(CAUSE_GUARD_BROADCASTS));
 }
+
+static size_t backlog;
+static unsigned rows;
+
+FAKE(size_t, pipe_pending, const struct pipe *pipe)
+{
+	return backlog;
+}
+
+FAKE(void, pipe_row, struct pipe *pipe, uint32_t id, uint32_t type,
+    const void *row, size_t len)
+{
+	rows++;
+}
+
+FAKE(void, pipe_send, struct pipe *pipe, uint32_t type, uint32_t id, int fd,
+    const struct reason *end, size_t len)
+{
+	why = *end;
+}
+
+/* Returns the number of rows in the answer. The port 0 stands for all. */
+static unsigned
+ask(uint32_t port)
+{
+	rows = 0;
+	guard_answer(NULL, 1, &(struct ctl_guard_ask){.port = port});
+	return rows;
+}
+
+TEST(busy_pipe_refuses_only_the_list_of_all_ports)
+{
+	start();
+	add_pod(2, 2);
+	add_pod(3, 3);
+	for (int i = 1; i <= 3; i++) {
+		labels[i].naddresses = 1;
+		labels[i].addresses[0] = ipnet_from_ipv4(POD((uint32_t)i), 32);
+	}
+	ATF_CHECK(ask(0) == 3 && ask(2) == 1);
+	backlog = IMSG_QUEUE_MAX;
+	ATF_CHECK(ask(0) == 0 && why.cause == CAUSE_NETCFG_BUSY);
+	ATF_CHECK(ask(2) == 1 && why.cause == CAUSE_NONE);
+}

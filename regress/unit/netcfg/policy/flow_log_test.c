@@ -11,6 +11,8 @@
 #include "weaved/netcfg/policy/flow_log.h"
 #include "weaved/privsep/child.h"
 
+#define KEPT_MS 60000 /* how long the kernel remembers a connection */
+
 uint64_t __wrap_proc_now(void);
 bool __wrap_denied_read(const char *, const char *, uint32_t,
     void (*)(const struct policy_denied *));
@@ -23,6 +25,9 @@ static uint64_t now = 100000;
 static uint64_t last_packet; /* of one element in "spare" and in "losers" */
 static uint64_t lost;
 static uint64_t dump_ms; /* how long the set "seen" takes to read */
+static uint64_t unnamed; /* lost packets whose pods are not in "losers" */
+static bool removed, no_losers;
+static uint64_t lost_by_unknown;
 static unsigned reported[POLICY_FLOW_LOG_LOST + 1];
 
 uint64_t
@@ -38,15 +43,18 @@ __wrap_denied_read(const char *table, const char *set, uint32_t seconds,
 {
 	if (strcmp(set, "seen") == 0)
 		now += dump_ms;
-	if (strcmp(set, "spare") == 0 || strcmp(set, "losers") == 0)
+	if (strcmp(set, "spare") == 0 ||
+	    (strcmp(set, "losers") == 0 && !no_losers))
 		found(&(struct policy_denied){
 		    .ago = (uint32_t)howmany(now - last_packet, 1000)});
-	return true;
+	return !removed;
 }
 
 uint64_t
 __wrap_denied_sum_counters(uint8_t family, const char *table, const char *set)
 {
+	if (strcmp(set, "unnamed") == 0)
+		return unnamed;
 	return strcmp(set, "lost") == 0 ? lost : 0;
 }
 
@@ -65,6 +73,9 @@ __wrap_pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
 
 	if (type == POLICY_FLOW_LOG)
 		reported[part->kind] += part->n;
+	else
+		lost_by_unknown =
+		    ((const struct policy_flow_log_end *)data)->lost;
 }
 
 static void
@@ -97,4 +108,33 @@ TEST(slow_reading_misses_no_flow_and_no_culprit)
 	report_after(500);
 	ATF_CHECK_EQ(1, reported[POLICY_FLOW_LOG_PASSED]);
 	ATF_CHECK_EQ(1, reported[POLICY_FLOW_LOG_LOST]);
+}
+
+TEST(loss_is_blamed_on_nobody_unless_all_its_pods_are_known)
+{
+	last_packet = now;
+	lost = 5;
+	report_after(0);
+	ATF_CHECK_EQ(0, lost_by_unknown);
+	lost += 2;
+	unnamed = 1;
+	report_after(0);
+	ATF_CHECK(lost_by_unknown == 2 && reported[POLICY_FLOW_LOG_LOST] == 0);
+	lost += 3;
+	unnamed = 0;
+	no_losers = true;
+	report_after(0);
+	ATF_CHECK_EQ(3, lost_by_unknown);
+}
+
+TEST(late_reading_or_removed_table_counts_as_a_loss)
+{
+	report_after(0);
+	report_after(KEPT_MS);
+	ATF_CHECK_EQ(0, lost_by_unknown);
+	report_after(KEPT_MS + 1);
+	ATF_CHECK_EQ(1, lost_by_unknown);
+	removed = true;
+	report_after(0);
+	ATF_CHECK_EQ(1, lost_by_unknown);
 }

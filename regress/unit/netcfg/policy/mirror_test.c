@@ -229,3 +229,19 @@ TEST(domain_set_is_used_only_as_such)
 	ATF_CHECK_EQ(0, chain_domain(1, 2, POLICY_ACCEPT));
 	mirror_free(mirror);
 }
+
+TEST(ranges_and_rules_need_their_set_and_room)
+{
+	static const struct policy_ranges ranges = {.set = 1, .n = 1};
+
+	mirror = mirror_new();
+	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 2, POLICY_NETWORKS6, 0));
+	ATF_CHECK_EQ(EINVAL, mirror_apply(mirror, POLICY_RANGES, &ranges));
+	ATF_CHECK_EQ(EINVAL, chain(1, false, 0, 1));
+	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 1, POLICY_NETWORKS6, 0));
+	mirror->nmembers = POLICY_TOTAL_MEMBERS_MAX;
+	mirror->nrules = POLICY_TOTAL_RULES_MAX;
+	ATF_CHECK_EQ(ENOSPC, mirror_apply(mirror, POLICY_RANGES, &ranges));
+	ATF_CHECK_EQ(ENOSPC, chain(1, false, 0, 0));
+	mirror_free(mirror);
+}

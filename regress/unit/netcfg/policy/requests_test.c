@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "common/log.h"
+#include "regress/lib/fakes/call_log.h"
 #include "regress/unit/netcfg/pipe_fixture.h"
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/requests.h"
@@ -227,4 +228,68 @@ TEST(stop_closes_the_pipe_only_once_policies_have_begun)
 	begin(true);
 	requests_stop();
 	ATF_CHECK(!played.open);
+}
+
+static size_t backlog;
+
+/* clang-format off */
+RETURNS(size_t, pipe_pending, backlog) IGNORED(pipe_flush)
+IGNORED(denied_list_excess) RECORDED(guard_exempt)
+RECORDED(ruleset_sync_fail_open) RECORDED(scope_take_nodes)
+    /* clang-format on */
+
+    FAKE(void, denied_list, const char *name,
+	void (*found)(const struct policy_denied *))
+{
+	played.type = 0;
+	found(&(struct policy_denied){0});
+	call("%s", played.type == POLICY_DENIED ? "refusal" : "held back");
+}
+
+TEST(refusals_are_sent_on_request_and_before_their_port_goes)
+{
+	connect_kube();
+	play(POLICY_DENIED_ASK, NULL, 0);
+	CHECK_CALLS("");
+	ATF_CHECK_EQ(POLICY_DENIED_END, played.type);
+	table = "table";
+	ops->port(&(struct policy_port){0});
+	CHECK_CALLS("");
+	ops->port(&(struct policy_port){.gone = 1});
+	backlog = IMSG_QUEUE_MAX;
+	play(POLICY_DENIED_ASK, NULL, 0);
+	CHECK_CALLS("refusal; held back");
+	/* Nothing is read for a kube process that has gone. */
+	add_set(2);
+	ops->retiring();
+	requests_report_nodes(true);
+	CHECK_CALLS("");
+}
+
+TEST(only_valid_lists_reach_guard_and_scope)
+{
+	static struct policy_nodes nodes = {1, 1};
+	static struct policy_exempt exempt;
+
+	connect_kube();
+	play(POLICY_FORBIDDEN, NULL, 0);
+	play(POLICY_EXEMPT, &exempt, sizeof(exempt));
+	play(POLICY_NODES, &nodes, sizeof(nodes));
+	CHECK_CALLS("ruleset_sync_fail_open; guard_exempt; scope_take_nodes");
+	requests_report_nodes(false);
+	ATF_CHECK(played.open && played.type == POLICY_NODES_FAILED);
+	fail_calls("scope_take_nodes", 0);
+	play(POLICY_NODES, &nodes, sizeof(nodes));
+	ATF_CHECK(kube_is_blamed());
+
+	forget_calls();
+	connect_kube();
+	nodes.n = POLICY_NODES_MAX + 1;
+	play(POLICY_NODES, &nodes, sizeof(nodes));
+	ATF_CHECK(kube_is_blamed());
+	connect_kube();
+	exempt.n = EXEMPT_MAX + 1;
+	play(POLICY_EXEMPT, &exempt, sizeof(exempt));
+	ATF_CHECK(kube_is_blamed());
+	CHECK_CALLS("");
 }

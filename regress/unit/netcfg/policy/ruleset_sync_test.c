@@ -15,6 +15,8 @@ static const char *comment; /* of these addresses */
 static const char *queue = "queue"; /* NULL: no support for domainNames */
 static unsigned blocks, copies, port_writes, domain_bases, domain_inherits;
 static bool copy_fails;
+static ports_listener *port_changed;
+static ports_chains *chains_of;
 static struct reason why;
 
 FAKE(bool, nft_has_chain, uint8_t family, const char *table, const char *chain)
@@ -52,12 +54,14 @@ FAKE(void, ruleset_waiting, struct nft_batch *batch,
 FAKE(bool, ports_scan, struct netlink *netlink,
     const struct ruleset_conf *table, ports_listener *listener)
 {
+	port_changed = listener;
 	return false;
 }
 
 FAKE(void, ports_write, const struct ruleset_conf *table, ports_chains *of,
     bool whole)
 {
+	chains_of = of;
 	port_writes++;
 }
 
@@ -118,13 +122,20 @@ ignore(void)
 }
 
 static void
+ignore_port(const struct policy_port *port)
+{
+}
+
+static void
 start(const char *old_chains)
 {
-	static const struct ruleset_sync_ops ops = {idle, ignore, NULL, ignore};
+	static const struct ruleset_sync_ops ops = {
+	    idle, ignore, ignore_port, ignore};
 
 	finding_mute();
 	chains = old_chains;
-	ruleset_sync_init(child_base(), &ops);
+	if (fake_clock.base == NULL)
+		ruleset_sync_init(child_base(), &ops);
 	ruleset_sync_start(&conf, NULL);
 }
 
@@ -317,4 +328,95 @@ TEST(new_name_servers_rebuild_only_table_with_domains)
 	add_domain(1);
 	ruleset_sync_servers_changed();
 	ATF_CHECK(ruleset_sync_busy());
+}
+
+static bool
+is_blocked(uint32_t key)
+{
+	return chains_of(key).ingress != 0;
+}
+
+TEST(new_port_of_kubernetes_is_blocked_and_its_addresses_go_with_it)
+{
+	struct policy_port port = {
+	    POLICY_PORT_KEY(1), .n = 1, .addrs = {POD(1)}};
+
+	start(CURRENT);
+	enforce();
+	ATF_REQUIRE(ruleset_sync_block_pod(POD(1), &why));
+	port_changed(&port, true);
+	ATF_CHECK(!is_blocked(port.key) && chains_of(port.key).key == port.key);
+	port.labelled = 1;
+	port.namespace[0] = 'x';
+	port_changed(&port, false);
+	ATF_CHECK(!is_blocked(port.key) && is_blocked(POD(1)));
+	port_changed(&port, true);
+	ATF_CHECK(is_blocked(port.key) && !ruleset_sync_busy());
+
+	/* A pod without a label may claim the address of another. */
+	port.gone = 1;
+	port.labelled = 0;
+	port_changed(&port, false);
+	ATF_CHECK(is_blocked(POD(1)));
+	port.labelled = 1;
+	port_changed(&port, false);
+	ATF_CHECK(!is_blocked(POD(1)));
+}
+
+TEST(port_from_before_the_start_is_new_if_its_labelled_address_waits)
+{
+	struct policy_port port = {
+	    POLICY_PORT_KEY(1), .n = 1, .addrs = {POD(1)}, .namespace = "x"};
+
+	inherited = 1;
+	start(CURRENT);
+	port_changed(&port, false);
+	ATF_CHECK_EQ(0, blocks);
+	port.labelled = 1;
+	port_changed(&port, false);
+	ATF_CHECK_EQ(1, blocks);
+}
+
+/* Returns the number of tables that are copied when netcfg ends. */
+static unsigned
+copies_at_end(const char *old_chains, bool owned)
+{
+	ruleset_sync_stop(conf.bridge);
+	conf.owned = owned;
+	start(old_chains);
+	copies = 0;
+	ruleset_sync_end();
+	return copies;
+}
+
+TEST(only_an_owned_table_of_policies_is_copied_at_the_end)
+{
+	start("");
+	ATF_CHECK_EQ(0, copies_at_end(CURRENT, false));
+	ATF_CHECK_EQ(0, copies_at_end(CURRENT " closed", true));
+	ATF_CHECK_EQ(1, copies_at_end(CURRENT, true));
+}
+
+TEST(key_of_a_port_cannot_be_blocked_as_an_address)
+{
+	start(CURRENT);
+	ATF_CHECK(ruleset_sync_block_pod(POLICY_PORT_KEY(1), &why));
+	ATF_CHECK_EQ(0, blocks);
+}
+
+TEST(new_table_inherits_the_addresses_of_each_pattern)
+{
+	struct mirror *mirror = mirror_new();
+
+	start("");
+	for (uint32_t set = 1; set <= 3; set++)
+		ATF_REQUIRE_EQ(0,
+		    mirror_apply(mirror, POLICY_SET,
+			&(struct policy_set){set,
+			    set == 1 ? POLICY_ADDRESSES : POLICY_DOMAIN,
+			    {{{(uint8_t)set}}}}));
+	ruleset_sync_replace(mirror);
+	for (int i = 0; i < 10 && ruleset_sync_busy(); i++)
+		advance(0);
+	ATF_CHECK(domain_bases == 1 && domain_inherits == 2);
 }

@@ -4,7 +4,7 @@
 
 #include "common/log.h"
 #include "common/net/route_lookup.h"
-#include "regress/unit/child_fixture.h"
+#include "regress/lib/fakes/call_log.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 
 #define HOST(n) ipaddr_from_ipv4(0xc0000200u + (n))
@@ -12,19 +12,19 @@
 static struct netlink_link bridge = {.index = 5}, tap = {.index = 6};
 static struct policy_nodes part;
 static event_callback_fn repair;
-static bool ready, can_own, refuses_table;
+static bool ready, can_own, refuses_table, has_table, kubernetes = true;
 static unsigned commits, filters, sweeps;
 static int filter_error;
 static unsigned unroutable; /* the last byte of that node's address */
-static bool routed[256];
+static bool routed[256], diverted;
 
-FAKE(struct event *, timer_new, struct event_base *base, event_callback_fn call,
+FAKE(struct event *, timer_new, struct event_base *base, event_callback_fn tick,
     void *arg)
 {
 	static struct event *timer;
 
-	repair = call;
-	timer = evtimer_new(event_base_new(), call, arg);
+	repair = tick;
+	timer = evtimer_new(event_base_new(), tick, arg);
 	return timer;
 }
 
@@ -87,7 +87,8 @@ FAKE(void, scope_routes_sweep, struct netlink *netlink,
 FAKE(int, route_lookup_marked, struct netlink *netlink, struct ipaddr from,
     struct ipaddr to, uint32_t mark, char text[ROUTE_TEXT_MAX])
 {
-	return bridge.index;
+	strlcpy(text, "vpn", ROUTE_TEXT_MAX);
+	return diverted ? tap.index : bridge.index;
 }
 
 FAKE(void, scope_drops_check, const char *table, struct reason *why)
@@ -105,6 +106,39 @@ FAKE(bool, nft_commit, struct nft_batch *batch, struct reason *why)
 	commits++;
 	reason_set(why, CAUSE_NO_MEMORY);
 	return !refuses_table;
+}
+
+FAKE(void, scope_route_delete, struct netlink *netlink, struct ipaddr addr)
+{
+	routed[addr.bytes[15]] = false;
+}
+
+FAKE(void, scope_table_add, struct nft_batch *batch, const struct settings *set,
+    const struct policy_node *node)
+{
+	call("+%d", node->addr.bytes[15]);
+}
+
+FAKE(void, scope_table_delete, struct nft_batch *batch,
+    const struct settings *set, const struct policy_node *node)
+{
+	call("-%d", node->addr.bytes[15]);
+}
+
+FAKE(bool, nft_has_set, uint8_t family, const char *table, const char *set)
+{
+	return has_table;
+}
+
+FAKE(bool, scope_rules_delete, struct netlink *netlink, bool ipv6)
+{
+	call("rules");
+	return false;
+}
+
+FAKE(void, scope_ingress_remove, struct netlink *netlink, int index)
+{
+	call("filter");
 }
 
 static void
@@ -136,6 +170,7 @@ configure(void)
 	    .tap = "tap"};
 
 	log_set_level(LOGLEVEL_ERROR);
+	conf.set.kubernetes = kubernetes;
 	scope_init(ignore_change, take_report);
 	scope_configure(&conf);
 }
@@ -279,4 +314,81 @@ TEST(list_of_nodes_is_bounded)
 		ATF_REQUIRE_EQ(
 		    i < POLICY_TOTAL_NODES_MAX, scope_take_nodes(&part));
 	}
+}
+
+TEST(new_list_changes_only_the_nodes_that_differ)
+{
+	begin(3);
+	ATF_REQUIRE(scope_take_nodes(&part));
+	ATF_CHECK_EQ(1, commits);
+	part.nodes[0] = part.nodes[1];
+	part.nodes[1] = part.nodes[2];
+	part.nodes[1].all = 1;
+	part.nodes[2].addr = HOST(5);
+	ATF_REQUIRE(scope_take_nodes(&part));
+	CHECK_CALLS("-2; -4; +4; +5");
+	ATF_CHECK(commits == 2 && !routed[2] && routed[5]);
+	part.n = 1;
+	ATF_REQUIRE(scope_take_nodes(&part));
+	CHECK_CALLS("-4; -5");
+
+	/* The rules contain our own address, so the table is made again. */
+	sweeps = 0;
+	part.own[0] = HOST(9);
+	ATF_REQUIRE(scope_take_nodes(&part));
+	ATF_CHECK_EQ(1, sweeps);
+}
+
+TEST(routes_and_filter_go_only_after_the_table)
+{
+	configure();
+	scope_erase();
+	CHECK_CALLS("rules; rules");
+	ATF_CHECK(commits == 0 && sweeps == 0);
+	has_table = refuses_table = true;
+	scope_erase();
+	CHECK_CALLS("");
+	refuses_table = false;
+	scope_erase();
+	CHECK_CALLS("rules; rules; filter");
+	ATF_CHECK_EQ(1, sweeps);
+	tap.index = 0;
+	scope_erase();
+	CHECK_CALLS("rules; rules");
+}
+
+/* They may belong to another daemon on this host. */
+TEST(nothing_is_removed_outside_kubernetes)
+{
+	has_table = true;
+	kubernetes = false;
+	configure();
+	scope_erase();
+	CHECK_CALLS("");
+}
+
+TEST(packets_that_another_rule_diverts_get_a_warning)
+{
+	begin(1);
+	diverted = true;
+	tick();
+	ATF_CHECK_STREQ("192.0.2.2\tvpn", finding_detail(CAUSE_SCOPE_DIVERTED));
+	make_list(0);
+	ATF_REQUIRE(scope_take_nodes(&part));
+	tick();
+	ATF_CHECK_STREQ("", finding_detail(CAUSE_SCOPE_DIVERTED));
+}
+
+TEST(nothing_is_written_before_a_list_or_after_erasure)
+{
+	configure();
+	tick();
+	ATF_CHECK_EQ(0, commits);
+	make_list(1);
+	ATF_REQUIRE(scope_take_nodes(&part));
+	scope_erase();
+	commits = filters = 0;
+	scope_links_changed();
+	scope_restore();
+	ATF_CHECK(commits == 0 && filters == 0);
 }
