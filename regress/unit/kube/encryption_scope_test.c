@@ -170,3 +170,94 @@ TEST(only_families_that_the_overlay_carries_are_covered)
 	    settings.host_ranges, "kubernetes", sizeof(settings.host_ranges));
 	ATF_CHECK(!ipaddr_is_set(encryption_scope_address(&dual, 1)));
 }
+
+TEST(only_ports_that_the_other_node_does_not_list_are_disputed)
+{
+	struct node_info other = node(2);
+
+	begin();
+	settings.exempt_ports =
+	    (struct ctl_ports){.n = 3, .list = {22, 80, 443}};
+	strlcpy(other.exempt, "22,8080,443", sizeof(other.exempt));
+	put(other);
+	settle();
+	ATF_CHECK_EQ(1 << 1, sent.nodes[0].disputed);
+}
+
+TEST(new_netcfg_gets_the_list_and_must_answer)
+{
+	ATF_CHECK_MSG(encryption_scope_is_settled(), "pod-to-pod needs none");
+	begin();
+	encryption_scope_repeat();
+	ATF_CHECK(messages == 0 && !encryption_scope_is_settled());
+	settle();
+	ATF_CHECK(messages == 1 && encryption_scope_is_settled());
+	encryption_scope_repeat();
+	ATF_CHECK(messages == 2 && !encryption_scope_is_settled());
+}
+
+TEST(annotations_stay_as_they_are_until_netcfg_is_ready)
+{
+	struct node_info own = node(1);
+
+	begin();
+	settings.port = 6783;
+	settings.exempt_ports = (struct ctl_ports){.n = 1, .list = {22}};
+	ATF_CHECK(encryption_scope_covers_first());
+	own.covers_first = false;
+	strlcpy(own.exempt, "80,6783", sizeof(own.exempt));
+	put(own);
+	ATF_CHECK(!encryption_scope_covers_first());
+	ATF_CHECK_STREQ("80,6783", encryption_scope_exempt_ports());
+	settle();
+	ATF_CHECK(encryption_scope_covers_first());
+	ATF_CHECK_STREQ("22,6783", encryption_scope_exempt_ports());
+	settings.scope = SCOPE_POD_TO_NODE;
+	ATF_CHECK_STREQ("", encryption_scope_exempt_ports());
+	encryption_scope_set_leaving(true);
+	ATF_CHECK(!encryption_scope_covers_first());
+}
+
+TEST(warning_names_five_nodes_that_have_a_lower_scope)
+{
+	begin();
+	settings.exempt_ports = (struct ctl_ports){.n = 1, .list = {22}};
+	for (unsigned n = 2; n <= 8; n++) {
+		struct node_info lower = node(n);
+
+		lower.scope = SCOPE_POD_TO_NODE;
+		strlcpy(lower.exempt, "80", sizeof(lower.exempt));
+		put(lower);
+	}
+	ATF_CHECK_EQ(0, settle().covered);
+	ATF_CHECK(sent.n == 7 && sent.nodes[0].disputed == 0);
+	ATF_CHECK(strstr(finding_detail(CAUSE_SCOPE_NODES), " and 2 more"));
+}
+
+TEST(node_with_our_bridge_or_our_last_address_is_not_covered)
+{
+	struct node_info own = node(1), twin = node(2);
+
+	begin();
+	own.last[0] = node(3).addr;
+	put(own);
+	put(node(3));
+	twin.bridge = own.bridge;
+	put(twin);
+	settle();
+	ATF_CHECK_EQ(0, sent.n);
+
+	/* A node with version 0.6 sees only our last address. */
+	twin = node(2);
+	twin.covers_first = false;
+	put(twin);
+	ATF_CHECK(settle().covered == 0 && sent.n == 1);
+}
+
+TEST(nothing_is_sent_with_pod_to_pod)
+{
+	begin();
+	settings.scope = SCOPE_POD_TO_POD;
+	settle();
+	ATF_CHECK_EQ(0, messages);
+}

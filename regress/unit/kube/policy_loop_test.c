@@ -1,6 +1,7 @@
 /* How the kube process answers the other processes, with a fake enforcer. */
 #include <stdio.h>
 
+#include "regress/lib/fakes/call_log.h"
 #include "regress/unit/clock_fixture.h"
 #include "regress/unit/netcfg/pipe_fixture.h"
 #include "weaved/kube/netcfgpipe.h"
@@ -23,9 +24,9 @@ FAKE(void, netcfgpipe_init, const struct netcfgpipe_ops *ops)
 	netcfg = ops;
 }
 
-FAKE(void, child_at_ping, void (*call)(void))
+FAKE(void, child_at_ping, void (*callback)(void))
 {
-	ping = call;
+	ping = callback;
 }
 
 FAKE(size_t, pipe_pending, const struct pipe *pipe)
@@ -62,6 +63,7 @@ FAKE(void, enforcer_announced, struct enforcer *enforcer,
 FAKE(void, refusals_list, uint64_t now, explain_row *row, void *arg)
 {
 	lists++;
+	row(arg, CTL_DENIAL, NULL, 0);
 }
 
 /* Notes in "named" that a finding names POD(n), as bit n. */
@@ -111,8 +113,17 @@ FAKE(void, recorder_set_connected, bool connected)
 {
 }
 
-static void
-warn(struct reason *stuck, struct reason *ignored)
+static bool synced;
+static size_t netcfg_backlog;
+
+/* clang-format off */
+RETURNS(bool, enforcer_synced, synced)
+RETURNS(size_t, netcfgpipe_pending, netcfg_backlog)
+RECORDED(answers_add) RECORDED(explain_answers) RECORDED(pipe_row)
+RECORDED(refusals_take)
+    /* clang-format on */
+
+    static void warn(struct reason *stuck, struct reason *ignored)
 {
 }
 
@@ -262,4 +273,72 @@ TEST(each_pod_over_budget_is_named_once)
 	}
 	ping();
 	ATF_CHECK_EQ(1 << 1 | 1 << 2 | 1 << 3, named);
+}
+
+TEST(nothing_is_explained_until_pods_and_policies_are_known)
+{
+	struct ctl_explain question = {0};
+
+	start(true);
+	ATF_CHECK_EQ(CAUSE_POLICIES_READING,
+	    ask(IMSG_EXPLAIN, &question, sizeof(question)));
+	netcfg->recv(POLICY_DENIED, &(struct policy_denied){.protocol = 6});
+	CHECK_CALLS("");
+	synced = true;
+	netcfg->recv(POLICY_DENIED, &(struct policy_denied){.protocol = 6});
+	CHECK_CALLS("refusals_take");
+}
+
+TEST(full_pipe_gets_no_changes_and_no_rows)
+{
+	start(true);
+	ATF_CHECK(loop->send(NULL, POLICY_COMMIT, NULL, 0));
+	netcfg_backlog = IMSG_QUEUE_MAX;
+	ATF_CHECK(!loop->send(NULL, POLICY_COMMIT, NULL, 0));
+	netcfg->recv(POLICY_STATE, &(struct policy_state){0});
+	netcfg->recv(POLICY_DENIED_END, NULL);
+	for (int full = 0; full < 2; full++) {
+		play(IMSG_DENIED, NULL, 0);
+		pending = full ? IMSG_QUEUE_MAX : 0;
+		netcfg->recv(POLICY_DENIED_END, NULL);
+		CHECK_CALLS(full ? "" : "pipe_row");
+	}
+}
+
+TEST(invalid_pattern_or_learned_answer_is_refused)
+{
+	struct ctl_answers answers = {0};
+	struct learned learned = {0};
+
+	start(true);
+	ATF_CHECK_EQ(CAUSE_NONE, ask(IMSG_ANSWERS, &answers, sizeof(answers)));
+	fail_calls("explain_answers", 0);
+	ATF_CHECK_EQ(
+	    CAUSE_NO_PATTERN, ask(IMSG_ANSWERS, &answers, sizeof(answers)));
+	forget_calls();
+	policies_connect_learner(-1);
+	play(IMSG_LEARNED, &learned, sizeof(learned));
+	learned.nids = LEARNED_MAX + 1;
+	play(IMSG_LEARNED, &learned, sizeof(learned));
+	CHECK_CALLS("answers_add");
+	ATF_CHECK(!played.open && played.protocol_errors == 1);
+}
+
+static void
+check_names_problem(struct policy_state state, const char *part)
+{
+	netcfg->recv(POLICY_STATE, &state);
+	ping();
+	CHECK_HAS(enforcer_cluster(NULL)->names_problem, part);
+}
+
+TEST(state_of_netcfg_says_why_names_cannot_work)
+{
+	settings.npolicy_dns = 1;
+	start(true);
+	check_names_problem((struct policy_state){0}, "");
+	check_names_problem((struct policy_state){.no_names = 1}, "the kernel");
+	check_names_problem(
+	    (struct policy_state){.other_server = IPADDR4(0xc0000235)},
+	    "name server 192.0.2.53");
 }

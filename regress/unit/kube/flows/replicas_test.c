@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/test.h"
+#include "regress/lib/fakes/fake_memory.h"
 #include "weaved/kube/flows/replicas.h"
 
 #define NODES 8
@@ -531,5 +531,45 @@ TEST(loading_stops_at_a_piece_that_does_not_fit)
 	piece.size = REPLICAS_BYTES_MAX + 1;
 	ATF_CHECK(!loads_after(piece, 0));
 	free(bytes);
+	end();
+}
+
+FILE *__real_open_memstream(char **, size_t *);
+
+FAKE(FILE *, open_memstream, char **bytes, size_t *size)
+{
+	return query("allocate") == -1 ? NULL
+				       : __real_open_memstream(bytes, size);
+}
+
+TEST(failed_allocation_only_delays_the_replicas)
+{
+	bool failed = true;
+
+	for (unsigned n = 0; failed; n++) {
+		memset(members, 0, sizeof(members));
+		begin();
+		record(&members[0], 3);
+		fail_allocation(n);
+		pass(10);
+		failed = allocation_failed();
+		pass(100);
+		delete (&members[0]);
+		pass(100);
+		ATF_CHECK_MSG(listed() >= 3, "allocation %u", n);
+		end();
+	}
+}
+
+TEST(save_without_memory_keeps_the_file)
+{
+	FILE *file = fopen("saved", "w");
+
+	begin();
+	fail_calls("allocate", ENOMEM);
+	ATF_CHECK(replicas_new(NULL, NULL, enqueue, NULL) == NULL);
+	ATF_CHECK(!replicas_save(members[0].replicas, true, now, file));
+	ATF_CHECK_EQ(0, ftell(file));
+	fclose(file);
 	end();
 }

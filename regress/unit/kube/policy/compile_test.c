@@ -1,7 +1,7 @@
 /*
  * Tests what netcfg is told when the cluster changes, and the limits of that.
  */
-#include "regress/lib/test.h"
+#include "regress/lib/fakes/fake_memory.h"
 #include "regress/unit/kube/policy/compile_fixture.h"
 
 /* Returns true if netcfg lets the client connect to the server. */
@@ -391,4 +391,96 @@ TEST(rules_follow_random_changes)
 		ATF_CHECK_EQ(members, fake_netcfg_members(it.applied));
 		end();
 	}
+}
+
+#define SELECTIVE                                                             \
+	"'ingress': [{'from': [{'podSelector': {'matchLabels': {'app': "      \
+	"'b'}}}, {'ipBlock': {'cidr': '192.0.2.0/24'}}], 'ports': [{'port': " \
+	"'web'}, {'port': 443}]}]"
+
+TEST(object_without_memory_is_left_out)
+{
+	static const struct {
+		const struct watch_kind *kind;
+		const char *json;
+	} objects[] = {
+	    {&namespaces_watch, "{'metadata': {'name': 'n'}}"},
+	    {&pods_watch,
+		"{'metadata': {'namespace': 'n', 'name': 'a'}, 'status': {'podIP': '10.32.0.1'}}"},
+	    {&policies_watch,
+		"{'metadata': {'namespace': 'n', 'name': 'p'}, 'spec': {'ingress': [{'ports': [{'port': 80}]}]}}"},
+	};
+
+	for (size_t i = 0; i < LENGTH(objects); i++) {
+		json_t *json = parse(objects[i].json);
+		bool failed = true;
+
+		for (unsigned n = 0; failed; n++) {
+			enum watch_result result;
+			struct cluster *cluster = cluster_new("here");
+
+			fail_allocation(n);
+			result = objects[i].kind->put(cluster, json);
+			failed = allocation_failed();
+			ATF_CHECK_EQ_MSG(
+			    failed ? WATCH_LEFT_OUT : WATCH_CHANGED, result,
+			    "object %zu, allocation %u", i, n);
+			cluster_free(cluster);
+		}
+		json_decref(json);
+	}
+}
+
+/* Only the compiler lacks memory, not the fake netcfg. */
+static void
+send_with_memory(void *arg, uint32_t type, const void *data, size_t len)
+{
+	const char *failing = calls.failing;
+
+	calls.failing = NULL;
+	it_send(arg, type, data, len);
+	calls.failing = failing;
+}
+
+/* Returns true if the allocation number n of a change has failed. */
+static bool
+compile_without_memory(unsigned n)
+{
+	bool reported, failed;
+
+	fail_allocation(n);
+	compiler_run(it.compiler, &reported);
+	failed = allocation_failed();
+	ATF_CHECK_EQ_MSG(failed, reported, "allocation %u", n);
+	if (reported) {
+		compiler_restart(it.compiler);
+		compile();
+	}
+	return failed;
+}
+
+TEST(change_without_memory_is_reported_and_a_restart_repairs_it)
+{
+	char name[16], addr[16];
+	bool failed = true;
+
+	begin();
+	make_world();
+	put_policy("x", "p", SELECTIVE);
+	for (unsigned n = 0; failed; n++) {
+		compiler_free(it.compiler);
+		it.compiler = compiler_new(it.cluster, send_with_memory, NULL);
+		failed = compile_without_memory(n);
+		check("admitted", "x/b>x/a:80 192.0.2.1>x/b:8080", true);
+		check("refused", "x/c>x/a:80 x/b>x/a:81", false);
+	}
+	/* The sets must grow for so many pods. */
+	for (unsigned i = 0; i < 70; i++) {
+		snprintf(name, sizeof(name), "b%u", i);
+		snprintf(addr, sizeof(addr), "10.32.9.%u", i);
+		put_pod("x", name, addr, "'app': 'b'", "");
+	}
+	ATF_CHECK(compile_without_memory(0));
+	check("admitted", "x/b69>x/a:443", true);
+	end();
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
+#include "weaved/kube/policy/answers.h"
 #include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/node_addresses.h"
@@ -16,6 +17,8 @@
 
 #define ALL "{'namespaces':{}}"
 #define RULE(action, peer) "{'action':'" action "','to':[" peer "]}"
+#define NAMES "{'domainNames':['*.a.org']}"
+#define OUTSIDE 0xc0000201
 #define X16 "xxxxxxxxxxxxxxxx"
 #define TCP(port) "{'tcp':{'destinationPort':" port "}}"
 
@@ -74,18 +77,27 @@ static struct {
 	struct ctl_end_verdict end_verdicts[2];
 	struct ctl_decider last;
 	struct reason why;
+	char dns_note[sizeof(((struct ctl_policy_note *)0)->text)];
+	uint8_t refused_by;
+	unsigned rows[CTL_TYPE_MAX];
 } said;
 
 static void
 record_row(void *arg, uint32_t type, const void *row, size_t len)
 {
 	const struct ctl_end_verdict *side = row;
+	const struct ctl_policy_note *note = row;
 
 	ATF_REQUIRE(ctl_valid(type, row, len));
 	if (type == CTL_END_VERDICT)
 		said.end_verdicts[side->ingress] = *side;
 	else if (type == CTL_DECIDER)
 		memcpy(&said.last, row, len);
+	else if (type == CTL_DENIAL)
+		said.refused_by = ((const struct ctl_denial *)row)->refused_by;
+	else if (type == CTL_POLICY_NOTE && note->kind == CTL_NOTE_DNS)
+		strlcpy(said.dns_note, note->text, sizeof(said.dns_note));
+	said.rows[type]++;
 }
 
 /* Returns the verdict at the client. */
@@ -406,7 +418,6 @@ TEST(unknown_address_may_be_any_pod)
 /* Only an Accept in the tier Admin can have names. */
 TEST(only_admin_accept_takes_names)
 {
-#define NAMES "{'domainNames':['*.a.org']}"
 	begin();
 	put_policy("p", "Admin", 1, ALL, RULE("Accept", NAMES));
 	ATF_CHECK(tiers_unsupported(cluster) == NULL);
@@ -418,4 +429,157 @@ TEST(only_admin_accept_takes_names)
 	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("x.a.org", 80));
 	put_policy("p", "Admin", 1, ALL, RULE("Deny", NAMES));
 	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("b.org", 80));
+}
+
+/* The client may reach only *.a.org. */
+static void
+begin_with_names(void)
+{
+	begin();
+	put_policy("p", "Admin", 1, ALL,
+	    RULE("Accept", NAMES) "," RULE(
+		"Deny", "{'networks':['0.0.0.0/0']}"));
+}
+
+/* At the time 1, the client gets OUTSIDE + n for a minute. */
+static void
+look_up(const char *name, uint32_t n, bool matched)
+{
+	struct learned learned = {60, matched, 1,
+	    .addrs = {ipaddr_from_ipv4(OUTSIDE + n)},
+	    .client = ipaddr_from_ipv4(0x0a200001)};
+
+	strlcpy(learned.name, name, sizeof(learned.name));
+	answers_add(&learned, 0, 1);
+}
+
+static void
+check_dns_note(const char *part)
+{
+	ATF_CHECK_MSG(part[0] == '\0' ? said.dns_note[0] == '\0'
+				      : strstr(said.dns_note, part) != NULL,
+	    "wanted \"%s\", got \"%s\"", part, said.dns_note);
+}
+
+/* Explains a refused connection. The address 0 is unset. */
+static uint8_t
+deny(uint32_t client, uint32_t server, uint8_t protocol, uint64_t now)
+{
+	struct policy_denied denied = {.protocol = protocol, .port = 80};
+
+	if (client != 0)
+		denied.client = ipaddr_from_ipv4(client);
+	if (server != 0)
+		denied.server = ipaddr_from_ipv4(server);
+	memset(&said, 0, sizeof(said));
+	explain_denial(cluster, &denied, now, record_row, NULL);
+	return said.refused_by;
+}
+
+TEST(explanation_says_how_names_matter)
+{
+	begin_with_names();
+	ask("x.a.org", 80);
+	check_dns_note("only for addresses outside the cluster");
+	ask("b.org", 80);
+	check_dns_note("");
+	ask("192.0.2.1", 80);
+	check_dns_note("");
+	ATF_CHECK_EQ(1, said.rows[CTL_DOMAIN_RULE]);
+	look_up("b.org", 0, false);
+	ask("192.0.2.1", 80);
+	check_dns_note("got this address for b.org");
+	strlcpy(
+	    cluster->names_problem, "no queue", sizeof(cluster->names_problem));
+	ask("x.a.org", 80);
+	check_dns_note("would allow it, but no queue");
+
+	/* The names do not matter where nothing is denied. */
+	begin();
+	put_policy("p", "Admin", 1, ALL, RULE("Accept", NAMES));
+	ask("x.a.org", 80);
+	check_dns_note("");
+	ask("192.0.2.1", 80);
+	ATF_CHECK_EQ(0, said.rows[CTL_DOMAIN_RULE]);
+}
+
+TEST(denial_says_why_no_name_has_allowed_it)
+{
+	static const struct {
+		const char *name;
+		bool matched;
+		uint64_t now;
+		const char *note;
+	} cases[] = {
+	    {"b.org", false, 0, "in no domainNames"},
+	    {"b.org", true, 61000, "has expired"},
+	    {"x.a.org", true, 0, "the kernel did not have the address"},
+	    {"x.a.org", false, 0, "older than the policy"},
+	};
+
+	begin_with_names();
+	deny(0x0a200001, OUTSIDE, IPPROTO_TCP, 0);
+	check_dns_note("no recent answer");
+	strlcpy(
+	    cluster->names_problem, "no queue", sizeof(cluster->names_problem));
+	deny(0x0a200001, OUTSIDE, IPPROTO_TCP, 0);
+	check_dns_note("no queue");
+	for (uint32_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		look_up(cases[i].name, i, cases[i].matched);
+		deny(0x0a200001, OUTSIDE + i, IPPROTO_TCP, cases[i].now);
+		check_dns_note(cases[i].note);
+		/* The other note has the name. */
+		ATF_CHECK_EQ(2, said.rows[CTL_POLICY_NOTE]);
+	}
+}
+
+TEST(denial_names_the_end_that_refuses)
+{
+	begin();
+	ATF_CHECK_EQ(CTL_REFUSED_BY_EGRESS, deny(0x0a200001, 0, 0, 0));
+	put_policy("p", "Admin", 1, ALL, RULE("Deny", ALL));
+	ATF_CHECK_EQ(CTL_REFUSED_BY_EGRESS,
+	    deny(0x0a200001, 0x0a200002, IPPROTO_TCP, 0));
+	ATF_CHECK(
+	    said.rows[CTL_DECIDER] == 1 && said.rows[CTL_POLICY_NOTE] == 0);
+	ATF_CHECK_EQ(CTL_REFUSED_BY_EGRESS, deny(0x0a200001, 0x0a200002, 0, 0));
+	ATF_CHECK_EQ(CTL_REFUSED_BY_INGRESS, deny(0, 0x0a200002, 0, 0));
+}
+
+TEST(lists_of_isolating_policies_are_limited)
+{
+	begin();
+	for (int i = 0; i < 260; i++) {
+		put(&policies_watch, cluster,
+		    "{'metadata':{'namespace':'y','name':'p%d'},'spec':{%s}}",
+		    i, i == 0 ? "'policyTypes':['Egress']" : "");
+		if (i != 1 && i != 5)
+			continue;
+		deny(0x0a200001, 0x0a200002, IPPROTO_TCP, 0);
+		ATF_CHECK_EQ(i == 1 ? 1 : 4, said.rows[CTL_POLICY_NOTE]);
+	}
+	ask("y/b", 80);
+	ATF_CHECK_EQ(256, said.rows[CTL_SELECTING]);
+}
+
+/* Returns the number of listed answers, or -1 for an invalid pattern. */
+static int
+count_answers(const char *pattern, uint64_t now)
+{
+	memset(&said, 0, sizeof(said));
+	return explain_answers(cluster, pattern, now, record_row, NULL)
+	    ? (int)said.rows[CTL_ANSWER]
+	    : -1;
+}
+
+TEST(current_answers_are_listed_by_pattern)
+{
+	begin();
+	look_up("x.a.org", 0, true);
+	look_up("y.a.org", 1, true);
+	look_up("b.org", 2, false);
+	ATF_CHECK_EQ(3, count_answers("", 60000));
+	ATF_CHECK_EQ(0, count_answers("", 60001));
+	ATF_CHECK_EQ(2, count_answers("*.a.org", 0));
+	ATF_CHECK_EQ(-1, count_answers("a.*.org", 0));
 }
