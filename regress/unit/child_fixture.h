@@ -8,7 +8,7 @@
 
 #define POD(n) (0x0a200000u + (n))
 
-/* Begins a function that replaces the product's; regress/tests.mk lists it. */
+/* Begins a function that replaces the product's; see WRAPPED in tests.mk. */
 #define FAKE(type, name, ...)            \
 	type __wrap_##name(__VA_ARGS__); \
 	type __wrap_##name(__VA_ARGS__)

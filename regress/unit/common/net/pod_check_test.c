@@ -1,7 +1,4 @@
-/*
- * What pod_check() notices. The kernel is played: WRAP_pod_check in tests.mk
- * lists the functions that are replaced here.
- */
+/* What pod_check() notices. The kernel is played. */
 #include <sys/socket.h>
 
 #include <errno.h>
