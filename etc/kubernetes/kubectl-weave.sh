@@ -729,10 +729,13 @@ def cluster_dns: {Namespace: "kube-system", selector: {matchLabels: {"k8s-app": 
 def name_servers: $flows[] | select(.Port == 53 and .Client.Namespace == $only).Server |
 	select(.Namespace or (.Address // "" | startswith("169.254.")));
 def is_cluster_dns: .Namespace == "kube-system" and .Labels["k8s-app"] == "kube-dns";
+# The range is the default of Kubernetes.
+def node_port_note: select(.Server.Node and .Port >= 30000 and .Port <= 32767) |
+	{note: "If \(.Port) is a NodePort, pods on that node reach its Service directly, and are refused. Use the ClusterIP."};
 def egress($name_servers): . as $self | {port: cluster_dns_ports} + (cluster_dns | peers(false)),
 	($name_servers[] | {port: dns_ports} + peers(false)),
 	(($from[.id] // [])[] | select(.Port == 53 and (.Server | is_cluster_dns) | not) |
-		. as $flow | {port: port_of} + (.Server | peers($flow.IPv6)));
+		. as $flow | {port: port_of} + (.Server | peers($flow.IPv6)), node_port_note);
 
 # Programs that choose their ports by chance will also hit the gaps between the
 # ranges, and between the single ports beside them.
@@ -2227,6 +2230,8 @@ try_file() {
 	    die "found no NetworkPolicy or ClusterNetworkPolicy to try"
 	echo '{"same": [], "doubts": []}' >"$work/changes"
 	$delete || find_changes
+	! holds 'any(.items[].spec | .ingress[]?, .egress[]?; .action == "Deny")' "$work/input" ||
+	    echo "warning: a Deny also refuses a pod's connections to itself through a Service, which are not recorded" >&2
 	if holds '.items != []' "$work/input"; then
 		ask_records policy try -f -
 	else
