@@ -27,6 +27,9 @@ fi
 WEAVED_SRCDIR=$PWD
 WEAVED_BUILDDIR=$(realpath "$1") || exit 2
 export WEAVED_SRCDIR WEAVED_BUILDDIR
+# Sanitized programs need about three times the CPU time, so fewer tests run.
+per_core=5
+[ -z "${SANITIZE:-}" ] || per_core=2
 # "make SANITIZE=... check" exports this. For a test that runs
 # "make install", it would name a directory below WEAVED_BUILDDIR.
 unset SANITIZE
@@ -112,7 +115,7 @@ awk -v skip="$unprivileged" '/^[^ ]/ { name = $1 }
 sed 's/$/ needs root or a user namespace/' "$state/privileged" >"$state/skipped"
 names=$(grep -vxFf "$state/privileged" "$state/names") ||
     { echo "0 passed, 0 failed, $(wc -l <"$state/skipped") skipped"; exit; }
-parallel=$((5 * $(nproc)))
+parallel=$((per_core * $(nproc)))
 # Two of the slow cases only count an idle connection's bytes, for minutes.
 [ "$part" = quick ] || parallel=$((parallel + 2))
 [ -z "${NET_TIMED:-}" ] || parallel=1
