@@ -18,7 +18,7 @@
 #define CHUNK 65536
 /*
  * Largest mapping that is searched, bytes. Only a sanitizer's shadow memory is
- * larger. It has parts from 256 MB to terabytes, and none of the program's data.
+ * larger. Its parts have 256 MB or more, and none of the program's data.
  */
 #ifdef WEAVED_SANITIZE
 #define MAPPING_MAX (UINT64_C(1) << 27)

@@ -236,21 +236,21 @@ TEST(warning_names_five_nodes_that_have_a_lower_scope)
 
 TEST(node_with_our_bridge_or_our_last_address_is_not_covered)
 {
-	struct node_info own = node(1), twin = node(2);
+	struct node_info own = node(1), clone = node(2);
 
 	begin();
 	own.last[0] = node(3).addr;
 	put(own);
 	put(node(3));
-	twin.bridge = own.bridge;
-	put(twin);
+	clone.bridge = own.bridge;
+	put(clone);
 	settle();
 	ATF_CHECK_EQ(0, sent.n);
 
 	/* A node with version 0.6 sees only our last address. */
-	twin = node(2);
-	twin.covers_first = false;
-	put(twin);
+	clone = node(2);
+	clone.covers_first = false;
+	put(clone);
 	ATF_CHECK(settle().covered == 0 && sent.n == 1);
 }
 

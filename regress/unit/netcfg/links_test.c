@@ -53,6 +53,12 @@ FAKE(int, bridge_set_route_mtu, struct netlink *netlink, int index,
 	return call("route mtu %u", mtu);
 }
 
+FAKE(int, bridge_add_route, struct netlink *netlink, int index,
+    const struct ipnet *address)
+{
+	return call("route %s", text_of(address));
+}
+
 FAKE(bool, health_is_port, const struct netlink_link *link)
 {
 	return strcmp(link->name, "health") == 0;
@@ -419,4 +425,22 @@ TEST(erase_keeps_the_bridge_if_its_pods_are_unknown)
 	CHECK_CALLS("");
 	ATF_CHECK(links_erase(&why));
 	CHECK_CALLS("delete pod; delete weave");
+}
+
+TEST(missing_route_is_restored_except_in_a_vrf_or_for_a_single_address)
+{
+	begin();
+	conf.exposed[conf.nexposed++] = (struct ctl_expose){POD(2), 32};
+	ATF_REQUIRE(set_up());
+	forget_calls();
+	links_restore_routes();
+	CHECK_CALLS("route 10.32.0.1/12");
+	CHECK_LOGGED("had lost the route for 10.32.0.1/12");
+	fail_calls("route", EEXIST);
+	links_restore_routes();
+	CHECK_CALLS("route 10.32.0.1/12");
+	CHECK_LOGGED("");
+	bridge->master = tap->index;
+	links_restore_routes();
+	CHECK_CALLS("");
 }

@@ -54,6 +54,7 @@ RECORDED(domain_set_socket) RECORDED(endpoints_handle)
 RECORDED(fastlinks_flushed) RECORDED(foreign_rules_accept)
 RECORDED(limits_read) RECORDED(links_check) RECORDED(links_erase)
 RECORDED(links_expose) RECORDED(links_hide) RECORDED(links_repair)
+RECORDED(links_restore_routes)
 RECORDED(links_setup) RECORDED(rules_remove) RECORDED(underlay_report_changes)
 RECORDED(ruleset_sync_external_change) RECORDED(xfrm_close)
 
@@ -319,13 +320,13 @@ TEST(policies_are_checked_if_their_table_may_have_changed)
 	CHECK_CALLS("ruleset_sync_external_change; rules_apply");
 }
 
-TEST(news_of_the_health_check_causes_a_scan)
+TEST(new_result_of_the_health_check_causes_a_scan)
 {
 	start_in_force();
 	happening = "health_tick";
 	advance(LIMITS_POLL_MS);
 	advance(FINDINGS_MS);
-	CHECK_CALLS("limits_read; " SCAN);
+	CHECK_CALLS("limits_read; links_restore_routes; " SCAN);
 }
 
 TEST(ipsec_is_watched_until_the_fast_path_is_off)

@@ -44,7 +44,7 @@ TEST(previous_ipv4_address_gets_a_warning_while_it_may_have_pods)
 	ATF_CHECK_STREQ("10.32.0.1/12", warning.detail);
 }
 
-TEST(only_the_previous_ipv6_twin_goes_after_its_last_pod)
+TEST(only_the_previous_ipv6_address_goes_after_its_last_pod)
 {
 	static const char *const others[] = {
 	    "fd00::a20:1/108", "fd01::a20:2/108", "fd01::a20:1/112"};

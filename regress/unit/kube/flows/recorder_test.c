@@ -274,7 +274,7 @@ check_save(time_t later, const char *wanted)
 	CHECK_CALLS(wanted);
 }
 
-TEST(saves_append_news_and_replace_the_file_after_a_failure)
+TEST(saves_append_changes_and_replace_the_file_after_a_failure)
 {
 	begin();
 	check_save(29, "poll");

@@ -296,7 +296,7 @@ TEST(unchecked_test_of_addresses_gets_a_note_unless_there_is_a_warning)
 	}
 }
 
-TEST(firewalld_is_judged_by_the_zone_of_the_bridge)
+TEST(firewalld_is_evaluated_by_the_zone_of_the_bridge)
 {
 	static const struct {
 		struct foreign_rule first; /* before the default zone's rule */

@@ -105,8 +105,8 @@ struct attempt {
 	bool wanted;
 	bool targeted; /* a target has this address */
 	/*
-	 * see dialer_target_mark_added(); not set by a host name, which may soon
-	 * lead elsewhere
+	 * see dialer_target_mark_added(); not set by a host name, which may
+	 * soon lead elsewhere
 	 */
 	bool added;
 	bool invited; /* invited_until has not passed */
