@@ -1,0 +1,175 @@
+/* The state directory and its thread while memory is short or the disk fails. */
+#include <sys/eventfd.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "regress/unit/spy_fixture.h"
+#include "weaved/parent/state/state.h"
+
+static struct state *state;
+static struct writer *writer;
+static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
+static int results[3]; /* of writes that are made later */
+
+void *__real_malloc(size_t), *__real_calloc(size_t, size_t);
+char *__real_strdup(const char *);
+FILE *__real_open_memstream(char **, size_t *);
+int __real_eventfd(unsigned, int);
+int __real_pthread_create(
+    pthread_t *, const pthread_attr_t *, void *(*)(void *), void *);
+
+SPY_AS(void *, malloc, __real_malloc(size), NULL, size_t size);
+SPY_AS(void *, calloc, __real_calloc(n, size), NULL, size_t n, size_t size);
+SPY_AS(char *, strdup, __real_strdup(text), NULL, const char *text);
+SPY_AS(FILE *, open_memstream, __real_open_memstream(text, len), NULL,
+    char **text, size_t *len);
+SPY_AS(
+    int, eventfd, __real_eventfd(value, flags), -1, unsigned value, int flags);
+SPY_AS(int, pthread_create, __real_pthread_create(thread, attributes, run, arg),
+    EAGAIN, pthread_t *thread, const pthread_attr_t *attributes,
+    void *(*run)(void *), void *arg);
+SPY_AS(int, fsync, 0, (errno = EIO, -1), int fd);
+
+static void
+setup(void)
+{
+	char error[CONF_ERROR_MAX];
+
+	ATF_REQUIRE((state = state_open("state", error)) != NULL);
+}
+
+static void
+written(void *result, int error)
+{
+	*(int *)result = error;
+}
+
+static void
+save_later(enum state_file which, bool append, const char *text, int *result)
+{
+	*result = -1;
+	state_save_file_later(state, which, append, (const uint8_t *)text,
+	    strlen(text), written, result);
+}
+
+TEST(lack_of_memory_fails_a_save_and_loads_no_target)
+{
+	const char *const target = "host";
+	char **targets;
+
+	setup();
+	ATF_REQUIRE_EQ(0, state_save_targets(state, &target, 1));
+	failing = "open_memstream";
+	ATF_CHECK_EQ(-1, state_save_targets(state, NULL, 0));
+	failing = "calloc";
+	ATF_CHECK_EQ(0, state_load_targets(state, &targets));
+	failing = "strdup";
+	ATF_CHECK_EQ(0, state_load_targets(state, &targets));
+	free(targets);
+	failing = "";
+	ATF_REQUIRE_EQ(1, state_load_targets(state, &targets));
+	free(targets[0]);
+	free(targets);
+	ATF_REQUIRE((writer = state_start(state)) != NULL);
+	failing = "malloc";
+	ATF_CHECK_EQ(-1, state_save_neighbours(state, "key", NULL, 0));
+	ATF_CHECK_EQ(-1, state_save_name(state, 2));
+	save_later(STATE_FILE_NAMES, false, "a", results);
+	ATF_CHECK_EQ(ENOMEM, results[0]);
+}
+
+TEST(thread_does_not_start_without_its_resources)
+{
+	failing = "calloc";
+	ATF_CHECK(writer_start() == NULL);
+	failing = "eventfd";
+	ATF_CHECK(writer_start() == NULL);
+	failing = "pthread_create";
+	ATF_CHECK(writer_start() == NULL && errno == EAGAIN);
+}
+
+TEST(appended_data_counts_only_when_it_is_on_disk)
+{
+	setup();
+	save_later(STATE_FILE_FLOWS, false, "a", results);
+	ATF_CHECK_EQ(0, results[0]);
+	failing = "fsync";
+	save_later(STATE_FILE_FLOWS, true, "b", results);
+	ATF_CHECK_EQ(EIO, results[0]);
+}
+
+static void
+stall(struct writer_job *job)
+{
+	pthread_mutex_lock(&gate);
+	pthread_mutex_unlock(&gate);
+}
+
+static void
+stall_done(struct writer_job *job)
+{
+	spy_record("stall_done");
+}
+
+TEST(save_cancels_the_waiting_saves_of_the_same_file)
+{
+	static struct writer_job job = {stall, stall_done};
+
+	setup();
+	ATF_REQUIRE((writer = state_start(state)) != NULL);
+	pthread_mutex_lock(&gate);
+	writer_add(writer, &job);
+	save_later(STATE_FILE_FLOWS, false, "a", &results[0]);
+	save_later(STATE_FILE_NAMES, false, "b", &results[1]);
+	save_later(STATE_FILE_NAMES, false, "c", &results[2]);
+	ATF_CHECK_EQ(ECANCELED, results[1]);
+	pthread_mutex_unlock(&gate);
+	ATF_REQUIRE(writer_wait(writer, 60000));
+	writer_reap(writer);
+	ATF_CHECK_EQ(1, calls("stall_done"));
+	ATF_CHECK(results[0] == 0 && results[2] == 0);
+	ATF_CHECK(atf_utils_compare_file("state/dns-names", "c"));
+}
+
+TEST(hash_of_the_machine_is_written_only_if_it_has_changed)
+{
+	uint8_t machine[STATE_MACHINE_LEN] = {1}, saved[STATE_MACHINE_LEN];
+
+	setup();
+	ATF_CHECK(!state_load_machine(state, saved));
+	ATF_CHECK_EQ(0, state_save_machine(state, machine));
+	machine[0] = 2;
+	ATF_CHECK_EQ(0, state_save_machine(state, machine));
+	ATF_CHECK(state_load_machine(state, saved) && saved[0] == 2);
+	failing = "fsync";
+	ATF_CHECK_EQ(0, state_save_machine(state, machine));
+}
+
+TEST(hosts_are_not_saved_after_the_state_is_erased)
+{
+	char uid[KUBE_LIST_UID_MAX] = "x";
+
+	setup();
+	state_load_list_uid(state, uid, sizeof(uid));
+	ATF_CHECK_STREQ("", uid);
+	state_erase(state, "state");
+	ATF_CHECK_EQ(0, state_save_hosts(state, "a", 1));
+	ATF_CHECK(access("state", F_OK) == -1);
+}
+
+TEST(exposed_addresses_keep_their_flags)
+{
+	const struct ctl_expose list[] = {{POD(1), 12},
+	    {POD(2), 12, .no_masquerade = 1},
+	    {POD(3), 12, .origin = CTL_ORIGIN_IPAM}};
+	struct ctl_expose loaded[CTL_EXPOSE_MAX];
+	size_t n;
+
+	setup();
+	ATF_REQUIRE_EQ(0, state_save_exposed(state, list, 3));
+	ATF_REQUIRE_EQ(0, state_load_exposed(state, loaded, &n));
+	ATF_CHECK(n == 3 && memcmp(list, loaded, sizeof(list)) == 0);
+}
