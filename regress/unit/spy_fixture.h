@@ -29,6 +29,8 @@
 		spy_record(#name);    \
 	}                             \
 	SPY_MATCHES(name)
+/* Declares the function that a spy replaces, as __real_NAME(). */
+#define REAL(name) extern __typeof__(name) __real_##name
 #define SPY_MATCHES(name)                                                \
 	_Static_assert(__builtin_types_compatible_p(                     \
 			   __typeof__(name), __typeof__(__wrap_##name)), \

@@ -610,3 +610,58 @@ TEST(silent_process_delays_only_first_request)
 	imsgbuf_free(second.buf);
 	clients_free(world.clients);
 }
+
+TEST(server_may_report_only_its_own_valid_findings)
+{
+	struct reason why = {CAUSE_ALONE};
+	struct world world;
+
+	world_open(&world);
+	ATF_CHECK(clients_finding(world.clients, CLIENTS_ENGINE, 1, &why, 0));
+	ATF_CHECK(
+	    !clients_finding(world.clients, CLIENTS_POLICIES, 1, &why, 0));
+	ATF_CHECK(clients_finding(world.clients, CLIENTS_PARENT, 1, &why, 0));
+	memset(why.detail, 'x', sizeof(why.detail));
+	ATF_CHECK(!clients_finding(world.clients, CLIENTS_ENGINE, 1, &why, 0));
+	clients_free(world.clients);
+}
+
+TEST(old_client_gets_no_address_on_a_host_with_only_ipv6)
+{
+	const struct ctl_ip ip = {"pod", 0x0a200001, 12, .wait = 1000};
+	struct world world;
+	struct peer peer;
+
+	world_open(&world);
+	clients_status(world.clients)->host.conf.set.ip6map.only = 1;
+	peer = peer_hello_version(&world, peer_new(&world, 0), 2);
+	peer_send(&peer, CTL_IP_CLAIM, 1, &ip, sizeof(ip));
+	world_run(&world);
+	ATF_CHECK_EQ(0, world.nasked);
+	peer_expect_end(&world, &peer, 1, CAUSE_ONLY_IPV6);
+	peer_send(&peer, CTL_SHOW, 2, &show, sizeof(show));
+	world_run(&world);
+	ATF_CHECK_EQ(1, world.nasked);
+	clients_free(world.clients);
+	imsgbuf_free(peer.buf);
+}
+
+/* IPAM takes 1024 requests. One more waits for its answer like any other. */
+TEST(async_requests_of_docker_are_limited)
+{
+	const struct ctl_ip ip = {DOCKER_OWNER_PREFIX "1", .wait = 1000};
+	struct world world;
+	struct peer peer;
+
+	world_open(&world);
+	peer = process_ready(&world, CLIENTS_DOCKER);
+	for (uint32_t id = 1; id <= 1026; id++) {
+		world.nasked = 0;
+		peer_send(&peer, CTL_IP_ALLOCATE, id, &ip, sizeof(ip));
+		world_run(&world);
+		ATF_REQUIRE_EQ(id <= 1025, world.nasked);
+	}
+	world.reachable = false; /* for the cancellations */
+	clients_free(world.clients);
+	imsgbuf_free(peer.buf);
+}

@@ -12,8 +12,8 @@ static struct addrbook book;
 static struct neighbour_tree neighbours;
 static struct paths paths = {.neighbours = &neighbours};
 
-FILE *__real_open_memstream(char **, size_t *);
-int __real_fclose(FILE *);
+REAL(open_memstream);
+REAL(fclose);
 
 SPY_AS(struct addrbook *, mesh_addrbook, &book, NULL, struct mesh *mesh);
 SPY_AS(struct paths *, mesh_paths, &paths, NULL, struct mesh *mesh);

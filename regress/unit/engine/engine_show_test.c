@@ -15,7 +15,7 @@ SPY(overlay_show, const struct overlay *overlay, uint32_t parts, mesh_emit emit,
     void *arg, uint64_t at);
 SPY(engine_addrbook_show, uint32_t parts);
 
-int __real_evbuffer_add(struct evbuffer *, const void *, size_t);
+REAL(evbuffer_add);
 
 /* Fails only for the header of a queued message. */
 FAKE(int, evbuffer_add, struct evbuffer *buffer, const void *data, size_t len)

@@ -28,7 +28,7 @@ static struct conf conf = {.set.port = 6783};
 static struct descriptors fds;
 static char error[CONF_ERROR_MAX];
 
-int __real_close(int);
+REAL(close);
 
 static struct fake_socket *
 find(int fd)

@@ -11,8 +11,7 @@
 
 static int result;
 
-struct event *__real_event_new(
-    struct event_base *, int, short, event_callback_fn, void *);
+REAL(event_new);
 
 SPY(descriptors_setup_stream, int fd);
 SPY_AS(int, socket, eventfd(0, 0), (errno = EMFILE, -1), int family, int type,

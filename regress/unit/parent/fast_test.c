@@ -9,6 +9,7 @@
 
 #include <bpf/libbpf.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/if_tun.h>
 #include <stdlib.h>
 
@@ -22,7 +23,7 @@ static int memory; /* stands for each map, program and device */
 static const char *release = "6.1";
 static bool has_cap_bpf;
 
-int __real_open(const char *, int, ...);
+REAL(open);
 
 SPY(parent_send_netcfg, void);
 SPY_AS(struct netlink *, netlink_open, NULL, NULL, int ns);

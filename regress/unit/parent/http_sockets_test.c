@@ -8,7 +8,7 @@
 
 static unsigned open_ports; /* a bit for each */
 
-int __real_close(int);
+REAL(close);
 
 SPY_AS(int, setsockopt, 0, -1, int fd, int level, int name, const void *value,
     socklen_t len);

@@ -10,7 +10,7 @@
 static uint64_t saved, bridge;
 static bool machine_is_saved; /* as zeros, which is the hash of no UUID */
 
-int __real_open(const char *, int, ...);
+REAL(open);
 
 SPY_AS(uint64_t, state_load_name, saved, 0, const struct state *state);
 SPY_AS(int, state_save_name, (saved = name, 0), -1, const struct state *state,

@@ -11,7 +11,7 @@
 
 #define BRIDGED "bridge-nf-call-iptables"
 
-int __real_open(const char *, int, ...);
+REAL(open);
 
 SPY(parent_save_name, void);
 SPY(known_hosts_retry_key, void);

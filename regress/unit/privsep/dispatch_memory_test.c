@@ -2,26 +2,13 @@
 #include <sys/socket.h>
 
 #include <fcntl.h>
-#include <stdlib.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/memory_fixture.h"
 
-static unsigned countdown; /* the allocation that brings it to 0 fails */
+REAL(event_new);
 
-void *__real_calloc(size_t, size_t);
-struct event *__real_event_new(
-    struct event_base *, int, short, event_callback_fn, void *);
-
-static bool
-fails(void)
-{
-	return countdown > 0 && --countdown == 0;
-}
-
-SPY_AS(void *, calloc, fails() ? NULL : __real_calloc(n, size), NULL, size_t n,
-    size_t size);
 SPY_AS(struct event *, event_new,
-    fails() ? NULL : __real_event_new(base, fd, what, call, arg), NULL,
+    memory_fails() ? NULL : __real_event_new(base, fd, what, call, arg), NULL,
     struct event_base *base, int fd, short what, event_callback_fn call,
     void *arg);
 
@@ -31,9 +18,9 @@ TEST(pipe_without_memory_closes_its_descriptor)
 	struct pipe *pipe;
 	int pair[2];
 
-	for (unsigned nth = 1; countdown == 0; nth++) {
+	EACH_ALLOCATION(nth)
+	{
 		ATF_REQUIRE_EQ(0, socketpair(AF_UNIX, SOCK_STREAM, 0, pair));
-		countdown = nth;
 		pipe = pipe_new(base, pair[0], NULL, 0, NULL, NULL);
 		ATF_CHECK_EQ(countdown == 0, pipe == NULL);
 		ATF_CHECK_EQ(countdown == 0, fcntl(pair[0], F_GETFD) == -1);

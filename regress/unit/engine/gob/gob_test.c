@@ -484,3 +484,23 @@ TEST(value_that_is_no_structure_must_begin_with_zero)
 	gob_decode_init(&dec, stream, sizeof(stream));
 	ATF_CHECK_EQ(-1, gob_decode_next(&dec, &gob_uint, &ref));
 }
+
+TEST(structure_without_a_known_field_is_refused)
+{
+	/* Type 65 is a struct with the uint A, and an empty value follows. */
+	static const uint8_t stream[] = {18, 0xff, 0x81, 0x03, 0x01, 0x02, 0xff,
+	    0x82, 0x00, 0x01, 0x01, 0x01, 0x01, 'A', 0x01, 0x06, 0x00, 0x00,
+	    0x00, 3, 0xff, 0x82, 0x00};
+	struct gob_field field = {"A", &gob_uint};
+	const struct gob_schema schema = {
+	    .kind = GOB_STRUCT, .fields = &field, .nfields = 1};
+	struct gob_decoder dec;
+	struct gob_ref ref;
+
+	gob_decode_init(&dec, stream, sizeof(stream));
+	ATF_CHECK_EQ_MSG(
+	    1, gob_decode_next(&dec, &schema, &ref), "%s", dec.error);
+	field.name = "B";
+	gob_decode_init(&dec, stream, sizeof(stream));
+	ATF_CHECK_EQ(-1, gob_decode_next(&dec, &schema, &ref));
+}

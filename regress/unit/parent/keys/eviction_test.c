@@ -247,6 +247,11 @@ TEST(only_chosen_hosts_get_new_password)
 	ATF_CHECK(!eviction_prepare_send(late, &stage));
 	/* A host's answers count only after it has obeyed. */
 	ATF_CHECK(!eviction_may_receive(good, &state));
+	ATF_CHECK(eviction_may_receive(good, &stage));
+	ATF_CHECK(!eviction_may_receive(spared, &stage));
+	say(spared,
+	    (struct session_body){ROTATE_MESH_EVICT, .step = EVICT_DONE});
+	ATF_CHECK(!eviction_may_receive(spared, &state));
 }
 
 static void
@@ -653,4 +658,20 @@ TEST(unfinished_eviction_blocks_plain_rotation)
 	leader = join(2, 2);
 	say(leader, evict(2, 3));
 	ATF_CHECK(!rotates(leader));
+}
+
+/* The step is not signed, so any host can claim that the signer leads. */
+TEST(only_the_signer_gets_a_confirmation)
+{
+	struct session *relay;
+	struct session_body body;
+
+	setup();
+	join(2, 2);
+	relay = join(4, 4);
+	body = evict(2, 3);
+	body.step = EVICT_LEADING;
+	say(relay, body);
+	ATF_CHECK(known_hosts_pinned_only());
+	ATF_CHECK_EQ_MSG(1, relay->sent, "passed on, but not answered");
 }

@@ -219,3 +219,16 @@ TEST(oldest_gone_host_is_dropped_from_a_full_list)
 	ATF_CHECK(
 	    atf_utils_grep_file("old%d\\.", "state/hosts", CTL_HOSTS_PAGE));
 }
+
+TEST(host_without_a_key_is_forgotten_when_it_leaves)
+{
+	struct session *old;
+
+	setup();
+	old = join(3, NO_KEY);
+	ATF_REQUIRE_EQ(NAME(3), known_hosts_at(0)->name);
+	say(old, (struct session_body){.kind = ROTATE_MESH_LEAVE});
+	ATF_CHECK_EQ(0, known_hosts_at(0)->name);
+	/* A free entry has the name 0, but is no host. */
+	ATF_CHECK_EQ(0, known_hosts_remove(0, false));
+}

@@ -294,3 +294,90 @@ TEST(third_password_ends_rotation)
 	ATF_CHECK(!exists("password.pair"));
 	keyring_free(keyring);
 }
+
+/* Returns true if the files show that another daemon has finished. */
+static bool
+finds_finished(struct keyring *keyring)
+{
+	struct reason why;
+	struct keyring *next = keyring_copy(keyring, &why);
+	bool finished;
+
+	ATF_REQUIRE(next != NULL && reload(next, false, &why));
+	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, keyring_step(next));
+	finished = keyring_found_finished(keyring, next);
+	keyring_free(next);
+	return finished;
+}
+
+TEST(finish_by_another_daemon_differs_from_its_abort)
+{
+	struct keyring *keyring;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
+	ATF_REQUIRE_EQ(0, unlink("password.next"));
+	ATF_CHECK(!finds_finished(keyring));
+	write_file("password", NEW);
+	ATF_CHECK(finds_finished(keyring));
+	keyring_free(keyring);
+}
+
+TEST(rotation_of_other_passwords_is_not_adopted_during_ours)
+{
+	struct reason why;
+	struct keyring *keyring, *other;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
+	write_file("password", THIRD);
+	ATF_REQUIRE_EQ(0, unlink("password.next"));
+	other = start(PASSWORD_FILE);
+	require_stage(other, "a fourth one");
+	keyring_free(other);
+	ATF_CHECK(!reload(keyring, false, &why));
+	check_state(keyring, CTL_ROTATION_STAGED, OLD, NEW);
+	keyring_free(keyring);
+}
+
+TEST(rotation_in_memory_may_finish_once_the_source_has_the_password)
+{
+	struct keyring *keyring;
+
+	write_file("target", OLD);
+	ATF_REQUIRE_EQ(0, symlink("target", "password"));
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
+	require_commit(keyring);
+	ATF_CHECK(!keyring_may_finish(keyring));
+	write_file("target", NEW);
+	ATF_CHECK(keyring_may_finish(keyring));
+	keyring_free(keyring);
+}
+
+TEST(fifth_revocation_ends_the_sessions_of_the_first)
+{
+	static const char *const texts[] = {"b", "c", "d", "e", "f"};
+	struct keyring *keyring;
+	struct reason why;
+	uint32_t first;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	first = keyring_slot(keyring, 0).serial;
+	for (uint64_t i = 0; i < 5; i++) {
+		struct password *password = password_from(texts[i]);
+		const struct password_source from = *keyring_source(keyring);
+
+		ATF_CHECK_EQ(0, keyring_expire(keyring, i));
+		write_file("password", texts[i]);
+		ATF_CHECK(
+		    keyring_reload(keyring, &from, password, false, i, &why));
+		password_free(password);
+	}
+	ATF_CHECK_EQ(first, keyring_expire(keyring, 5));
+	ATF_CHECK_EQ(0, keyring_expire(keyring, 5));
+	keyring_free(keyring);
+}

@@ -13,7 +13,7 @@ static struct {
 	size_t len;
 } disk;
 
-void *__real_malloc(size_t);
+REAL(malloc);
 
 SPY(in_use_send, struct spawn *engine);
 SPY_AS(void *, malloc, __real_malloc(size), NULL, size_t size);

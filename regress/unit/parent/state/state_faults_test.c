@@ -4,9 +4,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <stdlib.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/memory_fixture.h"
 #include "weaved/parent/state/state.h"
 
 static struct state *state;
@@ -14,16 +13,10 @@ static struct writer *writer;
 static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
 static int results[3]; /* of writes that are made later */
 
-void *__real_malloc(size_t), *__real_calloc(size_t, size_t);
-char *__real_strdup(const char *);
-FILE *__real_open_memstream(char **, size_t *);
-int __real_eventfd(unsigned, int);
-int __real_pthread_create(
-    pthread_t *, const pthread_attr_t *, void *(*)(void *), void *);
+REAL(open_memstream);
+REAL(eventfd);
+REAL(pthread_create);
 
-SPY_AS(void *, malloc, __real_malloc(size), NULL, size_t size);
-SPY_AS(void *, calloc, __real_calloc(n, size), NULL, size_t n, size_t size);
-SPY_AS(char *, strdup, __real_strdup(text), NULL, const char *text);
 SPY_AS(FILE *, open_memstream, __real_open_memstream(text, len), NULL,
     char **text, size_t *len);
 SPY_AS(

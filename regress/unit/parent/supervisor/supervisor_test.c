@@ -44,7 +44,7 @@ static uid_t client_uid;
 static const char *client_says; /* NULL if it never sends */
 static bool client_hangs_up, client_takes_lock;
 
-int __real_close(int);
+REAL(close);
 
 static struct end *
 end(int fd)

@@ -1,0 +1,93 @@
+/* Which rows the status has, and that it claims nothing without evidence. */
+#include "regress/unit/spy_fixture.h"
+#include "weaved/control/status.h"
+
+#define NOW 5000
+
+static struct status status;
+static struct imsg_conf *const conf = &status.host.conf;
+static struct imsg_mesh_status mesh;
+static struct message rows[CTL_TYPE_MAX];
+static unsigned versions; /* a bit for the version of each algorithm */
+static bool has_aegis;
+
+static void
+emit(void *arg, uint32_t type, const void *row, size_t len)
+{
+	const struct ctl_algorithm *algorithm = row;
+
+	keep(&rows[type], 0, row, len);
+	if (type != CTL_ALGORITHM)
+		return;
+	versions |= 1u << algorithm->version;
+	has_aegis |= strstr(algorithm->name, "aegis") != NULL;
+}
+
+static void
+show(uint32_t parts)
+{
+	memset(rows, 0, sizeof(rows));
+	versions = 0;
+	has_aegis = false;
+	status_show(&status, &mesh, parts, emit, NULL, NOW);
+}
+
+/* Returns true if the status says that policies and scope are in force. */
+static bool
+claims_rules(void)
+{
+	const struct ctl_netpol *policies = (void *)rows[CTL_NETPOL].data;
+	const struct ctl_scope *scope = (void *)rows[CTL_SCOPE].data;
+
+	show(CTL_SHOW_STATUS);
+	ATF_CHECK_EQ(policies->state != CTL_NETPOL_UNCONFIRMED, scope->covered);
+	return scope->covered != 0;
+}
+
+TEST(rules_are_unconfirmed_while_kube_or_netcfg_fails)
+{
+	conf->set.kubernetes = conf->set.expect_npc = true;
+	status.kube.scope.covered = 1;
+	status.until[CLIENTS_POLICIES] = NOW + 1;
+	ATF_CHECK(claims_rules());
+	status.until[CLIENTS_POLICIES] = NOW;
+	ATF_CHECK(!claims_rules());
+	status.until[CLIENTS_POLICIES] = 0;
+	status.host.faults[PROC_NETCFG] = CAUSE_PROCESS_DYING;
+	ATF_CHECK(!claims_rules());
+}
+
+TEST(parent_whose_answer_is_overdue_is_reported)
+{
+	strlcpy(status.host.processes[PROC_PARENT].name, "parent",
+	    sizeof(status.host.processes->name));
+	show(CTL_SHOW_STATUS);
+	ATF_CHECK_EQ(0, rows[CTL_WARNING].count);
+	status.until[CLIENTS_PARENT] = NOW;
+	show(CTL_SHOW_STATUS);
+	ATF_CHECK_EQ(1, rows[CTL_WARNING].count);
+}
+
+TEST(lists_have_a_row_for_each_entry)
+{
+	conf->set.kubernetes = conf->set.expect_npc = true;
+	status.kube.refused[1].namespace[0] = 'a';
+	ATF_REQUIRE(ipnet_parse(
+	    "10.0.0.0/8", &conf->set.trusted[conf->set.ntrusted++]));
+	show(CTL_SHOW_STATUS);
+	ATF_CHECK_EQ(1, rows[CTL_REFUSED].count);
+	ATF_CHECK(rows[CTL_SUBNET].count == 1 && rows[CTL_SUBNET6].count == 0);
+}
+
+TEST(only_algorithms_that_can_be_used_are_listed)
+{
+	conf->encrypted = true;
+	for (uint8_t version = 2; version <= 3; version++) {
+		conf->version_min = conf->version_max = version;
+		show(CTL_SHOW_SECURITY);
+		ATF_CHECK(versions == 1u << version && !has_aegis);
+	}
+	mesh.aegis = 1;
+	show(CTL_SHOW_SECURITY);
+	ATF_CHECK(has_aegis);
+}

@@ -1,0 +1,107 @@
+/* Reloads that lack memory, bring a placeholder, or end a rotation. */
+#include <sys/stat.h>
+
+#include <sodium.h>
+
+#include "regress/unit/parent/parent_fixture.h"
+#include "weaved/parent/keys/passwords.h"
+#include "weaved/parent/keys/rotation_driver.h"
+
+static unsigned countdown; /* the copy that brings it to 0 fails */
+
+REAL(password_copy);
+
+SPY_AS(struct password *, password_copy,
+    countdown > 0 && --countdown == 0 ? NULL : __real_password_copy(password),
+    NULL, const struct password *password);
+SPY(rotation_driver_finishing, enum password_kind kind);
+SPY(parent_passwords_changed, void);
+SPY_OK(kx2_set_passwords, struct kx2 *keys,
+    const struct password_slot slots[PASSWORD_SLOTS]);
+
+static void
+write_file(const char *name, const char *text)
+{
+	atf_utils_create_file(name, "%s", text);
+	ATF_REQUIRE_EQ(0, chmod(name, 0600));
+}
+
+static struct passwords_read *
+read_file(const char *text)
+{
+	static struct passwords_read read;
+	char error[CONF_ERROR_MAX];
+
+	write_file(conf.password_file, text);
+	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
+	return &read;
+}
+
+static void
+setup(const char *text)
+{
+	static char file[] = "password";
+
+	conf.password_file = file;
+	ATF_REQUIRE(sodium_init() != -1 && parent_start_exchanges());
+	passwords_start(read_file(text));
+}
+
+static bool
+dials_with(const char *text)
+{
+	const struct password *password =
+	    keyring_slot(passwords_keyring(PASSWORD_COMMON), 0).password;
+
+	return password->len == strlen(text) &&
+	    memcmp(password->bytes, text, password->len) == 0;
+}
+
+TEST(reload_without_memory_keeps_the_password)
+{
+	static const char *const texts[] = {"first", "second"};
+	struct reason why;
+
+	setup(texts[0]);
+	for (size_t i = 0; i < 2; i++) {
+		bool done = false;
+
+		for (unsigned nth = 1; !done; nth++) {
+			struct passwords_read *read = read_file(texts[i]);
+
+			countdown = nth;
+			done = passwords_reload(read, &conf, &why);
+			ATF_REQUIRE_EQ(countdown > 0, done);
+			ATF_CHECK(done || why.cause == CAUSE_ROTATION_MEMORY);
+			ATF_CHECK(dials_with(texts[done ? i : 0]));
+			countdown = 0;
+		}
+	}
+	passwords_free();
+}
+
+TEST(rotation_that_another_daemon_has_finished_is_recorded)
+{
+	struct reason why;
+
+	write_file("password.next", "second");
+	setup("first");
+	ATF_REQUIRE_EQ(0, unlink("password.next"));
+	ATF_CHECK(passwords_reload(read_file("second"), &conf, &why));
+	ATF_CHECK(
+	    dials_with("second") && calls("rotation_driver_finishing") == 1);
+	passwords_free();
+}
+
+TEST(placeholder_may_replace_only_a_placeholder)
+{
+	struct reason why;
+
+	setup("changeme");
+	passwords_reload(read_file("password"), &conf, &why);
+	ATF_CHECK(dials_with("password"));
+	passwords_reload(read_file("a secret"), &conf, &why);
+	passwords_reload(read_file("changeme"), &conf, &why);
+	ATF_CHECK(dials_with("a secret"));
+	passwords_free();
+}

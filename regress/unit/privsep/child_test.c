@@ -1,0 +1,35 @@
+/* The order in which a child gets its files and the results of its saves. */
+#include <errno.h>
+
+#include "regress/unit/spy_fixture.h"
+
+static void
+loaded(struct evbuffer *file)
+{
+	spy_record("loaded");
+}
+
+static void
+saved(const char *error)
+{
+	spy_record(error == NULL ? "saved" : "failed");
+}
+
+static void
+tell(uint32_t type, enum state_file which)
+{
+	DELIVER(
+	    child_handle_file, type, which, &(struct imsg_file_saved){ENOSPC});
+}
+
+TEST(file_is_loaded_once_and_saved_only_afterwards)
+{
+	child_on_file(STATE_FILE_NAMES, loaded, saved);
+	CHECK_FATAL("unexpected file", tell(IMSG_FILE_SAVED, STATE_FILE_IPAM));
+	CHECK_FATAL("unexpected file", tell(IMSG_FILE_SAVED, STATE_FILE_NAMES));
+	tell(IMSG_FILE_END, STATE_FILE_NAMES);
+	ATF_CHECK_EQ(1, calls("loaded"));
+	CHECK_FATAL("unexpected file", tell(IMSG_FILE_END, STATE_FILE_NAMES));
+	tell(IMSG_FILE_SAVED, STATE_FILE_NAMES);
+	ATF_CHECK_EQ(1, calls("failed"));
+}
