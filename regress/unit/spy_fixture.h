@@ -7,6 +7,7 @@
 #define UNIT_SPY_FIXTURE_H
 
 #include <sys/param.h>
+#include <sys/wait.h>
 
 #include <stdio.h>
 #include <string.h>
@@ -37,30 +38,23 @@
 	    "the spy has the type of " #name)
 
 /* Checks that the statement ends the process, and logs these words. */
-#define CHECK_FATAL(words, statement)                                      \
-	do {                                                               \
-		const pid_t pid = atf_utils_fork();                        \
-                                                                           \
-		if (pid == 0) {                                            \
-			log_init(log_print, NULL);                         \
-			statement;                                         \
-			_exit(0);                                          \
-		}                                                          \
-		atf_utils_wait(pid, 1, "", "save:last_words");             \
-		ATF_CHECK(atf_utils_grep_file("%s", "last_words", words)); \
+#define CHECK_FATAL(words, statement)              \
+	do {                                       \
+		if (apart_begin()) {               \
+			log_init(log_print, NULL); \
+			statement;                 \
+			_exit(0);                  \
+		}                                  \
+		ATF_CHECK_EQ(1, apart_wait());     \
+		ATF_CHECK(apart_said(words));      \
 	} while (0)
 
 /* Checks in a process of its own, because the product's state is static. */
-#define CHECK_APART(condition)                                  \
-	do {                                                    \
-		const pid_t pid = atf_utils_fork();             \
-                                                                \
-		if (pid == 0) {                                 \
-			if (!(condition))                       \
-				fputs(#condition "\n", stderr); \
-			_exit(0);                               \
-		}                                               \
-		atf_utils_wait(pid, 0, "", "");                 \
+#define CHECK_APART(condition)                                      \
+	do {                                                        \
+		if (apart_begin())                                  \
+			_exit((condition) ? 0 : 3);                 \
+		ATF_CHECK_MSG(apart_wait() == 0, "%s", #condition); \
 	} while (0)
 
 static struct spy {
@@ -69,6 +63,38 @@ static struct spy {
 } spies[128];
 static const char *failing = "";
 static char log_text[16384];
+
+/*
+ * Forks, and returns true in the new process, whose output goes to a file.
+ * atf_utils_wait() is not used, because it leaks memory.
+ */
+static inline bool
+apart_begin(void)
+{
+	pid_t pid;
+
+	fflush(NULL);
+	ATF_REQUIRE((pid = fork()) != -1);
+	if (pid == 0 && freopen("output", "w", stdout) != NULL)
+		dup2(STDOUT_FILENO, STDERR_FILENO);
+	return pid == 0;
+}
+
+/* Returns the exit status of that process, or -1 if a signal has ended it. */
+static inline int
+apart_wait(void)
+{
+	int status;
+
+	ATF_REQUIRE(wait(&status) != -1);
+	return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+static inline bool
+apart_said(const char *words)
+{
+	return atf_utils_grep_file("%s", "output", words);
+}
 
 static inline struct spy *
 spy_find(const char *name)

@@ -162,12 +162,9 @@ write_conf(const char *text)
 static void
 check_run(const char *option, int status, const char *words)
 {
-	const pid_t pid = atf_utils_fork();
-
-	if (pid == 0) {
+	if (apart_begin()) {
 		int result;
 
-		dup2(STDERR_FILENO, STDOUT_FILENO);
 		log_init(log_print, NULL);
 		result = option == NULL ? parent_main(&options)
 					: parent_check_or_print(&options,
@@ -175,14 +172,8 @@ check_run(const char *option, int status, const char *words)
 		fflush(stdout);
 		_exit(result);
 	}
-	atf_utils_wait(pid, status, "", "save:output");
-	ATF_CHECK_MSG(atf_utils_grep_file("%s", "output", words), "%s", words);
-}
-
-static bool
-output_has(const char *words)
-{
-	return atf_utils_grep_file("%s", "output", words);
+	ATF_CHECK_EQ_MSG(status, apart_wait(), "%s", words);
+	ATF_CHECK_MSG(apart_said(words), "%s", words);
 }
 
 TEST(daemon_does_not_start_if_a_step_fails)
@@ -220,7 +211,7 @@ TEST(new_daemon_waits_for_its_address_and_its_turn)
 	check_run(NULL, 0, "stopped");
 	failing = "descriptors_await_address";
 	check_run(NULL, 1, "lacks that address");
-	ATF_CHECK(!output_has("starting"));
+	ATF_CHECK(!apart_said("starting"));
 }
 
 TEST(check_says_ok_only_if_all_is_valid)
@@ -229,14 +220,14 @@ TEST(check_says_ok_only_if_all_is_valid)
 	write_conf(RANGE);
 	check_run("-nv", 0, "10.32.0.0/12");
 	check_run("-n", 0, "configuration OK");
-	ATF_CHECK(!output_has("weaved:"));
+	ATF_CHECK(!apart_said("weaved:"));
 	reason_set_detail(&placeholder, CAUSE_CONFIGURATION, "a placeholder");
 	check_run("-n", 0, "a placeholder");
 	failing = "passwords_read";
 	check_run("-n", 1, failing);
 	failing = "netcheck_configured";
 	check_run("-n", 1, failing);
-	ATF_CHECK(!output_has("OK"));
+	ATF_CHECK(!apart_said("OK"));
 }
 
 TEST(name_server_in_the_range_is_refused_only_before_its_first_use)

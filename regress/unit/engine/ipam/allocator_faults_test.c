@@ -1,4 +1,4 @@
-/* IPAM while its tables are full or memory is short, and calls that come late. */
+/* IPAM while memory is short, or work is unfinished. */
 #include "regress/lib/fakes/ipams.h"
 #include "regress/unit/spy_fixture.h"
 #include "weaved/engine/ipam/allocator_internal.h"
@@ -117,5 +117,41 @@ TEST(ring_change_without_memory_is_logged_and_forgets_no_nickname)
 	failing = "space_set_owned";
 	ipam_ring_changed(node->ipam, net.now);
 	ATF_CHECK(logged("no memory"));
+	ipams_free(&net);
+}
+
+/* Several containers may share an address outside the range. */
+TEST(release_fails_only_the_unsaved_claim_of_its_owner)
+{
+	const uint32_t shared = 0x0a630001;
+
+	start(1);
+	ipam_claim(
+	    node->ipam, 1, IPAM_POD, "a", shared, 24, UINT64_MAX, net.now);
+	ipam_claim(
+	    node->ipam, 2, IPAM_POD, "b", shared, 24, UINT64_MAX, net.now);
+	ipam_release(node->ipam, 3, IPAM_POD, "a", 0, net.now);
+	ATF_CHECK(ipams_wait(&net, 0, 2));
+	ATF_CHECK_EQ(CAUSE_ADDRESS_RELEASED, node->answers[1].refusal.cause);
+	ipams_free(&net);
+}
+
+TEST(every_contested_address_gets_its_turn)
+{
+	const uint32_t count = RECLAIMS_AT_ONCE + 4;
+	uint64_t before;
+
+	start(2);
+	for (uint32_t i = 0; i < count; i++)
+		ATF_REQUIRE(
+		    owners_add(&node->ipam->owners, "a", POD(200 + i), 24));
+	before = node->ipam->counters.space_requests_sent;
+	conflict_reclaim(node->ipam);
+	conflict_reclaim(node->ipam);
+	ATF_CHECK_EQ(before + count, node->ipam->counters.space_requests_sent);
+	/* A host that has left the ring wants no addresses back. */
+	node->ipam->left = true;
+	conflict_reclaim(node->ipam);
+	ATF_CHECK_EQ(before + count, node->ipam->counters.space_requests_sent);
 	ipams_free(&net);
 }

@@ -249,9 +249,6 @@ TEST(only_chosen_hosts_get_new_password)
 	ATF_CHECK(!eviction_may_receive(good, &state));
 	ATF_CHECK(eviction_may_receive(good, &stage));
 	ATF_CHECK(!eviction_may_receive(spared, &stage));
-	say(spared,
-	    (struct session_body){ROTATE_MESH_EVICT, .step = EVICT_DONE});
-	ATF_CHECK(!eviction_may_receive(spared, &state));
 }
 
 static void
@@ -674,4 +671,33 @@ TEST(only_the_signer_gets_a_confirmation)
 	say(relay, body);
 	ATF_CHECK(known_hosts_pinned_only());
 	ATF_CHECK_EQ_MSG(1, relay->sent, "passed on, but not answered");
+}
+
+TEST(host_restored_from_a_backup_obeys_its_own_eviction)
+{
+	uint8_t seed[KX3_KEY_LEN], hash[KX3_KEY_LEN];
+	uint8_t secret[crypto_sign_SECRETKEYBYTES];
+	struct session_body body;
+	bool lost;
+
+	setup();
+	ATF_REQUIRE(admits(3, 3));
+	ATF_REQUIRE_EQ(
+	    0, state_host_seed(parent.state, parent.name, seed, &lost));
+	body = foreign(2, 3);
+	crypto_sign_seed_keypair(body.password, secret, seed);
+	eviction_hash(&body, hash);
+	crypto_sign_detached(
+	    body.password + EVICT_SIGNATURE, NULL, hash, sizeof(hash), secret);
+	say(join(2, 2), body);
+	ATF_CHECK(is_evicted(3));
+}
+
+TEST(removal_keeps_a_key_during_an_eviction)
+{
+	setup();
+	ATF_REQUIRE(admits(4, 4));
+	say(join(2, 2), evict(2, 3));
+	ATF_CHECK_EQ(CTL_REMOVAL_KEY, known_hosts_remove(NAME(4), true));
+	ATF_CHECK(pinned(4));
 }

@@ -1,4 +1,4 @@
-/* Reloads that lack memory, bring a placeholder, or end a rotation. */
+/* Reloads that lack memory, bring a placeholder, or revoke a password. */
 #include <sys/stat.h>
 
 #include <sodium.h>
@@ -9,11 +9,17 @@
 
 static unsigned countdown; /* the copy that brings it to 0 fails */
 
+static uint64_t now = 1000;
+static struct event *timer; /* the last one that was set */
+
 REAL(password_copy);
 
 SPY_AS(struct password *, password_copy,
     countdown > 0 && --countdown == 0 ? NULL : __real_password_copy(password),
     NULL, const struct password *password);
+SPY_AS(uint64_t, proc_now, now, 0, void);
+SPY_AS(
+    int, event_after, (timer = event, 0), -1, struct event *event, uint64_t ms);
 SPY(rotation_driver_finishing, enum password_kind kind);
 SPY(parent_passwords_changed, void);
 SPY_OK(kx2_set_passwords, struct kx2 *keys,
@@ -103,5 +109,25 @@ TEST(placeholder_may_replace_only_a_placeholder)
 	passwords_reload(read_file("a secret"), &conf, &why);
 	passwords_reload(read_file("changeme"), &conf, &why);
 	ATF_CHECK(dials_with("a secret"));
+	passwords_free();
+}
+
+TEST(engine_hears_when_the_sessions_of_a_replaced_password_must_end)
+{
+	struct reason why;
+	uint32_t serial;
+
+	parent.base = event_base_new();
+	parent.engine_started = true;
+	setup("first");
+	serial = keyring_slot(passwords_keyring(PASSWORD_COMMON), 0).serial;
+	ATF_REQUIRE(passwords_reload(read_file("second"), &conf, &why));
+	while (passwords_changing())
+		event_get_callback(timer)(-1, EV_TIMEOUT, NULL);
+	now += KEYRING_GRACE;
+	event_get_callback(timer)(-1, EV_TIMEOUT, NULL);
+	ATF_CHECK_EQ(1, take(&sent[IMSG_PASSWORD_GONE]));
+	ATF_CHECK_EQ(
+	    serial, LAST_SENT(IMSG_PASSWORD_GONE, imsg_password_gone)->serial);
 	passwords_free();
 }

@@ -24,7 +24,15 @@ SPY_AS(
 SPY_AS(int, pthread_create, __real_pthread_create(thread, attributes, run, arg),
     EAGAIN, pthread_t *thread, const pthread_attr_t *attributes,
     void *(*run)(void *), void *arg);
-SPY_AS(int, fsync, 0, (errno = EIO, -1), int fd);
+
+/* The disk stalls while the test holds the gate. */
+FAKE(int, fsync, int fd)
+{
+	pthread_mutex_lock(&gate);
+	pthread_mutex_unlock(&gate);
+	errno = EIO;
+	return strcmp(failing, "fsync") == 0 ? -1 : 0;
+}
 
 static void
 setup(void)
@@ -94,27 +102,11 @@ TEST(appended_data_counts_only_when_it_is_on_disk)
 	ATF_CHECK_EQ(EIO, results[0]);
 }
 
-static void
-stall(struct writer_job *job)
-{
-	pthread_mutex_lock(&gate);
-	pthread_mutex_unlock(&gate);
-}
-
-static void
-stall_done(struct writer_job *job)
-{
-	spy_record("stall_done");
-}
-
 TEST(save_cancels_the_waiting_saves_of_the_same_file)
 {
-	static struct writer_job job = {stall, stall_done};
-
 	setup();
 	ATF_REQUIRE((writer = state_start(state)) != NULL);
 	pthread_mutex_lock(&gate);
-	writer_add(writer, &job);
 	save_later(STATE_FILE_FLOWS, false, "a", &results[0]);
 	save_later(STATE_FILE_NAMES, false, "b", &results[1]);
 	save_later(STATE_FILE_NAMES, false, "c", &results[2]);
@@ -122,7 +114,6 @@ TEST(save_cancels_the_waiting_saves_of_the_same_file)
 	pthread_mutex_unlock(&gate);
 	ATF_REQUIRE(writer_wait(writer, 60000));
 	writer_reap(writer);
-	ATF_CHECK_EQ(1, calls("stall_done"));
 	ATF_CHECK(results[0] == 0 && results[2] == 0);
 	ATF_CHECK(atf_utils_compare_file("state/dns-names", "c"));
 }
@@ -151,6 +142,20 @@ TEST(hosts_are_not_saved_after_the_state_is_erased)
 	state_erase(state, "state");
 	ATF_CHECK_EQ(0, state_save_hosts(state, "a", 1));
 	ATF_CHECK(access("state", F_OK) == -1);
+}
+
+TEST(host_key_of_an_older_release_is_kept)
+{
+	uint8_t first[KX3_KEY_LEN], second[KX3_KEY_LEN];
+	bool lost;
+
+	setup();
+	ATF_REQUIRE_EQ(0, state_host_seed(state, 2, first, &lost));
+	/* That file ends before the checksum. */
+	ATF_REQUIRE_EQ(
+	    0, truncate("state/host-key", PEERNAME_LEN + KX3_KEY_LEN));
+	ATF_REQUIRE_EQ(0, state_host_seed(state, 2, second, &lost));
+	ATF_CHECK(!lost && memcmp(first, second, sizeof(first)) == 0);
 }
 
 TEST(exposed_addresses_keep_their_flags)

@@ -1,6 +1,6 @@
 /*
  * The hand-over, under a fake kernel and clock. The test plays the parent
- * processes and the other supervisor; no process is started or signalled.
+ * processes and the other supervisor; the supervisor starts and signals none.
  */
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -36,6 +36,7 @@ static struct end {
 static uint64_t now;
 static int nparents, exit_status;
 static jmp_buf finish;
+static bool simulating; /* before that, only CHECK_APART() forks */
 static uint64_t lock_free_at; /* until then the other supervisor has the lock */
 static uint64_t took_at; /* when the first parent was started */
 /* what a parent answers to health checks in its nth second; "-" is silence */
@@ -45,6 +46,7 @@ static const char *client_says; /* NULL if it never sends */
 static bool client_hangs_up, client_takes_lock;
 
 REAL(close);
+REAL(fork);
 
 static struct end *
 end(int fd)
@@ -61,13 +63,19 @@ say(int fd, char byte)
 SPY_AS(uint64_t, clock_ms, now, now, clockid_t clock);
 SPY_AS(int, sigprocmask, 0, -1, int how, const sigset_t *set, sigset_t *old);
 SPY_AS(int, signalfd, SIGNALS, -1, int fd, const sigset_t *set, int flags);
-SPY_AS(pid_t, fork, FIRST_PID + nparents++, -1, void);
 SPY_AS(int, kill, 0, -1, pid_t pid, int number);
 SPY_AS(int, socket, PREDECESSOR, -1, int family, int type, int protocol);
 SPY_AS(int, descriptors_make_root, 0, -1, char error[CONF_ERROR_MAX]);
 SPY_AS(int, descriptors_open_unix, LISTENER, -1, const char *path, uint32_t gid,
     const char *key, char error[CONF_ERROR_MAX]);
 SPY_AS(bool, state_lock, now >= lock_free_at, false, const struct state *state);
+
+FAKE(pid_t, fork, void)
+{
+	if (!simulating)
+		return __real_fork();
+	return spy_record("fork") ? FIRST_PID + nparents++ : -1;
+}
 
 FAKE(void, exit, int status)
 {
@@ -196,6 +204,7 @@ run(const char *control_socket)
 
 	strlcpy(path, control_socket, sizeof(path));
 	log_init(log_keep, NULL);
+	simulating = true;
 	if (setjmp(finish) == 0)
 		supervisor_run("record", &(struct conf){.control_socket = path},
 		    NULL, run_parent);
