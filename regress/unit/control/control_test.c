@@ -1,6 +1,6 @@
 /*
- * The control process around its clients: its pipes, what it relays, and when it
- * accepts. The test plays the clients' layer and the other processes.
+ * The control process around its clients: its pipes, what it relays, and when
+ * it accepts. The test plays the clients' layer and the other processes.
  */
 #include <sys/eventfd.h>
 #include <sys/socket.h>

@@ -1,4 +1,4 @@
-/* What the engine reports of hosts that have left, were evicted or are missing. */
+/* What the engine reports of hosts that are gone, evicted or missing. */
 #include "regress/unit/engine/engine_fixture.h"
 
 #define HOUR 3600000

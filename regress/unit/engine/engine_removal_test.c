@@ -1,4 +1,4 @@
-/* The notices of "weavectl peer remove" and their answers (docs/protocol.md 20). */
+/* Notices of "weavectl peer remove" and answers (docs/protocol.md 20). */
 #include <sys/endian.h>
 
 #include "regress/unit/engine/engine_fixture.h"

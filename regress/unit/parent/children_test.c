@@ -1,4 +1,4 @@
-/* What each child gets when it is ready, and what the parent does on its reports. */
+/* What each child gets when it is ready, and what its reports cause. */
 #include <sys/socket.h>
 #include <sys/wait.h>
 

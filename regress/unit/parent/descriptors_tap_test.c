@@ -1,4 +1,4 @@
-/* The TAP devices, while a fake kernel refuses them or somebody deletes them. */
+/* The TAP devices, while a fake kernel refuses them or they are deleted. */
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 

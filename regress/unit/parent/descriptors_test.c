@@ -1,6 +1,6 @@
 /*
- * The daemon's sockets, under a fake kernel in which any call can fail: a socket
- * is complete, or it is closed and the failure reported.
+ * The daemon's sockets, under a fake kernel in which any call can fail: a
+ * socket is complete, or it is closed and the failure reported.
  */
 #include <sys/socket.h>
 

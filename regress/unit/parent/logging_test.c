@@ -33,7 +33,7 @@ FAKE(void, __syslog_chk, int priority, int flag, const char *format, ...)
 	spy_record("syslog");
 }
 
-/* Logs a warning, lets the thread run, and returns what is on standard error. */
+/* Logs a warning, lets the thread run, and returns its standard error. */
 static const char *
 warn(const char *text)
 {

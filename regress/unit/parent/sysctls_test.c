@@ -1,6 +1,6 @@
 /*
- * The warnings about the kernel's settings. Files in the working directory stand
- * for those of /proc, with the last part of their paths.
+ * The warnings about the kernel's settings. Files in the working directory
+ * stand for those of /proc, with the last part of their paths.
  */
 #include <sys/socket.h>
 

@@ -1,4 +1,4 @@
-/* What the mesh does with previous neighbours and late answers of the parent. */
+/* How the mesh treats previous neighbours and the parent's late answers. */
 #include "regress/lib/fakes/meshes.h"
 #include "regress/unit/spy_fixture.h"
 #include "weaved/engine/mesh/mesh_internal.h"

@@ -38,7 +38,7 @@ FAKE(const void *, topology_add, struct topology *topo, uint64_t name,
 	return NULL;
 }
 
-/* Both have the same process at the other end, and the old one the lower UID. */
+/* Both lead to the same process, and the old one has the lower UID. */
 static void
 reset(void)
 {

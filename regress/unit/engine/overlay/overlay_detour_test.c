@@ -83,7 +83,7 @@ pings(unsigned n, unsigned loss)
 	return estimate;
 }
 
-/* Sends a frame to the peer after a second. Returns the pings by the fallback. */
+/* Sends a frame after a second. Returns the pings by the fallback. */
 static unsigned
 send_frame(uint64_t after)
 {

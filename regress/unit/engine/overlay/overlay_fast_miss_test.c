@@ -101,7 +101,7 @@ setup(void)
 	overlay_tick(overlay, 0);
 }
 
-/* Returns the neighbour from which the frame is taken, or 0 if it is dropped. */
+/* Returns the neighbour that the frame came from, or 0 if it is dropped. */
 static uint64_t
 miss(uint16_t first, uint32_t from, size_t len, bool heartbeat)
 {

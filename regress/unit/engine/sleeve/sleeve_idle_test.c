@@ -1,4 +1,4 @@
-/* A sleeve that has not started, lacks the peer's address, or has no buffers. */
+/* A sleeve that has not started, or lacks the peer's address or buffers. */
 #include "regress/lib/traffic/inet_frames.h"
 #include "regress/unit/spy_fixture.h"
 #include "weaved/engine/sleeve/sleeve_internal.h"

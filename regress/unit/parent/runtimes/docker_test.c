@@ -1,4 +1,4 @@
-/* The requests that the parent writes to Docker. A fake stands for its socket. */
+/* The requests that the parent writes to Docker, on a fake socket. */
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 

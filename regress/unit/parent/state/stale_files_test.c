@@ -33,7 +33,7 @@ FAKE(int, stat, const char *path, struct stat *file)
 	return 0;
 }
 
-/* Returns how often it has read configuration, ranges, password and identity. */
+/* Returns the reads of configuration, ranges, password and identity. */
 static const char *
 check(bool reloaded)
 {

@@ -1,4 +1,4 @@
-/* The state directory and its thread while memory is short or the disk fails. */
+/* The state directory and its thread if memory is short or the disk fails. */
 #include <sys/eventfd.h>
 
 #include <errno.h>

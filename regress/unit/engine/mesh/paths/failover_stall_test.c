@@ -1,4 +1,4 @@
-/* When a connection counts as stalled, when it must end, and how often we dial. */
+/* When a connection is stalled, when it must end, and how often we dial. */
 #include "regress/unit/engine/mesh/paths/paths_fixture.h"
 
 #define STALL 600

@@ -84,7 +84,7 @@ TEST(best_of_the_much_faster_pairs_wins)
 	setup();
 	ATF_CHECK_EQ(2, evaluate((unsigned[]){140, 50, 5}, ""));
 	ATF_CHECK_EQ(1, evaluate((unsigned[]){140, 5, 50}, ""));
-	/* Under load the lowest RTT counts, but not one that was never measured. */
+	/* Under load the lowest RTT counts, if it was ever measured. */
 	measured.loaded = true;
 	ATF_CHECK_EQ(1, evaluate((unsigned[]){140, 5, 50}, ""));
 	estimate_sample(&measured.direct, 5000, now);
@@ -102,7 +102,7 @@ TEST(only_the_pair_in_hold_down_can_win_it)
 {
 	setup();
 	on_backup = true;
-	/* Both are preferred, and the second is not much faster than the path. */
+	/* Both are preferred; the second barely beats the path. */
 	ATF_CHECK_EQ(2, evaluate((unsigned[]){10, 20, 1}, ""));
 	ATF_CHECK_EQ(1, evaluate((unsigned[]){10, 10, 10}, ""));
 }
