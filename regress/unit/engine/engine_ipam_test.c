@@ -138,7 +138,7 @@ tick_sends(uint32_t type)
 	return take(&sent[type]);
 }
 
-TEST(parent_hears_of_each_change_of_ranges_and_spare_addresses_once)
+TEST(parent_is_notified_of_each_change_of_ranges_and_spare_addresses_once)
 {
 	load(engine_ipam_start, "");
 	ATF_CHECK_EQ(1, tick_sends(IMSG_IPAM_OWNED));

@@ -146,7 +146,7 @@ wanted(uint64_t source, uint32_t group, bool relays)
 
 /* The peer announces one group, or none if that is 0. */
 static void
-hear(uint64_t peer, uint32_t group, bool knows_router)
+receive(uint64_t peer, uint32_t group, bool knows_router)
 {
 	static uint8_t data[LISTENERS_MESSAGE_MAX];
 	static struct snoop theirs;
@@ -162,7 +162,7 @@ hear(uint64_t peer, uint32_t group, bool knows_router)
 
 TEST(host_is_silent_until_it_may_snoop)
 {
-	hear(PEER, GROUP, true);
+	receive(PEER, GROUP, true);
 	ATF_CHECK_EQ(0, run(2 * LISTENERS_INTERVAL));
 	ATF_CHECK_EQ(UINT64_MAX, engine_multicast_tick(now));
 	ATF_CHECK(snoop(JOIN, GROUP, SELF));
@@ -240,14 +240,14 @@ TEST(new_host_believes_a_peer_that_knows_a_router)
 {
 	start();
 	engine_multicast_receive(PEER, (const uint8_t *)"", 1, now);
-	hear(PEER, GROUP, false);
+	receive(PEER, GROUP, false);
 	ATF_CHECK_EQ(0, run(50));
-	hear(PEER, GROUP, true);
+	receive(PEER, GROUP, true);
 	run(50);
 	ATF_CHECK_EQ(CTL_SNOOPING_ROUTER, announced);
 }
 
-TEST(worker_wakes_the_main_thread_only_for_news)
+TEST(worker_wakes_the_main_thread_only_for_a_change)
 {
 	start();
 	engine.lanes = 1;
@@ -266,12 +266,12 @@ TEST(worker_wakes_the_main_thread_only_for_news)
 TEST(copy_goes_only_towards_listeners)
 {
 	run(50);
-	hear(OTHER, GROUP, false);
+	receive(OTHER, GROUP, false);
 	ATF_CHECK(wanted(PEER, GROUP, false));
 	ATF_CHECK(wanted(PEER, ALL_HOSTS, false));
 	ATF_CHECK(!wanted(PEER, UNHEARD, true));
-	hear(OTHER, 0, false);
-	hear(FAR, GROUP, false);
+	receive(OTHER, 0, false);
+	receive(FAR, GROUP, false);
 	behind = FAR;
 	ATF_CHECK(wanted(PEER, GROUP, true));
 	ATF_CHECK(!wanted(PEER, GROUP, false));
@@ -280,8 +280,8 @@ TEST(copy_goes_only_towards_listeners)
 
 TEST(any_relay_gets_the_group_while_routes_are_uncertain)
 {
-	hear(OTHER, 0, false);
-	hear(FAR, GROUP, false);
+	receive(OTHER, 0, false);
+	receive(FAR, GROUP, false);
 	relayed = FAR;
 	ATF_CHECK(!wanted(PEER, GROUP, true));
 	failing = "mesh_next_hop";
@@ -301,12 +301,12 @@ TEST(any_relay_gets_the_group_while_routes_are_uncertain)
 TEST(peer_gets_all_groups_after_it_restarts_or_falls_silent)
 {
 	run(50);
-	hear(OTHER, 0, false);
+	receive(OTHER, 0, false);
 	first_uid++;
 	routes++;
 	run(50);
 	ATF_CHECK(wanted(PEER, GROUP, false));
-	hear(OTHER, 0, false);
+	receive(OTHER, 0, false);
 	engine_multicast_tick(now + LISTENERS_LIFETIME - LISTENERS_INTERVAL);
 	ATF_CHECK(!wanted(PEER, GROUP, false));
 	engine_multicast_tick(now + LISTENERS_LIFETIME);
@@ -317,7 +317,7 @@ TEST(status_has_a_row_for_each_group_and_each_flooded_host)
 {
 	peers[0] = PEER;
 	peers[1] = OTHER;
-	hear(PEER, GROUP, false);
+	receive(PEER, GROUP, false);
 	engine_multicast_show(CTL_SHOW_STATUS);
 	ATF_CHECK_EQ(0, take(&rows[CTL_COUNTER]) + take(&rows[CTL_MULTICAST]));
 	engine_multicast_show(CTL_SHOW_COUNTERS);
@@ -328,7 +328,7 @@ TEST(status_has_a_row_for_each_group_and_each_flooded_host)
 	ATF_CHECK_EQ(3, take(&rows[CTL_MULTICAST]));
 	ATF_CHECK_EQ(OTHER, LAST_ROW(CTL_MULTICAST, ctl_multicast)->peer);
 	start();
-	hear(OTHER, 0, false);
+	receive(OTHER, 0, false);
 	engine_multicast_show(CTL_SHOW_MULTICAST);
 	ATF_CHECK_EQ(1, take(&rows[CTL_MULTICAST]));
 	ATF_CHECK_EQ(PEER, LAST_ROW(CTL_MULTICAST, ctl_multicast)->peer);
@@ -339,7 +339,7 @@ TEST(counters_count_flooded_hosts_and_dropped_copies)
 	peers[0] = OTHER;
 	engine_multicast_show(CTL_SHOW_COUNTERS);
 	ATF_CHECK_EQ(2, flooded);
-	hear(OTHER, 0, false);
+	receive(OTHER, 0, false);
 	wanted(PEER, GROUP, false);
 	engine_multicast_show(CTL_SHOW_COUNTERS);
 	ATF_CHECK_EQ(1, flooded);

@@ -65,7 +65,7 @@ TEST(table_with_too_many_ranges_is_refused)
 	ATF_CHECK_EQ(0, calls("engine_ipam_assign"));
 }
 
-TEST(host_without_a_range_is_told_where_to_get_one)
+TEST(host_without_a_range_reports_where_to_get_one)
 {
 	fault = CAUSE_RANGES_NONE;
 	strlcpy(source, "/ranges", CTL_TEXT_MAX);

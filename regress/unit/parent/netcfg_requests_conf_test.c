@@ -101,7 +101,7 @@ TEST(health_check_gets_its_device_and_only_addresses_of_pods)
 	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
 }
 
-TEST(engine_hears_only_of_a_change_of_the_fast_path)
+TEST(engine_is_notified_only_of_a_change_of_the_fast_path)
 {
 	DELIVER(parent_handle_netcfg_fast, 0, 0, &(struct imsg_netcfg_fast){0});
 	ATF_CHECK_EQ(1, calls("parent_configure_engine"));

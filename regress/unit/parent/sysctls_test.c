@@ -73,7 +73,7 @@ TEST(node_needs_the_firewall_on_its_bridge_and_a_writable_disk)
 	ATF_CHECK_STREQ("state", finding_detail(CAUSE_STATE_READ_ONLY));
 }
 
-TEST(running_netcfg_hears_once_of_the_legacy_table)
+TEST(running_netcfg_is_notified_once_of_the_legacy_table)
 {
 	set("ip_tables_names", "nat");
 	failing = "spawn_pipe";

@@ -16,7 +16,7 @@ saved(const char *error)
 }
 
 static void
-tell(uint32_t type, enum state_file which)
+notify(uint32_t type, enum state_file which)
 {
 	DELIVER(
 	    child_handle_file, type, which, &(struct imsg_file_saved){ENOSPC});
@@ -25,11 +25,13 @@ tell(uint32_t type, enum state_file which)
 TEST(file_is_loaded_once_and_saved_only_afterwards)
 {
 	child_on_file(STATE_FILE_NAMES, loaded, saved);
-	CHECK_FATAL("unexpected file", tell(IMSG_FILE_SAVED, STATE_FILE_IPAM));
-	CHECK_FATAL("unexpected file", tell(IMSG_FILE_SAVED, STATE_FILE_NAMES));
-	tell(IMSG_FILE_END, STATE_FILE_NAMES);
+	CHECK_FATAL(
+	    "unexpected file", notify(IMSG_FILE_SAVED, STATE_FILE_IPAM));
+	CHECK_FATAL(
+	    "unexpected file", notify(IMSG_FILE_SAVED, STATE_FILE_NAMES));
+	notify(IMSG_FILE_END, STATE_FILE_NAMES);
 	ATF_CHECK_EQ(1, calls("loaded"));
-	CHECK_FATAL("unexpected file", tell(IMSG_FILE_END, STATE_FILE_NAMES));
-	tell(IMSG_FILE_SAVED, STATE_FILE_NAMES);
+	CHECK_FATAL("unexpected file", notify(IMSG_FILE_END, STATE_FILE_NAMES));
+	notify(IMSG_FILE_SAVED, STATE_FILE_NAMES);
 	ATF_CHECK_EQ(1, calls("failed"));
 }

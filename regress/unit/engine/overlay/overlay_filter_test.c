@@ -76,7 +76,7 @@ receive_oversize(uint16_t flags)
 	ATF_CHECK(overlay_handle_oversize(&overlay, &frame, 0));
 }
 
-TEST(frame_is_fragmented_unless_its_sender_can_be_told)
+TEST(frame_is_fragmented_unless_its_sender_can_be_notified)
 {
 	const uint16_t dont_fragment = 0x4000;
 

@@ -13,6 +13,8 @@ SPY_AS(
     bool, membership_has_saved_hosts, has_hosts, false, const char *directory);
 SPY_AS(
     int, membership_mark_left, (marked = true, 0), -1, const char *directory);
+SPY_AS(
+    int, membership_mark_lost, (marked = true, 0), -1, const char *directory);
 
 FAKE(bool, membership_has_left, const char *directory, const char *file)
 {
@@ -43,7 +45,7 @@ TEST(host_that_has_joined_and_lost_its_state_warns_until_it_has_a_neighbour)
 	ATF_CHECK(!logged("cannot record"));
 	left_clear_mark();
 	ATF_CHECK(!marked && !found(CAUSE_LEFT_MESH));
-	failing = "membership_mark_left";
+	failing = "membership_mark_lost";
 	start_marks();
 	ATF_CHECK(logged("cannot record"));
 }

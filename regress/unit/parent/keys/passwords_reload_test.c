@@ -112,7 +112,7 @@ TEST(placeholder_may_replace_only_a_placeholder)
 	passwords_free();
 }
 
-TEST(engine_hears_when_the_sessions_of_a_replaced_password_must_end)
+TEST(engine_is_notified_when_the_sessions_of_a_replaced_password_must_end)
 {
 	struct reason why;
 	uint32_t serial;

@@ -53,7 +53,7 @@ TEST(only_valid_requests_reach_docker_and_only_for_names)
 	ATF_CHECK_MATCH("^GET /containers/" ID "/json HTTP/1.0", request);
 }
 
-TEST(child_hears_why_a_request_has_failed)
+TEST(child_learns_why_a_request_has_failed)
 {
 	static const struct {
 		const char *call;

@@ -40,7 +40,7 @@ FAKE(void, state_save_file_later, const struct state *state,
 
 /* Sends a message of the child, and lets the parent do what is due. */
 static void
-tell(uint32_t type, enum state_file which, size_t len)
+notify(uint32_t type, enum state_file which, size_t len)
 {
 	static uint8_t data[IMSG_DATA_MAX];
 
@@ -63,37 +63,37 @@ TEST(only_the_flows_can_be_appended_to)
 {
 	files_load(OPAQUE, STATE_FILE_NAMES);
 	files_load(OPAQUE, STATE_FILE_FLOWS);
-	tell(IMSG_FILE_APPEND, STATE_FILE_NAMES, 0);
+	notify(IMSG_FILE_APPEND, STATE_FILE_NAMES, 0);
 	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
-	tell(IMSG_FILE_APPEND, STATE_FILE_FLOWS, 0);
-	tell(IMSG_FILE_PART, STATE_FILE_FLOWS, 3);
-	tell(IMSG_FILE_END, STATE_FILE_FLOWS, 0);
+	notify(IMSG_FILE_APPEND, STATE_FILE_FLOWS, 0);
+	notify(IMSG_FILE_PART, STATE_FILE_FLOWS, 3);
+	notify(IMSG_FILE_END, STATE_FILE_FLOWS, 0);
 	ATF_REQUIRE_EQ(1, calls("write"));
 	ATF_CHECK(disk.append && disk.len == 3);
 	ATF_CHECK_EQ(0, calls("spawn_protocol_error"));
 	/* The save of another file does not repeat one that is under way. */
 	files_discard(STATE_FILE_NAMES);
-	tell(IMSG_FILE_END, STATE_FILE_NAMES, 0);
+	notify(IMSG_FILE_END, STATE_FILE_NAMES, 0);
 	ATF_CHECK_EQ(0, answer());
 	ATF_CHECK_EQ(0, calls("write"));
 	disk.written(disk.arg, EIO);
 	ATF_CHECK_EQ(EIO, answer());
 }
 
-TEST(child_hears_of_a_save_that_fails_or_is_too_large)
+TEST(child_is_notified_of_a_save_that_fails_or_is_too_large)
 {
 	files_load(OPAQUE, STATE_FILE_NAMES);
 	files_load(OPAQUE, STATE_FILE_RANGES);
 	failing = "malloc";
-	tell(IMSG_FILE_END, STATE_FILE_NAMES, 0);
+	notify(IMSG_FILE_END, STATE_FILE_NAMES, 0);
 	ATF_CHECK_EQ(ENOMEM, answer());
 	failing = "state_save_file";
-	tell(IMSG_FILE_END, STATE_FILE_RANGES, 0);
+	notify(IMSG_FILE_END, STATE_FILE_RANGES, 0);
 	ATF_CHECK_EQ(EBUSY, answer());
 	for (size_t i = 0; i < STATE_FILE_MAX / IMSG_DATA_MAX; i++)
-		tell(IMSG_FILE_PART, STATE_FILE_NAMES, IMSG_DATA_MAX);
+		notify(IMSG_FILE_PART, STATE_FILE_NAMES, IMSG_DATA_MAX);
 	ATF_CHECK_EQ(0, calls("spawn_protocol_error"));
-	tell(IMSG_FILE_PART, STATE_FILE_NAMES, IMSG_DATA_MAX);
+	notify(IMSG_FILE_PART, STATE_FILE_NAMES, IMSG_DATA_MAX);
 	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
 }
 

@@ -253,7 +253,7 @@ TEST(supervisor_that_has_failed_before_does_not_ask_again)
 
 /* Returns true if a client that sends this gets the lock. */
 static bool
-steps_aside(const char *request)
+goes_to_standby(const char *request)
 {
 	unlink("record");
 	say(LISTENER, 'x');
@@ -265,21 +265,21 @@ steps_aside(const char *request)
 
 TEST(only_a_request_of_root_ends_the_daemon)
 {
-	CHECK_APART(!steps_aside(NULL) && end(SUCCESSOR)->closed);
-	CHECK_APART(!steps_aside("x"));
+	CHECK_APART(!goes_to_standby(NULL) && end(SUCCESSOR)->closed);
+	CHECK_APART(!goes_to_standby("x"));
 	/* A supervisor that does not get the lock must ask again. */
-	CHECK_APART(steps_aside("a") && end(SUCCESSOR)->closed);
+	CHECK_APART(goes_to_standby("a") && end(SUCCESSOR)->closed);
 	client_takes_lock = true;
-	CHECK_APART(steps_aside("a") && !end(SUCCESSOR)->closed &&
+	CHECK_APART(goes_to_standby("a") && !end(SUCCESSOR)->closed &&
 	    role_is("aside") && end(PARENT)->reaped && nparents == 2);
 	failing = "getsockopt";
-	CHECK_APART(!steps_aside("a"));
+	CHECK_APART(!goes_to_standby("a"));
 	failing = "";
 	client_uid = 1000;
-	CHECK_APART(!steps_aside("a"));
+	CHECK_APART(!goes_to_standby("a"));
 	client_uid = 0;
 	client_hangs_up = true;
-	CHECK_APART(!steps_aside("a"));
+	CHECK_APART(!goes_to_standby("a"));
 }
 
 TEST(supervisor_exits_without_a_parent_or_a_socket)

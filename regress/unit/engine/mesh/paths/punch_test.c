@@ -25,7 +25,7 @@ FAKE(void, connection_send, struct connection *to, uint8_t tag,
 
 /* The peer reports a round, with an address unless that is 0. */
 static void
-hear(uint8_t round, uint32_t addr)
+receive(uint8_t round, uint32_t addr)
 {
 	uint8_t body[3 + ENDPOINT_LEN] = {WIRE_PUNCH, round, addr != 0};
 
@@ -54,7 +54,7 @@ attempt_offers_nat(void)
 	punch->wanted = now + RETRY_PAUSE;
 	tick(RETRY_PAUSE);
 	ATF_CHECK_EQ(1, calls("attempt"));
-	hear(FAILED, 0);
+	receive(FAILED, 0);
 	return offered == 2;
 }
 
@@ -79,7 +79,7 @@ TEST(failure_of_the_peer_breaks_a_direct_path_but_keeps_working_udp)
 	setup();
 	behind_nats();
 	punch->state = PUNCH_DIRECT;
-	hear(FAILED, 0);
+	receive(FAILED, 0);
 	ATF_CHECK(
 	    punch->state == PUNCH_QUIET && punch->missed == CAUSE_PATH_BROKEN);
 	ATF_CHECK_EQ(0, calls("forget_path"));
@@ -100,13 +100,13 @@ TEST(peer_that_declines_is_blamed_only_if_we_would_punch)
 	struct mesh_conf conf;
 
 	setup();
-	hear(0, 0);
+	receive(0, 0);
 	ATF_CHECK_EQ(CAUSE_PATH_OFF_THERE, punch->missed);
 	conf = *paths.conf;
 	conf.discovery = false;
 	paths.conf = &conf;
 	punch->missed = CAUSE_NONE;
-	hear(0, 0);
+	receive(0, 0);
 	ATF_CHECK_EQ(CAUSE_NONE, punch->missed);
 	paths.conf = NULL;
 }
@@ -114,13 +114,13 @@ TEST(peer_that_declines_is_blamed_only_if_we_would_punch)
 TEST(end_of_an_evaluation_does_not_cancel_an_attempt_of_the_peer)
 {
 	setup();
-	hear(0, THEIRS);
-	hear(EVAL_DONE, 0);
+	receive(0, THEIRS);
+	receive(EVAL_DONE, 0);
 	tick(0);
 	ATF_CHECK_EQ(1, calls("attempt"));
 	setup();
-	hear(EVAL, THEIRS);
-	hear(EVAL_DONE, 0);
+	receive(EVAL, THEIRS);
+	receive(EVAL_DONE, 0);
 	tick(0);
 	ATF_CHECK_EQ(PUNCH_QUIET, punch->state);
 }
@@ -128,9 +128,9 @@ TEST(end_of_an_evaluation_does_not_cancel_an_attempt_of_the_peer)
 TEST(rounds_beyond_the_last_are_not_counted)
 {
 	setup();
-	hear(0, THEIRS);
+	receive(0, THEIRS);
 	for (uint8_t round = 1; round < 2 * ROUNDS; round++)
-		hear(round, 0);
+		receive(round, 0);
 	ATF_CHECK_EQ(ROUNDS, punch->reports);
 }
 
@@ -173,7 +173,7 @@ TEST(shortcut_to_an_older_peer_breaks_when_its_heartbeats_stop)
 	ATF_CHECK(
 	    punch->state == PUNCH_QUIET && punch->missed == CAUSE_PATH_BROKEN);
 	/* Such a peer cannot shorten the pause after a failure. */
-	hear(0, THEIRS);
+	receive(0, THEIRS);
 	tick(RETRY_PAUSE);
 	ATF_CHECK_EQ(0, calls("attempt"));
 }
