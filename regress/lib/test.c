@@ -10,6 +10,17 @@
 static struct atf_tc_pack packs[CASES_MAX];
 static size_t count;
 
+#ifdef WEAVED_SANITIZE
+#include <sanitizer/lsan_interface.h>
+
+/* ATF leaks in atf_utils_fork() and atf_utils_wait(), and after a cleanup. */
+const char *
+__lsan_default_suppressions(void)
+{
+	return "leak:atf_dynstr_init\nleak:atf_list_\nleak:atf_map_\n";
+}
+#endif
+
 void
 test_add(const char *name, atf_tc_head_t head, atf_tc_body_t body,
     atf_tc_cleanup_t cleanup)

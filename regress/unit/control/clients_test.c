@@ -474,6 +474,8 @@ TEST(http_connects_beyond_limit)
 	ATF_REQUIRE(peer_get(&second));
 	ATF_CHECK_EQ(7, second.imsg.hdr.id);
 	clients_free(world.clients);
+	imsgbuf_free(first.buf);
+	imsgbuf_free(second.buf);
 	for (size_t i = 0; i < CLIENTS_MAX; i++)
 		imsgbuf_free(others[i].buf);
 }

@@ -67,7 +67,7 @@ TEST(operands_are_added)
 {
 	const char *peers[] = {"x", "file", "y:7000"};
 	const char *options[] = {"peers="};
-	char *environment[] = {strdup("KUBE_PEERS=env"), NULL};
+	char variable[] = "KUBE_PEERS=env", *environment[] = {variable, NULL};
 	struct conf_source source = {
 	    .file = precedence_file(), .peers = peers, .npeers = 3};
 
