@@ -19,6 +19,13 @@ __lsan_default_suppressions(void)
 {
 	return "leak:atf_dynstr_init\nleak:atf_list_\nleak:atf_map_\n";
 }
+
+/* Some tests compare what a child has written to its standard error. */
+const char *
+__lsan_default_options(void)
+{
+	return "print_suppressions=0";
+}
 #endif
 
 void
