@@ -184,6 +184,18 @@ TEST(only_ports_that_the_other_node_does_not_list_are_disputed)
 	ATF_CHECK_EQ(1 << 1, sent.nodes[0].disputed);
 }
 
+TEST(status_claims_nothing_while_netcfg_has_failed)
+{
+	struct ctl_scope row;
+
+	begin();
+	put(node(2));
+	ATF_CHECK_EQ(1, settle().covered);
+	encryption_scope_set_ready(false);
+	encryption_scope_describe(&row);
+	ATF_CHECK(row.in_force == SCOPE_POD_TO_POD && row.covered == 0);
+}
+
 TEST(new_netcfg_gets_the_list_and_must_answer)
 {
 	ATF_CHECK_MSG(encryption_scope_is_settled(), "pod-to-pod needs none");

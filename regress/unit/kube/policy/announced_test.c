@@ -168,6 +168,16 @@ TEST(node_announces_its_own_listed_pods)
 	cluster_free(cluster);
 }
 
+/* A StatefulSet's next pod has the same name, and may be on another node. */
+TEST(namesake_on_another_node_does_not_get_our_address)
+{
+	put_pod("b", "here", EARLIER, 0);
+	ATF_REQUIRE(cluster_bind(cluster, "x", "a", ADDR(1), false));
+	ATF_CHECK_EQ(ADDR(2), pod_addr(put_pod("a", "there", LATER, 2)));
+	ATF_CHECK(owner(1) == NULL);
+	cluster_free(cluster);
+}
+
 TEST(announcement_is_not_for_namesake_in_another_namespace)
 {
 	struct pod_address said = about(put_pod("a", "there", EARLIER, 0), 1);
