@@ -12,6 +12,7 @@
  */
 #include <sys/param.h>
 
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,6 +48,8 @@ static struct holder find_holder(const struct flows *, struct ipaddr, int64_t);
 static const char *namespace_of(const struct holder *);
 static struct end *holder_end(
     struct flows *, const struct holder *, struct ipaddr, enum direction);
+static bool is_for_ended_pod(
+    const struct waiting *, enum direction, const struct holder *);
 static bool try_record(struct flows *, const struct waiting *, bool);
 static void note_unlisted(struct flows *, struct ipaddr);
 static void flow_set_end(
@@ -153,8 +156,8 @@ find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
 	if (i < FLOWS_ENDED_MAX)
 		return (struct holder){flows->ended[i].end,
 		    .ours = flows->ended[i].ours,
-		    .may_be_listed =
-			holder.may_be_listed && flows->ended[i].at < at};
+		    .may_be_listed = holder.may_be_listed &&
+			flows->ended[i].at + ROUNDING_SECONDS < at};
 	holder.ours &= holder.pod != NULL;
 	holder.further = holder.pod != NULL && pod_addr(holder.pod) != ipv4;
 	return holder;
@@ -233,6 +236,21 @@ flow_set_end(struct flows *flows, struct flow *flow, enum direction side,
 }
 
 /*
+ * Clients go on sending to a pod that has ended. Only a TCP handshake shows
+ * that its address has a new server. Other packets must not wait for one, or
+ * they would count for whichever pod gets the address next.
+ */
+static bool
+is_for_ended_pod(const struct waiting *logged, enum direction side,
+    const struct holder *holder)
+{
+	const bool established =
+	    logged->passed && logged->connection.protocol == IPPROTO_TCP;
+
+	return side == INGRESS && holder->ended != NULL && !established;
+}
+
+/*
  * Records a connection. Returns false, and does nothing, if the connection must
  * wait for the API server to list a pod.
  */
@@ -251,7 +269,8 @@ try_record(struct flows *flows, const struct waiting *logged, bool may_wait)
 	flow.first = flow.last = logged->at - connection->ago;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		holders[i] = find_holder(flows, flow.last_addrs[i], flow.last);
-		if (holders[i].may_be_listed && may_wait)
+		if (holders[i].may_be_listed && may_wait &&
+		    !is_for_ended_pod(logged, i, &holders[i]))
 			return false;
 	}
 	if (!holders[EGRESS].ours && !holders[INGRESS].ours)

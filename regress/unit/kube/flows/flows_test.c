@@ -151,6 +151,36 @@ TEST(last_flows_of_deleted_node_wait_for_no_pod)
 	end();
 }
 
+/* Only a sender, or a TCP handshake, shows that the address has a new pod. */
+TEST(next_pod_of_an_address_does_not_inherit_its_last_packets)
+{
+	static const struct {
+		unsigned client, server;
+		uint8_t protocol;
+		int64_t after; /* seconds since the end of the pod with 1 */
+		bool inherits;
+	} rows[] = {{1, 2, IPPROTO_TCP, 2, false},
+	    {2, 1, IPPROTO_TCP, 2, false}, {2, 1, IPPROTO_UDP, 9, false},
+	    {1, 2, IPPROTO_UDP, 3, true}, {2, 1, IPPROTO_TCP, 3, true}};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		text = NULL;
+		begin();
+		put_pod("x", "web-1", "web", 0);
+		flows_resolve(flows,
+		    &(struct policy_denied){IPADDR4(ADDR(rows[i].client)),
+			IPADDR4(ADDR(rows[i].server)), 0, 80, rows[i].protocol},
+		    true, NOW + rows[i].after);
+		put_pod("x", "next", "next", 1);
+		flows_retry(flows, NOW + 30);
+		ATF_CHECK_EQ_MSG(
+		    rows[i].inherits, count(NULL, "'x/next'"), "row %zu", i);
+		ATF_CHECK_EQ_MSG(
+		    !rows[i].inherits, count(NULL, "'x/web'"), "row %zu", i);
+		end();
+	}
+}
+
 TEST(loss_names_pod_that_has_ended_since)
 {
 	begin();
