@@ -347,8 +347,8 @@ TEST(restored_routes_go_away_with_their_address)
 	NET_WAIT(host_log_has(a, "had lost the route for 10.32.") &&
 	    host_log_has(a, "had lost the route for fd00:32:"));
 	net_run(a->ns,
-	    "ip route | grep '^10.32.0.0/12 dev weave' && "
-	    "ip -6 route | grep '^fd00:32:.* dev weave'");
+	    "ip route | grep '^10.32.0.0/12 dev weave' | grep -v metric && "
+	    "ip -6 route | grep '^fd00:32:.* dev weave.* metric 256'");
 	ATF_REQUIRE(exits_saying(a, "ip hide", 0, ""));
 	net_run(a->ns,
 	    "! { ip route; ip -6 route; } | grep -E '^(10.32.|fd00:32:)'");

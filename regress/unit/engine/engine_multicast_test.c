@@ -263,6 +263,17 @@ TEST(worker_wakes_the_main_thread_only_for_a_change)
 	ATF_CHECK_EQ(1, calls("workers_wake"));
 }
 
+TEST(arrival_of_a_guest_wakes_the_main_thread_only_with_snooping)
+{
+	engine.lanes = 2;
+	engine_multicast_guest_arrived(0);
+	ATF_CHECK_EQ(0, calls("workers_wake"));
+	start();
+	engine.lanes = 2;
+	engine_multicast_guest_arrived(0);
+	ATF_CHECK_EQ(1, calls("workers_wake"));
+}
+
 TEST(copy_goes_only_towards_listeners)
 {
 	run(50);

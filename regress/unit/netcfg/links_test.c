@@ -443,4 +443,7 @@ TEST(missing_route_is_restored_except_in_a_vrf_or_for_a_single_address)
 	bridge->master = tap->index;
 	links_restore_routes();
 	CHECK_CALLS("");
+	clear_namespaces();
+	links_restore_routes();
+	CHECK_CALLS("");
 }
