@@ -346,7 +346,7 @@ run(const char **words)
 	return capture_end(call.command->run(&call));
 }
 
-/* Checks that a command has failed at once, and has undone its changes. */
+/* Checks that the command has failed, said why, and undone its changes. */
 static inline void
 check_undone(int result)
 {
