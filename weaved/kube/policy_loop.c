@@ -5,7 +5,7 @@
  *             refused connections (netcfg_recv())
  *   service   requests of the control process; also carries the pods'
  *             addresses that nodes announce
- *   learner   DNS answers, which here only give names to addresses
+ *   learner   DNS answers (policy/answers.h)
  *
  * policies_reconcile() runs enforcer_tick() after each event that may give it
  * work. A "finding" is a warning for "weavectl status".

@@ -68,6 +68,15 @@ domain_parse_pattern(const char *text, struct domain_pattern *pattern)
 }
 
 bool
+domain_matches(const struct domain_pattern *pattern, const struct domain_id *id)
+{
+	for (size_t i = 0; i < DOMAIN_WIDER_MAX; i++)
+		if (memcmp(&pattern->wider[i], id, sizeof(*id)) == 0)
+			return true;
+	return memcmp(&pattern->id, id, sizeof(*id)) == 0;
+}
+
+bool
 domain_learned_valid(const struct learned *learned)
 {
 	return learned->nids <= LEARNED_MAX && learned->naddrs <= LEARNED_MAX &&

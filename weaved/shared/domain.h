@@ -58,6 +58,9 @@ struct learned {
 bool domain_learned_valid(const struct learned *learned);
 /* Like domain_parse(), but also finds the wider patterns. */
 bool domain_parse_pattern(const char *text, struct domain_pattern *pattern);
+/* Returns true if "id" is the pattern itself, or a wildcard that covers it. */
+bool domain_matches(
+    const struct domain_pattern *pattern, const struct domain_id *id);
 /* Returns false if the text is no pattern. Case and a final dot are ignored. */
 bool domain_parse(const char *text, struct domain_id *id);
 /* Lists the patterns that match a name, and returns their number. */

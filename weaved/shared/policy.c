@@ -195,6 +195,8 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		return members_valid(data, len);
 	case POLICY_RANGES:
 		return ranges_valid(data, len);
+	case POLICY_ANSWER:
+		return len == sizeof(struct policy_answer);
 	case POLICY_RULES:
 		return rules_valid(data, len);
 	case POLICY_POD:

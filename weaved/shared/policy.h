@@ -83,6 +83,8 @@ enum policy_type {
 
 	/* part of a change: struct policy_ranges, cut after the last range */
 	POLICY_RANGES,
+	/* part of a change: struct policy_answer, after its POLICY_SET */
+	POLICY_ANSWER,
 
 	/*
 	 * from kube, no data: requests the flow log since the previous request
@@ -108,6 +110,7 @@ enum policy_type {
 #define POLICY_KEYS_MAX 32768 /* keys of the isolated pods of this node */
 #define POLICY_TOTAL_MEMBERS_MAX (1u << 21) /* members in all sets */
 #define POLICY_TOTAL_RULES_MAX 131072 /* rules in all chains together */
+#define POLICY_ANSWERS_MAX 65536 /* of POLICY_ANSWER in one change */
 
 struct policy_begin {
 	uint32_t serial;
@@ -147,6 +150,17 @@ struct policy_set {
 	uint32_t set;
 	uint32_t kind; /* enum policy_kind */
 	struct domain_pattern domain; /* for POLICY_DOMAIN */
+};
+
+/*
+ * An address that an earlier DNS answer has for a pattern. With it, a change
+ * cuts no connection that passes from one pattern to another.
+ */
+struct policy_answer {
+	struct domain_id pattern;
+	uint32_t pad;
+	struct ipaddr addr;
+	uint64_t until; /* when TTL and grace end or ended, ms of proc_now() */
 };
 
 struct policy_member {

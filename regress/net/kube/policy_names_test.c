@@ -119,6 +119,7 @@ tcp_probe(const char *address)
 
 #define PASSES(address) (close(tcp_probe(address)), arrives(30000))
 #define REFUSED(address) (close(tcp_probe(address)), !arrives(400))
+#define LISTED(text) says(host, "policy names", text)
 #define WARNS(cause) says(host, "status", cause_words(CAUSE_DOMAINS_##cause))
 
 static json_t *
@@ -422,6 +423,90 @@ TEST(wider_pattern_keeps_connections)
 	objects_put(objects, TIERS, policy("*.test"));
 	NET_WAIT((lookup("new.test", 600, far(2)), !REFUSED(far(2))));
 	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
+}
+
+static void
+narrow_pattern(bool ipv6)
+{
+	int open, expired, dropped;
+
+	begin(ipv6);
+	lookup("old.eu.good.test", 1, far(1));
+	expired = tcp_probe(far(1));
+	ATF_REQUIRE(arrives(30000));
+	lookup("www.eu.good.test", 600, far(2));
+	open = tcp_probe(far(2));
+	ATF_REQUIRE(arrives(30000));
+	lookup(GOOD, 600, far(3));
+	dropped = tcp_probe(far(3));
+	ATF_REQUIRE(arrives(30000));
+	NET_WAIT(LISTED(GOOD) && !LISTED("old.eu"));
+
+	objects_put(objects, TIERS, policy("*.eu.good.test"));
+	NET_WAIT(REFUSED(far(3)));
+	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
+	ATF_CHECK(send(expired, "x", 1, 0) == 1 && arrives(30000));
+	ATF_CHECK(send(dropped, "x", 1, 0) == 1 && !arrives(400));
+	ATF_CHECK(PASSES(far(2)));
+	ATF_CHECK(REFUSED(far(1)));
+}
+
+TEST(narrower_pattern_keeps_its_ipv4_connections)
+{
+	narrow_pattern(false);
+}
+
+TEST(narrower_pattern_keeps_its_ipv6_connections)
+{
+	narrow_pattern(true);
+}
+
+/* The kernel has kept the address only for the pattern that accepted it. */
+TEST(connection_passes_to_another_pattern_in_force)
+{
+	json_t *both = policy("*.good.test"), *names;
+	int open;
+
+	begin(false);
+	ATF_REQUIRE(json_unpack(both, "{s:{s:[{s:[{s:o}]}]}}", "spec", "egress",
+			"to", "domainNames", &names) == 0);
+	json_array_append_new(names, json_string("*.eu.good.test"));
+	json_array_append_new(names, json_string("new.test"));
+	objects_put(objects, TIERS, both);
+	NET_WAIT((lookup("new.test", 600, far(3)), !REFUSED(far(3))));
+	lookup("www.eu.good.test", 1, far(1));
+	open = tcp_probe(far(1));
+	ATF_REQUIRE(arrives(30000));
+	NET_WAIT(REFUSED(far(1)));
+
+	objects_put(objects, TIERS, policy("*.eu.good.test"));
+	NET_WAIT(REFUSED(far(3)));
+	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
+	ATF_CHECK(REFUSED(far(1)));
+	ATF_CHECK(!host_log_has(host, "the kernel refused"));
+}
+
+/* So many answers are more than one transaction changes. */
+TEST(new_table_gives_earlier_answers_to_a_new_pattern)
+{
+	begin(false);
+	for (int i = 0; i < 6000; i += 50) {
+		message_begin(&message, "www.new.test");
+		for (int j = 0; j < 50; j++)
+			message_add(&message, "www.new.test", 600, far(i + j));
+		deliver(name_server, SERVICE, 1);
+	}
+	lookup("last.new.test", 600, far(6000));
+	NET_WAIT(says(host, "policy names last.new.test", "in no domainNames"));
+	ATF_REQUIRE(REFUSED(far(6000)));
+
+	net_run(host->ns, "nft list tables >before");
+	objects_put(objects, TIERS, policy("*.new.test"));
+	NET_WAIT(!REFUSED(far(6000)));
+	ATF_CHECK(net_try(host->ns, "nft list tables | diff before -") != 0);
+	ATF_CHECK(PASSES(far(5999)));
+	ATF_CHECK(
+	    !says(host, "policy names last.new.test", "in no domainNames"));
 }
 
 TEST(held_datagrams_keep_one_source_port)

@@ -26,6 +26,7 @@ TEST(each_type_has_one_valid_length)
 	const struct policy_set set = {1, POLICY_ADDRESS_PORTS};
 	const struct policy_number number = {1};
 	const struct policy_pod pod = {.key = 0x0a200001};
+	const struct policy_answer answer = {0};
 	const struct policy_denied denied = {0};
 	const struct policy_result result = {0};
 	const struct policy_state state = {0};
@@ -36,6 +37,7 @@ TEST(each_type_has_one_valid_length)
 	ATF_CHECK(valid_only_with(POLICY_SET_GONE, &number, sizeof(number)));
 	ATF_CHECK(valid_only_with(POLICY_CHAIN_GONE, &number, sizeof(number)));
 	ATF_CHECK(valid_only_with(POLICY_KNOWN, &number, sizeof(number)));
+	ATF_CHECK(valid_only_with(POLICY_ANSWER, &answer, sizeof(answer)));
 	ATF_CHECK(valid_only_with(POLICY_POD, &pod, sizeof(pod)));
 	ATF_CHECK(valid_only_with(
 	    POLICY_COMMIT, &begin.serial, sizeof(struct policy_serial)));

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/sort.h"
 #include "weaved/kube/policy/answers.h"
 
 /* The table is a set-associative cache, hashed by client and address. */
@@ -12,11 +13,16 @@
  * its own.
  */
 #define CLIENT_QUOTA 4
+#define ANSWERS (BUCKETS * WAYS)
 
-static struct dns_answer answers[BUCKETS * WAYS];
+_Static_assert(ANSWERS * (1 + DOMAIN_WIDER_MAX) <= POLICY_ANSWERS_MAX,
+    "netcfg takes each answer for each of its patterns");
+
+static struct dns_answer answers[ANSWERS];
 
 static struct dns_answer *bucket_of(struct ipaddr, struct ipaddr);
 static struct dns_answer *slot_for(const struct learned *, struct ipaddr);
+static int by_address_and_expiry(const void *, const void *);
 
 static struct dns_answer *
 bucket_of(struct ipaddr client, struct ipaddr addr)
@@ -59,12 +65,16 @@ void
 answers_add(const struct learned *learned, uint32_t grace, uint64_t now)
 {
 	const uint64_t seconds = MIN(learned->ttl, DOMAIN_TTL_MAX) + grace;
+	struct domain_pattern patterns;
 
+	/* No wildcard is found for a name with odd characters. */
+	domain_parse_pattern(learned->name, &patterns);
 	for (size_t i = 0; i < learned->naddrs; i++) {
 		struct dns_answer *entry = slot_for(learned, learned->addrs[i]);
 
 		*entry = (struct dns_answer){learned->client, learned->addrs[i],
-		    now, now + 1000 * seconds, learned->nids > 0};
+		    now, now + 1000 * seconds, learned->nids > 0,
+		    .patterns = patterns};
 		strlcpy(entry->name, learned->name, sizeof(entry->name));
 	}
 }
@@ -87,8 +97,43 @@ const struct dns_answer *
 answers_next(const struct dns_answer *previous)
 {
 	for (size_t i = previous == NULL ? 0 : (size_t)(previous - answers) + 1;
-	    i < sizeof(answers) / sizeof(*previous); i++)
+	    i < ANSWERS; i++)
 		if (answers[i].at != 0)
 			return &answers[i];
 	return NULL;
+}
+
+/* Of two entries with the same address, the one that lasts longer is first. */
+static int
+by_address_and_expiry(const void *first, const void *second)
+{
+	const struct policy_answer *a = first, *b = second;
+	const int order = ipaddr_compare(a->addr, b->addr);
+
+	if (order != 0)
+		return order;
+	return (a->until < b->until) - (a->until > b->until);
+}
+
+size_t
+answers_replay(
+    const struct domain_id *pattern, const struct policy_answer **list)
+{
+	static struct policy_answer found[ANSWERS];
+	size_t n = 0, unique = 0;
+
+	for (struct dns_answer *it = answers; it < answers + ANSWERS; it++) {
+		if (it->at == 0 || !domain_matches(&it->patterns, pattern))
+			continue;
+		it->replayed = true;
+		found[n++] = (struct policy_answer){
+		    *pattern, .addr = it->addr, .until = it->until};
+	}
+	sort_array(found, n, sizeof(*found), by_address_and_expiry);
+	for (size_t i = 0; i < n; i++)
+		if (unique == 0 ||
+		    ipaddr_compare(found[i].addr, found[unique - 1].addr) != 0)
+			found[unique++] = found[i];
+	*list = found;
+	return unique;
 }

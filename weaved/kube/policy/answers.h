@@ -1,6 +1,7 @@
 /*
  * The recent DNS answers of this host's pods, as the learner reports them. They
- * give names to the addresses of refused connections, and never open anything.
+ * give names to the addresses of refused connections, and are replayed to the
+ * patterns of a pod whose policies change.
  */
 #ifndef KUBE_POLICY_ANSWERS_H
 #define KUBE_POLICY_ANSWERS_H
@@ -10,7 +11,9 @@
 struct dns_answer {
 	struct ipaddr client, addr;
 	uint64_t at, until; /* when it came, and when TTL and grace end, ms */
-	bool matched; /* a domainNames pattern on this host matches the name */
+	bool matched; /* a domainNames pattern on this host matched it then */
+	bool replayed; /* answers_replay() has found it since */
+	struct domain_pattern patterns; /* those that match the name */
 	char name[DOMAIN_SIZE];
 };
 
@@ -25,5 +28,11 @@ const struct dns_answer *answers_find(struct ipaddr client, struct ipaddr addr);
  * end.
  */
 const struct dns_answer *answers_next(const struct dns_answer *previous);
+/*
+ * Lists each address of the names that the pattern matches, with its latest
+ * expiry, and returns their number. The list is valid until the next call.
+ */
+size_t answers_replay(
+    const struct domain_id *pattern, const struct policy_answer **list);
 
 #endif

@@ -581,7 +581,8 @@ explain_answers(const struct cluster *cluster, const char *pattern,
 		return false;
 	for (const struct dns_answer *entry = NULL;
 	    (entry = answers_next(entry)) != NULL;) {
-		struct ctl_answer answer = {.matched = entry->matched};
+		struct ctl_answer answer = {
+		    .matched = entry->matched || entry->replayed};
 
 		if (entry->until <= now)
 			continue;

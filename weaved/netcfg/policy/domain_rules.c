@@ -53,6 +53,7 @@
 #define SMALL_SET_MAX 4096
 #define TIMEOUT_MIN_MS 20 /* less than a jiffy would mean "never expires" */
 #define KEPT_MINUTES 7200 /* as long as conntrack keeps an idle connection */
+#define KEPT_MS (UINT64_C(60000) * KEPT_MINUTES)
 /* flags of a set that rules fill, and whose elements expire */
 #define DYNAMIC (NFT_SET_EVAL | NFT_SET_TIMEOUT)
 /*
@@ -81,6 +82,7 @@
 /* of both hooks: before conntrack, and before others can set FILL_MARK */
 #define HOOK_PRIORITY (-500)
 #define LIFETIME_LOG2_MAX 20 /* 2^20 s is more than any TTL and grace */
+#define LIFETIME_MAX_MS (UINT64_C(1000) << LIFETIME_LOG2_MAX)
 /* The set of name servers that pods use although they are not in policy-dns. */
 #define OTHER_SERVERS "names_other"
 
@@ -119,6 +121,7 @@ static void write_limited(
 static void write_shared(struct nft_batch *, const char *);
 static void change_fill_chain(
     struct nft_batch *, const struct domain_id *, bool, bool);
+static struct nft_key address_key(struct ipaddr);
 static void copy_element(const struct nft_element *, void *);
 static void report_pattern(const struct nlmsghdr *, void *);
 static void store_address(const struct nft_element *, void *);
@@ -348,6 +351,17 @@ domain_change_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
 	}
 }
 
+static struct nft_key
+address_key(struct ipaddr addr)
+{
+	const size_t len = ipaddr_is_ipv4(addr) ? sizeof(struct in_addr)
+						: sizeof(struct in6_addr);
+	struct nft_key key = {0};
+
+	nft_key_add(&key, addr.bytes + sizeof(addr) - len, len);
+	return key;
+}
+
 /* Copies an element with its remaining time. */
 static void
 copy_element(const struct nft_element *element, void *arg)
@@ -358,8 +372,7 @@ copy_element(const struct nft_element *element, void *arg)
 
 	copy.timeout = copy.expires;
 	if (successor->kept)
-		copy.timeout =
-		    MAX(copy.expires, UINT64_C(60000) * KEPT_MINUTES);
+		copy.timeout = MAX(copy.expires, KEPT_MS);
 	if ((*successor->count)++ < ADDRESSES_MAX)
 		nft_add_element(successor->batch, successor->set, &copy);
 }
@@ -381,6 +394,30 @@ domain_inherit(struct nft_batch *batch, const char *table,
 		nft_each_element(NFPROTO_INET, table,
 		    pattern_object_name(from, prefix, ipv6, set), copy_element,
 		    &successor);
+	}
+}
+
+void
+domain_replay(struct nft_batch *batch, const struct policy_answer *answer,
+    size_t counts[DOMAIN_SETS])
+{
+	const uint64_t now = proc_now();
+	const uint64_t left = answer->until > now ? answer->until - now : 0;
+	const bool ipv6 = !ipaddr_is_ipv4(answer->addr);
+
+	if (!ipaddr_is_dialable(answer->addr))
+		return;
+	for (int i = 0; i < DOMAIN_SETS; i++) {
+		const bool kept = pattern_sets[i].kept;
+		const struct nft_element element = {address_key(answer->addr),
+		    .expires = kept ? KEPT_MS : MIN(left, LIFETIME_MAX_MS)};
+		struct successor successor = {batch, kept, &counts[i]};
+
+		if (pattern_sets[i].ipv6 != ipv6 || element.expires == 0)
+			continue;
+		pattern_object_name(&answer->pattern,
+		    kept ? NFT_KEPT : NFT_FRESH, ipv6, successor.set);
+		copy_element(&element, &successor);
 	}
 }
 
@@ -575,12 +612,8 @@ domain_admit(const char *table, const struct domain_id *id,
 	for (size_t i = 0; i < learned->naddrs; i++) {
 		const struct ipaddr *addr = &learned->addrs[i];
 		const bool ipv6 = !ipaddr_is_ipv4(*addr);
-		const size_t len =
-		    ipv6 ? sizeof(struct in6_addr) : sizeof(struct in_addr);
-		struct nft_element element = {0};
+		struct nft_element element = {address_key(*addr)};
 
-		nft_key_add(
-		    &element.key, addr->bytes + sizeof(*addr) - len, len);
 		pattern_object_name(id, NFT_FRESH, ipv6, set);
 		if (!ipaddr_is_dialable(*addr) || (ipv6 && !pods_have_ipv6))
 			continue;

@@ -49,6 +49,12 @@ void domain_change_sets(struct nft_batch *batch,
 void domain_inherit(struct nft_batch *batch, const char *table,
     const struct domain_id *from, const struct domain_id *to,
     size_t counts[DOMAIN_SETS]);
+/*
+ * Like domain_inherit(), for one earlier answer. An expired one only lets open
+ * connections go on.
+ */
+void domain_replay(struct nft_batch *batch, const struct policy_answer *answer,
+    size_t counts[DOMAIN_SETS]);
 /* Calls "found" for each pattern that the table has. */
 void domain_each(const char *table, void (*found)(const struct domain_id *));
 /*

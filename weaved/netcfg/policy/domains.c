@@ -62,6 +62,9 @@ static void notify_parent(void);
 static void add_pattern(const struct domain_id *);
 static void copy_patterns(const struct mirror *);
 static void send_patterns(void);
+static bool is_in_force(const struct domain_id *);
+static void replay(
+    struct nft_batch *, struct policy_answer, bool, size_t[DOMAIN_SETS]);
 static struct nlmsghdr *begin_request(uint16_t);
 static void bind_queue(void);
 static void learner_ended(void *, enum pipe_end);
@@ -171,10 +174,43 @@ domains_changed(const struct mirror *mirror)
 	free(before);
 }
 
+/* During a change, "patterns" is still the old list. */
+static bool
+is_in_force(const struct domain_id *id)
+{
+	for (size_t i = 0; i < npatterns; i++)
+		if (memcmp(&patterns[i].id, id, sizeof(*id)) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * A pattern in force has had the answer when it came, and maybe a later one. So
+ * its fresh set must stay as it is.
+ */
+static void
+replay(struct nft_batch *batch, struct policy_answer answer, bool in_force,
+    size_t counts[DOMAIN_SETS])
+{
+	if (in_force)
+		answer.until = 0;
+	domain_replay(batch, &answer, counts);
+}
+
 void
-domains_inherit(struct nft_batch *batch, const struct domain_id *id)
+domains_replay(struct nft_batch *batch, const struct policy_answer *answer)
+{
+	size_t counts[DOMAIN_SETS] = {0};
+
+	replay(batch, *answer, is_in_force(&answer->pattern), counts);
+}
+
+void
+domains_inherit(struct nft_batch *batch, const struct mirror *mirror,
+    const struct domain_id *id)
 {
 	const char *live = ruleset_sync_table();
+	const bool in_force = is_in_force(id);
 	size_t counts[DOMAIN_SETS] = {0};
 
 	if (live == NULL)
@@ -182,16 +218,15 @@ domains_inherit(struct nft_batch *batch, const struct domain_id *id)
 	domain_inherit(batch, live, id, id, counts);
 	/*
 	 * Only a new pattern also inherits from those that it covers, as
-	 * "*.a.org" covers "b.a.org". "patterns" is still the old list.
+	 * "*.a.org" covers "b.a.org".
 	 */
-	for (size_t i = 0; i < npatterns; i++)
-		if (memcmp(&patterns[i].id, id, sizeof(*id)) == 0)
-			return;
-	for (size_t i = 0; i < npatterns; i++)
-		if (memmem(patterns[i].wider, sizeof(patterns[i].wider), id,
-			sizeof(*id)) != NULL)
+	for (size_t i = 0; i < npatterns && !in_force; i++)
+		if (domain_matches(&patterns[i], id))
 			domain_inherit(
 			    batch, live, &patterns[i].id, id, counts);
+	for (size_t i = 0; i < mirror->nanswers; i++)
+		if (memcmp(&mirror->answers[i].pattern, id, sizeof(*id)) == 0)
+			replay(batch, mirror->answers[i], in_force, counts);
 }
 
 void

@@ -19,9 +19,13 @@ void domains_want(bool wanted);
 void domains_changed(const struct mirror *mirror);
 /*
  * Gives a pattern's new sets the addresses that the table in force has for that
- * pattern, and for those that it covers.
+ * pattern and for those that it covers, and the mirror's answers for it.
  */
-void domains_inherit(struct nft_batch *batch, const struct domain_id *id);
+void domains_inherit(struct nft_batch *batch, const struct mirror *mirror,
+    const struct domain_id *id);
+/* Adds an earlier answer to its pattern's sets in the table in force. */
+void domains_replay(
+    struct nft_batch *batch, const struct policy_answer *answer);
 /* Fills in the fields about domainNames. */
 void domains_state(struct policy_state *state);
 /* Takes over fd, a pipe to the learner. */

@@ -27,6 +27,7 @@ static int remove_members(
 static bool member_fits(uint32_t, const struct policy_member *);
 static int change_members(struct mirror *, const struct policy_members *);
 static int add_ranges(struct mirror *, const struct policy_ranges *);
+static int add_answer(struct mirror *, const struct policy_answer *);
 static bool rule_has_valid_sets(
     const struct mirror *, const struct policy_rule *);
 static void adjust_refs(struct mirror *, const struct policy_rule *, int);
@@ -57,7 +58,16 @@ mirror_free(struct mirror *mirror)
 	free(mirror->sets);
 	free(mirror->chains);
 	free(mirror->pods);
+	free(mirror->answers);
 	free(mirror);
+}
+
+void
+mirror_forget_answers(struct mirror *mirror)
+{
+	free(mirror->answers);
+	mirror->answers = NULL;
+	mirror->nanswers = 0;
 }
 
 /*
@@ -360,6 +370,18 @@ add_ranges(struct mirror *mirror, const struct policy_ranges *message)
 	return 0;
 }
 
+static int
+add_answer(struct mirror *mirror, const struct policy_answer *message)
+{
+	struct policy_answer *answer =
+	    ARRAY_APPEND(mirror->answers, mirror->nanswers, POLICY_ANSWERS_MAX);
+
+	if (answer == NULL)
+		return mirror->nanswers == POLICY_ANSWERS_MAX ? ENOSPC : ENOMEM;
+	*answer = *message;
+	return 0;
+}
+
 /*
  * Returns true if the sets that the rule uses exist, and are of the right
  * kinds.
@@ -544,6 +566,8 @@ mirror_apply(struct mirror *mirror, uint32_t type, const void *data)
 		return change_members(mirror, data);
 	case POLICY_RANGES:
 		return add_ranges(mirror, data);
+	case POLICY_ANSWER:
+		return add_answer(mirror, data);
 	case POLICY_RULES:
 		return append_rules(mirror, data);
 	case POLICY_CHAIN_GONE:

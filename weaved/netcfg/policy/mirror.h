@@ -49,18 +49,23 @@ struct mirror {
 	size_t nmembers; /* number of members in all sets together */
 	size_t nrules; /* number of rules in all chains together */
 	size_t ndomains; /* number of sets of the kind POLICY_DOMAIN */
+	/* of the change that is not in force yet */
+	struct policy_answer *answers;
+	size_t nanswers;
 	size_t sets_capacity, chains_capacity, pods_capacity;
 };
 
 struct mirror *mirror_new(void);
 void mirror_free(struct mirror *mirror);
 /*
- * Applies a message that has one of the types from POLICY_SET to POLICY_POD, or
- * POLICY_RANGES. policy_valid() must have accepted the message. Returns 0 on
- * success. Otherwise changes nothing and returns an errno: ENOSPC at a limit,
- * ENOMEM, or EINVAL if the message contradicts what the mirror has.
+ * Applies a message that has one of the types from POLICY_SET to POLICY_POD,
+ * POLICY_RANGES or POLICY_ANSWER. policy_valid() must have accepted it. Returns
+ * 0 on success. Otherwise changes nothing and returns an errno: ENOSPC at a
+ * limit, ENOMEM, or EINVAL if the message contradicts what the mirror has.
  */
 int mirror_apply(struct mirror *mirror, uint32_t type, const void *data);
+/* Frees the answers. Call this when their change is in force. */
+void mirror_forget_answers(struct mirror *mirror);
 /* These return NULL if there is no such object. */
 const struct mirror_set *mirror_set(const struct mirror *mirror, uint32_t set);
 const struct mirror_chain *mirror_chain(

@@ -117,6 +117,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_SET_GONE, struct policy_number, handle_change),
     {POLICY_MEMBERS, 1, sizeof(struct policy_members), false, handle_change},
     {POLICY_RANGES, 1, sizeof(struct policy_ranges), false, handle_change},
+    DISPATCH(POLICY_ANSWER, struct policy_answer, handle_change),
     {POLICY_RULES, 1, sizeof(struct policy_rules), false, handle_change},
     DISPATCH(POLICY_CHAIN_GONE, struct policy_number, handle_change),
     DISPATCH(POLICY_POD, struct policy_pod, handle_change),
@@ -354,6 +355,8 @@ apply_staged(struct nft_batch *batch)
 		if (batch != NULL && head.type == POLICY_SET &&
 		    set->kind == POLICY_DOMAIN)
 			ruleset_sync_add_domain(batch, set);
+		else if (batch != NULL && head.type == POLICY_ANSWER)
+			ruleset_sync_add_answer(batch, data);
 		else if (batch != NULL)
 			ruleset_change(batch, ruleset_sync_conf(), mirror,
 			    head.type, data);

@@ -697,7 +697,19 @@ ruleset_sync_add_domain(struct nft_batch *batch, const struct policy_set *set)
 	}
 	ruleset_set(batch, &syncer.conf, set);
 	if (syncer.conf.queue != NULL)
-		domains_inherit(batch, &set->domain.id);
+		domains_inherit(batch, syncer.mirror, &set->domain.id);
+}
+
+/*
+ * If the pattern's set is full, the kernel refuses the change. The new table
+ * that follows leaves out what does not fit.
+ */
+void
+ruleset_sync_add_answer(
+    struct nft_batch *batch, const struct policy_answer *answer)
+{
+	if (syncer.conf.queue != NULL)
+		domains_replay(batch, answer);
 }
 
 /* Tells the code for DNS answers about the mirror's current patterns. */
@@ -706,6 +718,7 @@ update_domains(void)
 {
 	if (syncer.mirror->ndomains == 0 && syncer.conf.queue == NULL)
 		prepare_domains(false);
+	mirror_forget_answers(syncer.mirror);
 	domains_changed(syncer.mirror);
 	domains_want(syncer.conf.queue != NULL && syncer.mirror->ndomains > 0);
 }
@@ -742,7 +755,7 @@ write_hooks(struct nft_batch *batch)
 		for (size_t i = 0; i < mirror->nsets; i++)
 			if (mirror->sets[i].kind == POLICY_DOMAIN)
 				domains_inherit(
-				    batch, &mirror->sets[i].domain.id);
+				    batch, mirror, &mirror->sets[i].domain.id);
 		domain_write_hooks(batch, &syncer.conf);
 	}
 	ruleset_enforce(batch, &syncer.conf);

@@ -89,6 +89,9 @@ void ruleset_sync_change(struct nft_batch *batch);
 /* Writes a new set of the kind POLICY_DOMAIN into such a transaction. */
 void ruleset_sync_add_domain(
     struct nft_batch *batch, const struct policy_set *set);
+/* The same for POLICY_ANSWER. */
+void ruleset_sync_add_answer(
+    struct nft_batch *batch, const struct policy_answer *answer);
 
 /*
  * Blocks the address of a new pod until the kube process has decided which

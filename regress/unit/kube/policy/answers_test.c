@@ -49,3 +49,41 @@ TEST(client_loses_its_oldest_answer_first)
 	}
 	ATF_CHECK(!has("2") && has("98") && has("99"));
 }
+
+static void
+look_up(const char *name, uint32_t server, uint32_t ttl)
+{
+	struct learned learned = {ttl, .naddrs = 1,
+	    .addrs = {ipaddr_from_ipv4(server)},
+	    .client = ipaddr_from_ipv4(CLIENT)};
+
+	strlcpy(learned.name, name, sizeof(learned.name));
+	answers_add(&learned, 0, 1);
+}
+
+static size_t
+replay(const char *pattern, const struct policy_answer **list)
+{
+	struct domain_id id;
+
+	ATF_REQUIRE(domain_parse(pattern, &id));
+	return answers_replay(&id, list);
+}
+
+TEST(pattern_gets_each_address_once_with_its_latest_expiry)
+{
+	const struct policy_answer *list;
+
+	look_up("a.good.test", 2, 10);
+	look_up("b.good.test", 2, 30);
+	look_up("c.good.test", 2, 20);
+	look_up("d.good.test", 1, 5);
+	look_up("good.test", 3, 5);
+	look_up("a.notgood.test", 4, 5);
+	ATF_REQUIRE_EQ(2, replay("*.good.test", &list));
+	ATF_CHECK(ipaddr_ipv4(list[0].addr) == 1 && list[0].until == 5001);
+	ATF_CHECK(ipaddr_ipv4(list[1].addr) == 2 && list[1].until == 30001);
+	ATF_REQUIRE_EQ(1, replay("A.good.test.", &list));
+	ATF_CHECK_EQ(10001, list[0].until);
+	ATF_CHECK_EQ(0, replay("e.good.test", &list));
+}

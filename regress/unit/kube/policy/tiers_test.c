@@ -533,6 +533,43 @@ TEST(denial_says_why_no_name_has_allowed_it)
 	}
 }
 
+static size_t nanswers;
+
+static void
+count_replayed(void *arg, uint32_t type, const void *data, size_t len)
+{
+	ATF_REQUIRE(policy_valid(type, data, len));
+	nanswers += type == POLICY_ANSWER;
+}
+
+static size_t
+answers_in_change(struct compiler *compiler)
+{
+	bool failed;
+
+	nanswers = 0;
+	ATF_REQUIRE(compiler_run(compiler, &failed) != 0);
+	return nanswers;
+}
+
+TEST(answers_are_sent_once_when_pods_get_another_chain)
+{
+	struct compiler *compiler;
+
+	begin_with_names();
+	look_up("x.a.org", 0, true);
+	look_up("b.org", 1, false);
+	compiler = compiler_new(cluster, count_replayed, NULL);
+	ATF_CHECK_EQ(1, answers_in_change(compiler));
+	/* A new pod has no connections. */
+	put_pod("x", "c", 3, "{}");
+	ATF_CHECK_EQ(0, answers_in_change(compiler));
+	put_policy("new", "Admin", 0, ALL,
+	    RULE("Accept", "{'domainNames':['b.org']}"));
+	ATF_CHECK_EQ(2, answers_in_change(compiler));
+	compiler_free(compiler);
+}
+
 TEST(denial_names_the_end_that_refuses)
 {
 	begin();

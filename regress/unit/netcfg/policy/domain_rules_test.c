@@ -6,6 +6,7 @@
 
 #include "regress/unit/netcfg/policy/batch_fixture.h"
 #include "weaved/netcfg/policy/domain_rules.h"
+#include "weaved/privsep/child.h"
 
 #include <linux/netfilter/nfnetlink.h>
 
@@ -142,6 +143,35 @@ TEST(inherited_address_keeps_its_time_and_needs_room)
 	filled_set = "kept_" HEX;
 	domain_inherit(NULL, "table", &id, &id, counts);
 	ATF_CHECK(last_added.expires == 500 && last_added.timeout == 432000000);
+}
+
+TEST(expired_answer_is_only_kept)
+{
+	struct policy_answer answer = {
+	    .addr = IPADDR4(0xc0000201), .until = UINT64_MAX};
+	size_t counts[DOMAIN_SETS] = {0, 0, 65534};
+
+	domain_replay(NULL, &answer, counts);
+	CHECK_CALLS(FRESH " +4; kept_" HEX " +4");
+	answer.until = 1;
+	domain_replay(NULL, &answer, counts);
+	CHECK_CALLS("kept_" HEX " +4");
+	ATF_CHECK_EQ(432000000, last_added.expires);
+	/* Now the kept set is full. */
+	answer.until = proc_now() + 60000;
+	domain_replay(NULL, &answer, counts);
+	CHECK_CALLS(FRESH " +4");
+	ATF_CHECK(last_added.expires > 0 && last_added.expires <= 60000);
+}
+
+TEST(earlier_answer_with_link_local_address_opens_nothing)
+{
+	const struct policy_answer answer = {
+	    .addr = IPADDR4(0xa9fe0101), .until = UINT64_MAX};
+	size_t counts[DOMAIN_SETS] = {0};
+
+	domain_replay(NULL, &answer, counts);
+	CHECK_CALLS("");
 }
 
 static void

@@ -48,6 +48,12 @@ FAKE(void, domain_inherit, struct nft_batch *batch, const char *table,
 	call("%d to %d", from->bytes[0], to->bytes[0]);
 }
 
+FAKE(void, domain_replay, struct nft_batch *batch,
+    const struct policy_answer *answer, size_t counts[DOMAIN_SETS])
+{
+	call("%d until %d", answer->pattern.bytes[0], (int)answer->until);
+}
+
 FAKE(bool, domain_admit, const char *table, const struct domain_id *id,
     const struct learned *learned, uint64_t ms)
 {
@@ -87,13 +93,30 @@ TEST(patterns_are_sent_when_they_change)
 TEST(only_a_new_pattern_inherits_from_those_that_it_covers)
 {
 	domains_changed(&mirror);
-	domains_inherit(NULL, &(struct domain_id){{9}});
+	domains_inherit(NULL, &mirror, &(struct domain_id){{9}});
 	CHECK_CALLS("9 to 9; 1 to 9");
-	domains_inherit(NULL, &(struct domain_id){{2}});
+	domains_inherit(NULL, &mirror, &(struct domain_id){{2}});
 	CHECK_CALLS("2 to 2");
 	live = NULL;
-	domains_inherit(NULL, &(struct domain_id){{9}});
+	domains_inherit(NULL, &mirror, &(struct domain_id){{9}});
 	CHECK_CALLS("");
+}
+
+TEST(earlier_answer_is_fresh_only_for_a_new_pattern)
+{
+	static struct policy_answer answers[] = {
+	    {{{2}}, .until = 20}, {{{4}}, .until = 40}, {{{5}}, .until = 50}};
+
+	domains_changed(&mirror);
+	mirror.answers = answers;
+	mirror.nanswers = LENGTH(answers);
+	domains_inherit(NULL, &mirror, &answers[2].pattern);
+	CHECK_CALLS("5 to 5; 5 until 50");
+	domains_inherit(NULL, &mirror, &answers[0].pattern);
+	CHECK_CALLS("2 to 2; 2 until 0");
+	domains_replay(NULL, &answers[0]);
+	domains_replay(NULL, &answers[1]);
+	CHECK_CALLS("2 until 0; 4 until 40");
 }
 
 TEST(invalid_answer_ends_the_learner)

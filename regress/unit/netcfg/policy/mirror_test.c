@@ -245,3 +245,17 @@ TEST(ranges_and_rules_need_their_set_and_room)
 	ATF_CHECK_EQ(ENOSPC, chain(1, false, 0, 0));
 	mirror_free(mirror);
 }
+
+TEST(answers_have_a_limit_until_they_are_forgotten)
+{
+	static const struct policy_answer answer = {.until = 7};
+
+	mirror = mirror_new();
+	for (size_t i = 0; i < POLICY_ANSWERS_MAX; i++)
+		ATF_REQUIRE_EQ(0, mirror_apply(mirror, POLICY_ANSWER, &answer));
+	ATF_CHECK_EQ(ENOSPC, mirror_apply(mirror, POLICY_ANSWER, &answer));
+	mirror_forget_answers(mirror);
+	ATF_REQUIRE_EQ(0, mirror_apply(mirror, POLICY_ANSWER, &answer));
+	ATF_CHECK(mirror->nanswers == 1 && mirror->answers[0].until == 7);
+	mirror_free(mirror);
+}

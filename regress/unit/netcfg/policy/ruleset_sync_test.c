@@ -77,7 +77,8 @@ FAKE(void, domain_write_base, struct nft_batch *batch,
 	domain_bases++;
 }
 
-FAKE(void, domains_inherit, struct nft_batch *batch, const struct domain_id *id)
+FAKE(void, domains_inherit, struct nft_batch *batch, const struct mirror *from,
+    const struct domain_id *id)
 {
 	domain_inherits++;
 }

@@ -68,7 +68,9 @@ static struct intern *chain_intern(
     struct compiler *, const struct pod *, enum direction);
 static void rules_flush(struct compiler *);
 static void rules_add(struct compiler *, const struct policy_rule *);
+static const struct intern *row_domain(const struct intern *);
 static bool has_domains(const struct intern *);
+static void replay_answers(struct compiler *, const struct intern *);
 static void row_add_rules(struct compiler *, const struct intern *);
 static struct chain *chain_get(
     struct compiler *, const struct pod *, enum direction);
@@ -412,14 +414,39 @@ row_add_rules(struct compiler *compiler, const struct intern *row)
 	rules_add(compiler, &rule);
 }
 
+/* Returns the row's INTERN_DOMAIN, or NULL. */
+static const struct intern *
+row_domain(const struct intern *row)
+{
+	if (row->nparts > ROW_EXTRA &&
+	    row->parts[ROW_EXTRA]->kind == INTERN_DOMAIN)
+		return row->parts[ROW_EXTRA];
+	return NULL;
+}
+
 static bool
 has_domains(const struct intern *chain)
 {
 	for (uint32_t i = 0; i < chain->nparts; i++)
-		if (chain->parts[i]->nparts > ROW_EXTRA &&
-		    chain->parts[i]->parts[ROW_EXTRA]->kind == INTERN_DOMAIN)
+		if (row_domain(chain->parts[i]) != NULL)
 			return true;
 	return false;
+}
+
+/*
+ * The kernel knows an open connection's server only for the pattern that has
+ * accepted it. So when a pod gets another chain, give that chain's patterns the
+ * earlier DNS answers.
+ */
+static void
+replay_answers(struct compiler *compiler, const struct intern *chain)
+{
+	for (uint32_t i = 0; i < chain->nparts; i++) {
+		const struct intern *domain = row_domain(chain->parts[i]);
+
+		if (domain != NULL && domain->made != NULL)
+			compiler_set_replay(compiler, domain->made);
+	}
 }
 
 /*
@@ -594,6 +621,7 @@ pod_send(struct compiler *compiler, struct address *key,
     struct chain *const chains[DIRECTIONS])
 {
 	struct policy_pod message = {.key = key->addr};
+	const struct chain *before = key->chains[EGRESS];
 
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		if (key->chains[i] != NULL)
@@ -607,6 +635,10 @@ pod_send(struct compiler *compiler, struct address *key,
 	if (chains[EGRESS] != NULL)
 		message.egress = chains[EGRESS]->number;
 	compiler_emit(compiler, POLICY_POD, &message, sizeof(message));
+	/* In a whole change, the chain before is unknown. */
+	if (chains[EGRESS] != NULL && chains[EGRESS] != before &&
+	    (before != NULL || compiler->whole))
+		replay_answers(compiler, chains[EGRESS]->intern);
 }
 
 /*

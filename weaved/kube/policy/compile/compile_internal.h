@@ -21,6 +21,7 @@ struct set {
 	uint32_t number;
 	uint32_t refs; /* how many INTERN_ROWs in chains use the set */
 	uint32_t n; /* number of members */
+	uint32_t replayed; /* serial of the last compiler_set_replay() */
 	/*
 	 * The addresses that netcfg has in this set. If "intern" is a
 	 * INTERN_NAMED_PORT, "ports" has the port of each address, or 0 if the
@@ -92,6 +93,7 @@ bool compiler_set_grow(struct set *set, uint32_t slots);
 void compiler_set_update(
     struct compiler *compiler, struct set *set, const struct address *address);
 struct set *compiler_set_get(struct compiler *compiler, struct intern *intern);
+void compiler_set_replay(struct compiler *compiler, struct set *set);
 void compiler_set_free(struct compiler *compiler, struct set *set);
 
 #endif

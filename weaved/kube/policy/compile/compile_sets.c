@@ -5,6 +5,7 @@
  *
  *   networks  The members are sent once. Other networks make another set.
  *   domain    Only the pattern is sent; netcfg fills the set from DNS answers.
+ *             compiler_set_replay() sends earlier ones.
  *   pods      The members follow the pods, by compiler_set_update().
  *
  * For a set of pods we record a "value" for each address: 0 if it is not a
@@ -15,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "weaved/kube/policy/answers.h"
 #include "weaved/kube/policy/compile/compile_internal.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/node_addresses.h"
@@ -261,6 +263,24 @@ compiler_set_get(struct compiler *compiler, struct intern *intern)
 	}
 	set->refs++;
 	return set;
+}
+
+/* Sends the DNS answers that match a set's pattern, once in each change. */
+void
+compiler_set_replay(struct compiler *compiler, struct set *set)
+{
+	struct domain_pattern pattern;
+	const struct policy_answer *answers;
+	size_t n;
+
+	if (set->replayed == compiler->serial)
+		return;
+	set->replayed = compiler->serial;
+	memcpy(&pattern, intern_data(set->intern), sizeof(pattern));
+	n = answers_replay(&pattern.id, &answers);
+	for (size_t i = 0; i < n; i++)
+		compiler_emit(
+		    compiler, POLICY_ANSWER, &answers[i], sizeof(*answers));
 }
 
 void
