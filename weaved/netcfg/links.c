@@ -5,8 +5,7 @@
  *  1. ensure_bridge(): the bridge, its MAC address and MTU, and the pods' ports
  *     that have lost it.
  *  2. attach_tap(): the TAP, through which the engine gets frames.
- *  3. restore_addresses(): the "exposed" addresses, which are this host's own
- *     on the bridge. Each has an IPv4 form, a mapped IPv6 form, or both.
+ *  3. exposed_restore(): this host's own addresses on the bridge (exposed.c).
  *
  * Running pods keep their MTU when the setting changes, so there are several:
  *
@@ -38,26 +37,8 @@
 #include "weaved/netcfg/bridge.h"
 #include "weaved/netcfg/health/health.h"
 #include "weaved/netcfg/link_cache.h"
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links_internal.h"
 #include "weaved/netcfg/underlay.h"
-
-/* 169.254/16: automatic addresses, which no operator chose */
-#define LINK_LOCAL_HIGH16 0xa9fe
-
-struct bridge_port {
-	int index;
-	bool hairpin;
-};
-
-/* A list of links. Only scan_ports() fills in more than "list" and "n". */
-struct ports {
-	int master; /* interface index of the bridge */
-	struct bridge_port *list; /* the ports, and the bridge itself */
-	size_t n;
-	uint32_t mtu; /* largest MTU of a pod's port, at most MTU_MAX */
-	struct netlink_link smallest; /* port with the smallest MTU, if any */
-	bool has_weave_mtu; /* the MTU of some pod is POD_MTU_WEAVE */
-};
 
 #define WEAVE_NET_LINKS_MAX 4
 
@@ -66,18 +47,7 @@ struct weave_net_links {
 	size_t n;
 };
 
-static struct {
-	struct netlink *netlink;
-	struct nl_sock *monitor;
-	struct links_conf conf;
-	int bridge; /* interface index of the bridge */
-	/* links_setup() has succeeded, so any difference is now damage */
-	bool setup_done;
-	/* the bridge's routes may have an MTU of their own */
-	bool routes_have_mtu;
-	/* the bridge and its ports, all already reported to conf.found() */
-	struct ports ports;
-} links;
+struct links links;
 
 static bool fail(char *, const char *, ...)
     __attribute__((format(printf, 2, 3)));
@@ -101,13 +71,6 @@ static bool set_bridge_mtu(struct netlink_link *, char *);
 static bool ports_append(struct ports *, const struct netlink_link *);
 static void scan_port(void *, const struct netlink_link *);
 static void scan_ports(void);
-static struct ctl_expose *find_exposed(const struct ctl_expose *);
-static bool put_address(const struct ctl_expose *, struct reason *);
-static bool drop_address(const struct ctl_expose *, struct reason *);
-static void adopt_address(void *, const struct ipnet *);
-static void count_present(void *, const struct ipnet *);
-static bool restore_addresses(char *);
-static bool restore_route(const struct ipnet *);
 static void collect_weave_net_link(void *, const struct netlink_link *);
 static void remove_weave_net_links(void);
 static void collect_own_veth(void *, const struct netlink_link *);
@@ -115,7 +78,6 @@ static bool ports_have(const struct ports *, int);
 static const struct bridge_port *find_port(const struct ports *, int);
 static bool is_address_change(
     const struct nlmsghdr *, const struct ifaddrmsg *);
-static bool hide_all(struct reason *);
 
 /* Writes a message to "error", and returns false. */
 static bool
@@ -333,26 +295,6 @@ set_bridge_mtu(struct netlink_link *bridge, char *error)
 	    netlink_set_mtu(links.netlink, bridge->index, other_mtu) == 0)
 		bridge->mtu = other_mtu;
 	return set_mtu_and_up(bridge, mtu, error);
-}
-
-/*
- * Sets or removes the MTU on the routes of the exposed addresses. While older
- * pods keep the bridge's MTU large, these routes must keep the host's packets
- * small enough for new pods.
- */
-static void
-set_route_mtu(void)
-{
-	bool needed =
-	    !links.ports.has_weave_mtu && links.ports.mtu > links.conf.mtu;
-
-	if (!needed && !links.routes_have_mtu)
-		return;
-	/* Go backwards, so that a subnet's first address stays the source. */
-	for (size_t i = links.conf.nexposed; i > 0; i--)
-		bridge_set_route_mtu(links.netlink, links.bridge,
-		    &links.conf.exposed[i - 1], needed ? links.conf.mtu : 0);
-	links.routes_have_mtu = needed;
 }
 
 /* Adjusts the MTU of new pods to the host's link, and to IPv6's minimum. */
@@ -656,260 +598,6 @@ remove_weave_net_links(void)
 			    found.links[i].name);
 }
 
-/* Adds the address to the bridge, in its IPv4 and mapped IPv6 forms. */
-static bool
-put_address(const struct ctl_expose *address, struct reason *why)
-{
-	struct ipnet nets[2];
-	size_t n = ip6map_expand(
-	    &links.conf.ip6map, address->addr, address->len, nets);
-	struct netlink_link bridge;
-	char text[IPNET_STRLEN];
-
-	/*
-	 * Add the IPv6 address first: if IPv6 is off, that fails before
-	 * anything has changed.
-	 */
-	while (n-- > 0) {
-		if (netlink_add_address(
-			links.netlink, links.bridge, &nets[n]) == 0)
-			continue;
-		reason_set_detail(why, CAUSE_ADDRESS_ADD, "%s\t%s\t%s",
-		    ipnet_format(&nets[n], text), links.conf.bridge,
-		    strerror(errno));
-		return false;
-	}
-	/*
-	 * Send a gratuitous ARP: another host may have had the address until
-	 * now.
-	 */
-	if (netlink_get_link(links.netlink, links.conf.bridge, &bridge) == -1 ||
-	    netlink_announce(links.netlink, &bridge) == -1)
-		log_warn_errno(
-		    "other hosts may not find the address %s immediately, "
-		    "because weaved cannot send a gratuitous ARP packet",
-		    ipnet_format(nets, text));
-	return true;
-}
-
-static bool
-drop_address(const struct ctl_expose *address, struct reason *why)
-{
-	struct ipnet nets[2];
-	size_t n = ip6map_expand(
-	    &links.conf.ip6map, address->addr, address->len, nets);
-	char text[IPNET_STRLEN];
-
-	while (n-- > 0) {
-		if (netlink_delete_address(
-			links.netlink, links.bridge, &nets[n]) == 0 ||
-		    errno == EADDRNOTAVAIL || errno == ENODEV)
-			continue;
-		reason_set_detail(why, CAUSE_ADDRESS_REMOVE, "%s\t%s\t%s",
-		    ipnet_format(&nets[n], text), links.conf.bridge,
-		    strerror(errno));
-		return false;
-	}
-	return true;
-}
-
-static struct ctl_expose *
-find_exposed(const struct ctl_expose *address)
-{
-	for (size_t i = 0; i < links.conf.nexposed; i++)
-		if (links.conf.exposed[i].addr == address->addr)
-			return &links.conf.exposed[i];
-	return NULL;
-}
-
-bool
-links_find_exposed(const struct ctl_expose *address, struct ctl_expose *present)
-{
-	const struct ctl_expose *known = find_exposed(address);
-
-	if (known != NULL)
-		*present = *known;
-	return known != NULL;
-}
-
-const struct ctl_expose *
-links_exposed(size_t *n)
-{
-	*n = links.conf.nexposed;
-	return links.conf.exposed;
-}
-
-/*
- * Gives the bridge this address. If the bridge has it already, but with another
- * prefix length, replaces the prefix length.
- */
-bool
-links_expose(const struct ctl_expose *address, struct reason *why)
-{
-	struct ctl_expose *known = find_exposed(address);
-
-	if (known == NULL && links.conf.nexposed == CTL_EXPOSE_MAX) {
-		reason_set_detail(why, CAUSE_EXPOSED_MAX, "%d", CTL_EXPOSE_MAX);
-		return false;
-	}
-	if (known != NULL && known->len != address->len &&
-	    !drop_address(known, why))
-		return false;
-	if (!put_address(address, why))
-		return false;
-	if (known == NULL)
-		known = &links.conf.exposed[links.conf.nexposed++];
-	*known = *address;
-	return true;
-}
-
-static bool
-hide_all(struct reason *why)
-{
-	while (links.conf.nexposed > 0) {
-		if (!drop_address(
-			&links.conf.exposed[links.conf.nexposed - 1], why))
-			return false;
-		links.conf.nexposed--;
-	}
-	return true;
-}
-
-bool
-links_hide(const struct ctl_expose *address, struct reason *why)
-{
-	struct ctl_expose *known;
-	char text[IPV4_STRLEN];
-
-	if (address->addr == 0)
-		return hide_all(why);
-	if ((known = find_exposed(address)) == NULL) {
-		reason_set_detail(why, CAUSE_NOT_EXPOSED, "%s",
-		    ipv4_format(address->addr, text));
-		return false;
-	}
-	if (!drop_address(known, why))
-		return false;
-	*known = links.conf.exposed[--links.conf.nexposed];
-	return true;
-}
-
-/*
- * Takes over an address that Weave Net, or a daemon whose state is lost, left
- * on the bridge.
- */
-static void
-adopt_address(void *arg, const struct ipnet *net)
-{
-	struct ctl_expose address = {0};
-	struct ipnet ipv4 = *net;
-
-	ip6_unmap(&links.conf.ip6map, &ipv4);
-	if (ipv4.family != AF_INET)
-		return;
-	address.addr = ipnet_ipv4(&ipv4);
-	address.len = ipv4.len;
-	if (!ctl_expose_ok(&address) ||
-	    address.addr >> 16 == LINK_LOCAL_HIGH16 ||
-	    find_exposed(&address) != NULL ||
-	    links.conf.nexposed == CTL_EXPOSE_MAX)
-		return;
-	links.conf.exposed[links.conf.nexposed++] = address;
-	links.conf.adopted(&address);
-}
-
-struct present {
-	/*
-	 * for each exposed address: how many of its IPv4 and IPv6 forms the
-	 * bridge has
-	 */
-	size_t count[CTL_EXPOSE_MAX];
-};
-
-static void
-count_present(void *arg, const struct ipnet *net)
-{
-	struct present *present = arg;
-	struct ipnet nets[2];
-
-	for (size_t i = 0; i < links.conf.nexposed; i++) {
-		const struct ctl_expose *exposed = &links.conf.exposed[i];
-		size_t n = ip6map_expand(
-		    &links.conf.ip6map, exposed->addr, exposed->len, nets);
-
-		while (n-- > 0)
-			if (memcmp(net, &nets[n], sizeof(*net)) == 0)
-				present->count[i]++;
-	}
-}
-
-/* Adds each exposed address of which the bridge lacks a form. */
-static bool
-restore_addresses(char *error)
-{
-	struct present present = {0};
-	struct ipnet nets[2];
-	struct reason why;
-
-	if (netlink_list_addresses(links.netlink, NETLINK_NSID_NONE,
-		links.bridge, count_present, &present) == -1)
-		return fail(error, "cannot list the addresses of %s: %s",
-		    links.conf.bridge, strerror(errno));
-	for (size_t i = 0; i < links.conf.nexposed; i++) {
-		const size_t forms = ip6map_expand(
-		    &links.conf.ip6map, links.conf.exposed[i].addr, 0, nets);
-
-		if (present.count[i] == forms)
-			continue;
-		if (!put_address(&links.conf.exposed[i], &why)) {
-			reason_text(&why, error);
-			return false;
-		}
-		if (links.setup_done)
-			log_warn("%s had lost an address; added it again",
-			    links.conf.bridge);
-	}
-	set_route_mtu();
-	return true;
-}
-
-/* Returns true if the route for this address of the bridge was missing. */
-static bool
-restore_route(const struct ipnet *address)
-{
-	char text[IPNET_STRLEN];
-
-	if (bridge_add_route(links.netlink, links.bridge, address) == -1)
-		return false;
-	log_warn("%s had lost the route for %s; added it again",
-	    links.conf.bridge, ipnet_format(address, text));
-	return true;
-}
-
-void
-links_restore_routes(void)
-{
-	struct netlink_link bridge;
-	struct ipnet nets[2];
-	bool restored = false;
-
-	/* In a VRF, the bridge's routes are not in the main table. */
-	if (netlink_get_link(links.netlink, links.conf.bridge, &bridge) == -1 ||
-	    bridge.master != 0)
-		return;
-	for (size_t i = 0; i < links.conf.nexposed; i++) {
-		const struct ctl_expose *exposed = &links.conf.exposed[i];
-		size_t n = ip6map_expand(
-		    &links.conf.ip6map, exposed->addr, exposed->len, nets);
-
-		/* The kernel makes no route for a single address. */
-		while (exposed->len < 32 && n-- > 0)
-			restored |= restore_route(&nets[n]);
-	}
-	if (restored)
-		set_route_mtu();
-}
-
 void
 links_configure(const struct links_conf *conf)
 {
@@ -942,9 +630,8 @@ links_setup(char error[CTL_CAUSE_MAX])
 	if (!attach_tap(error))
 		return false;
 	if (links.conf.adopt)
-		netlink_list_addresses(links.netlink, NETLINK_NSID_NONE,
-		    links.bridge, adopt_address, NULL);
-	if (!restore_addresses(error))
+		exposed_adopt();
+	if (!exposed_restore(error))
 		return false;
 	/* The TAP is a port now, too. */
 	scan_ports();
@@ -1035,6 +722,6 @@ links_repair(void)
 	if (!links.setup_done)
 		return;
 	if (!ensure_bridge(error) || !attach_tap(error) ||
-	    !restore_addresses(error))
+	    !exposed_restore(error))
 		log_error("%s", error);
 }
