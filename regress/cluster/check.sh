@@ -288,6 +288,7 @@ step_pod() {
 }
 
 step_way() {
+	local client family=ip
 	pod server 2 "$image" 'httpd -f -p 80 -h /tmp' --labels app=server
 	pod client 1 "$image" 'sleep 3600'
 	kubectl expose pod server --name front --port 8080 --target-port 80 >/dev/null
@@ -295,12 +296,20 @@ step_way() {
 	cat "$work/last"
 	prints '^problem +answer +node2: .* refuses TCP port 81' \
 	    kubectl weave doctor default/client default/server:81
-	# node1 sees only that its packets have left.
+	# node1 sees only silence. With a scope, packets for node2 itself pass no
+	# chain of the bridge family, so node2 finds nothing.
 	nodes on 2 nft 'table bridge t { chain c { type filter hook prerouting priority 0;
 	    iifname weave-tap meta l4proto { tcp, icmp } drop; }; }'
-	prints '^problem +answer +node2: .* in chain c of table bridge t drops' \
+	prints '^problem +answer +node1: .* look on its node for a rule' \
 	    kubectl weave doctor client server:80
-	nodes on 2 nft delete table bridge t
+	# node2 names a rule that also drops the client's answers to its own probe.
+	client=$(kubectl get pod client -o 'jsonpath={.status.podIP}')
+	[[ $client != *:* ]] || family=ip6
+	nodes on 2 nft "table inet t { chain c { type filter hook prerouting priority 0;
+	    $family saddr $client meta l4proto tcp drop; }; }"
+	prints '^problem +answer +node2: .* in chain c of table inet t drops' \
+	    kubectl weave doctor client server:80
+	nodes on 2 nft 'delete table bridge t; delete table inet t'
 	jq -n '{apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: {name: "shut"},
 	    spec: {podSelector: {matchLabels: {app: "server"}}}}' | kubectl create -f -
 	eventually 60 prints '^problem +policy +node2: .* default/shut' \

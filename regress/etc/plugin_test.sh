@@ -199,6 +199,17 @@ doctor_follows_path_between_pods_body() {
 	weave_says 1 '^problem  pod        there is no pod or Service none$' doctor web none:80
 	weave_says 2 'write doctor' doctor web 'db:80;id'
 
+	# Only a policy that isolates the server excuses its silence to a node.
+	jq '.Checks[0] += {Check: "answer", Result: "unknown", Text: "silence",
+	    Advice: "a network policy may refuse this host"}' well >a.10.32.0.2
+	: >calls
+	weave_says 1 '^problem  answer     a: silence; no policy isolates the pod' doctor web db:5432
+	atf_check -o match:'pod-b .* doctor 10.32.0.1$' cat calls
+	change b.explain '.Server.IsolatedBy = ["shop/db"]'
+	weave_says 0 '^unknown  answer     a: silence; a network policy' doctor web db:5432
+	cp a.explain b.explain
+	rm a.10.32.0.2
+
 	echo '{"metadata": {"namespace": "shop", "name": "store"}, "spec": {"clusterIP": "10.96.0.7",
 	    "ports": [{"name": "sql", "port": 1, "protocol": "TCP"}]}}' >store.service
 	echo '{"items": [{"ports": [{"name": "other", "port": 7}, {"name": "sql", "port": 5432, "protocol": "TCP"}],

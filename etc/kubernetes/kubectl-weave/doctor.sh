@@ -141,9 +141,14 @@ judge_encryption() {	# node client attached address address[:port]
 	holds -s 'last.Result == "ok"' "$work/lines" || in_clear=true
 }
 
-# Succeeds if the last node has found that the fault is not its own.
-has_left() {
-	holds -s 'last.Advice // "" | test("the packet has left this host|; run weavectl doctor ")' "$work/lines"
+# Probes the server from the client's node, after the server's policies have been
+# judged. Also succeeds if that node finds that the fault is not its own.
+probe_server() {	# node address
+	way='steps($error)'
+	! holds -s 'map(select(.Check == "policy")) | last.Isolated == false' "$work/lines" ||
+	    way='steps_to_open_pod($error)'
+	on_node "$1" "$way" doctor "$2" || holds -s 'last.Advice // "" |
+	    test("the packet has left this host|; run weavectl doctor |^no policy isolates")' "$work/lines"
 }
 
 # Tries a port of a pod with hostNetwork from the client's node. With only that
@@ -167,7 +172,7 @@ follow() {		# client address node attached  server address node attached
 	    else
 		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "$5${port:+:$port}" &&
 		    { $8 || [ "${to%:"$tcp"}" = "$to" ] || try_host_port "$3" "$2" "$to"; } &&
-		    { [ "$3" = "$7" ] || $in_clear || { { on_node "$3" 'steps($error)' doctor "$6" || has_left; } &&
+		    { [ "$3" = "$7" ] || $in_clear || { probe_server "$3" "$6" &&
 			on_node "$7" 'steps($error)' doctor "$2"; }; }
 	    fi
 }

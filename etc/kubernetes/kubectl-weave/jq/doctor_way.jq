@@ -21,6 +21,11 @@ def steps($error): .[0] |
 	elif .Checks[0].Check == "peer" and .Name == null then
 		line("unknown"; "weaved"; "this version cannot trace the path to a pod"; "upgrade it")
 	else .Checks[] end;
+# The client's node cannot know that no policy isolates another node's pod.
+def steps_to_open_pod($error): steps($error) |
+	if .Advice == "a network policy may refuse this host" then .Result = "problem" |
+		.Advice = "no policy isolates the pod, so look on its node for a rule that drops its packets: nft list ruleset"
+	else . end;
 def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" else "ingress" end) as $way |
 	if . == null then line("unknown"; "policy"; $error | ltrimstr("weavectl: "); "")
 	elif .DomainRule.InDoubt then line("unknown"; "policy";
