@@ -657,10 +657,12 @@ step_habits() {
 	kubectl delete node broken >/dev/null
 	rolled_out
 	helm test weaved --timeout 2m | grep 'Phase: *Succeeded'
-	# A node whose last pod of weaved has gone must not look healthy.
+	# The status names a node whose last pod of weaved has gone. The node gets no
+	# taint, because a new pod might not tolerate it.
 	helm upgrade weaved $chart --reuse-values --no-hooks --set image=weaved:missing,imagePullPolicy=Never >/dev/null
 	system delete "$(system get pods -l name=weave-net --field-selector spec.nodeName=node2,status.phase=Running -o name)" >/dev/null
-	eventually 60 prints True kubectl get node node2 -o \
+	eventually 60 prints 'node2: weaved is not running .ErrImageNeverPull' kubectl weave status
+	prints False kubectl get node node2 -o \
 	    'jsonpath={.status.conditions[?(@.type=="NetworkUnavailable")].status}'
 	! helm upgrade weaved $chart --reuse-values --timeout 10s || fail "the check has passed"
 	helm uninstall weaved >/dev/null
