@@ -631,7 +631,7 @@ TEST(refused_name_rules_leave_others_in_force)
 }
 
 /* 0.4.0 takes over the table, and then allows nothing by name. */
-TEST(rollback_to_73c48ae5_closes_names)
+TEST(names_close_after_rollback_to_73c48ae5)
 {
 	begin(false);
 	lookup(GOOD, 600, far(1));
