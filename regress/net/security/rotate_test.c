@@ -233,8 +233,12 @@ TEST(steps_in_wrong_order_are_refused)
 static void
 reconnect(struct pair *pair)
 {
-	kill(host_process(pair->b, "engine"), SIGKILL);
-	NET_WAIT(!host_connected(pair->b, pair->a));
+	const pid_t old = host_process(pair->b, "engine");
+	pid_t new;
+
+	ATF_REQUIRE(old > 0 && kill(old, SIGKILL) == 0);
+	/* The time without a connection can be too short to be seen. */
+	NET_WAIT((new = host_process(pair->b, "engine")) > 0 && new != old);
 	NET_WAIT(host_connected(pair->b, pair->a) &&
 	    host_connected(pair->a, pair->b));
 }
