@@ -121,7 +121,7 @@ read_record(struct cursor *in, struct record *record)
 
 /*
  * Passes on the addresses found so far, with LEARNED_MAX patterns at a time. If
- * no pattern matches, passes them on once, for the log of refusals.
+ * no pattern matches, passes them on once, for the kube process.
  */
 static void
 report(struct chain *chain)
@@ -129,6 +129,7 @@ report(struct chain *chain)
 	const struct matches *matches = &chain->matches;
 	struct learned *found = &chain->found;
 
+	found->unused = matches->unused;
 	for (size_t i = 0; found->naddrs > 0 && (i == 0 || i < matches->n);
 	    i += LEARNED_MAX) {
 		found->nids = (uint16_t)MIN(matches->n - i, LEARNED_MAX);

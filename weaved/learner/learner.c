@@ -3,7 +3,7 @@
  * policies with domainNames. The same socket reports the packets that the
  * kernel has queued, so netcfg learns of a queued packet only after all earlier
  * answers. netcfg gets only the answers that match a pattern. The kube process
- * gets all, so that it can name the servers of refused connections.
+ * gets all, to name the servers of refused connections and for later patterns.
  */
 #include <sys/endian.h>
 

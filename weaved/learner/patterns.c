@@ -31,7 +31,8 @@ static struct alias {
 } aliases[BUCKETS][BUCKET_SIZE];
 
 static int compare(const void *, const void *);
-static void add_if_wanted(struct matches *, const struct domain_id *, uint64_t);
+static void add_unused(struct unused_patterns *, const struct domain_id *);
+static void add_match(struct matches *, const struct domain_id *, uint64_t);
 static void remember(const struct alias *, uint64_t);
 
 static int
@@ -54,15 +55,24 @@ patterns_take(const struct domain_list *part)
 	return true;
 }
 
-/* Adds a pattern if it is in force. A duplicate keeps the later expiry. */
 static void
-add_if_wanted(
-    struct matches *matches, const struct domain_id *id, uint64_t until)
+add_unused(struct unused_patterns *unused, const struct domain_id *id)
+{
+	if (unused->n < UNUSED_MAX &&
+	    !domain_is_listed(id, unused->ids, unused->n))
+		unused->ids[unused->n++] = *id;
+}
+
+/* A duplicate of a pattern in force keeps the later expiry. */
+static void
+add_match(struct matches *matches, const struct domain_id *id, uint64_t until)
 {
 	size_t i = 0;
 
-	if (bsearch(id, wanted, nwanted, sizeof(*id), compare) == NULL)
+	if (bsearch(id, wanted, nwanted, sizeof(*id), compare) == NULL) {
+		add_unused(&matches->unused, id);
 		return;
+	}
 	while (i < matches->n && compare(&matches->ids[i], id) != 0)
 		i++;
 	if (i < matches->n)
@@ -83,12 +93,12 @@ patterns_match(const char *name, uint64_t now, struct matches *matches)
 	if (n == 0)
 		return 0;
 	for (size_t i = 0; i < n; i++)
-		add_if_wanted(matches, &ids[i], UINT64_MAX);
+		add_match(matches, &ids[i], UINT64_MAX);
 	/* ids[0] stands for the name itself, the others for wildcards. */
 	bucket = aliases[be16dec(ids[0].bytes) % BUCKETS];
 	for (const struct alias *it = bucket; it < bucket + BUCKET_SIZE; it++)
 		if (it->until > now && compare(&it->target, &ids[0]) == 0)
-			add_if_wanted(matches, &it->pattern, it->until);
+			add_match(matches, &it->pattern, it->until);
 	return n;
 }
 

@@ -14,6 +14,7 @@ struct matches {
 	size_t n;
 	struct domain_id ids[MATCHES_MAX];
 	uint64_t until[MATCHES_MAX]; /* when the CNAMEs so far expire, ms */
+	struct unused_patterns unused;
 };
 
 /* Returns false if the part is invalid, or the list gets too long. */

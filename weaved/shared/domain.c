@@ -68,18 +68,20 @@ domain_parse_pattern(const char *text, struct domain_pattern *pattern)
 }
 
 bool
-domain_matches(const struct domain_pattern *pattern, const struct domain_id *id)
+domain_is_listed(
+    const struct domain_id *id, const struct domain_id *list, size_t n)
 {
-	for (size_t i = 0; i < DOMAIN_WIDER_MAX; i++)
-		if (memcmp(&pattern->wider[i], id, sizeof(*id)) == 0)
+	for (size_t i = 0; i < n; i++)
+		if (memcmp(&list[i], id, sizeof(*id)) == 0)
 			return true;
-	return memcmp(&pattern->id, id, sizeof(*id)) == 0;
+	return false;
 }
 
 bool
 domain_learned_valid(const struct learned *learned)
 {
 	return learned->nids <= LEARNED_MAX && learned->naddrs <= LEARNED_MAX &&
+	    learned->unused.n <= UNUSED_MAX &&
 	    learned->name[DOMAIN_SIZE - 1] == '\0' &&
 	    learned->name[strspn(learned->name, DOMAIN_CHARACTERS "?")] == '\0';
 }

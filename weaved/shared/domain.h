@@ -14,6 +14,7 @@
 #define DOMAIN_NETFILTER_ID 6783
 #define DOMAIN_BIND_SEQ 1 /* marks the request that binds the queue */
 #define LEARNED_MAX 64 /* patterns, and addresses, in a struct learned */
+#define UNUSED_MAX 24 /* unused patterns in a struct learned */
 #define DOMAIN_TTL_MAX 86400 /* a longer TTL counts as this, s */
 #define DOMAIN_WIDER_MAX 7 /* wildcards that are kept for one pattern */
 #define DOMAIN_LIST_MAX 1024 /* patterns in one message */
@@ -39,11 +40,18 @@ struct domain_list {
 	struct domain_id ids[DOMAIN_LIST_MAX];
 };
 
-/* Addresses from a DNS answer, and the patterns in force that match it. */
+/* Patterns that match a DNS answer, but are not in force. */
+struct unused_patterns {
+	uint32_t n;
+	struct domain_id ids[UNUSED_MAX];
+};
+
+/* Addresses from a DNS answer, and the patterns that match it. */
 struct learned {
 	uint32_t ttl; /* s */
 	uint16_t nids, naddrs;
-	struct domain_id ids[LEARNED_MAX];
+	struct domain_id ids[LEARNED_MAX]; /* those in force */
+	struct unused_patterns unused;
 	struct ipaddr addrs[LEARNED_MAX];
 	struct ipaddr client; /* the pod that sent the query */
 	/*
@@ -58,9 +66,8 @@ struct learned {
 bool domain_learned_valid(const struct learned *learned);
 /* Like domain_parse(), but also finds the wider patterns. */
 bool domain_parse_pattern(const char *text, struct domain_pattern *pattern);
-/* Returns true if "id" is the pattern itself, or a wildcard that covers it. */
-bool domain_matches(
-    const struct domain_pattern *pattern, const struct domain_id *id);
+bool domain_is_listed(
+    const struct domain_id *id, const struct domain_id *list, size_t n);
 /* Returns false if the text is no pattern. Case and a final dot are ignored. */
 bool domain_parse(const char *text, struct domain_id *id);
 /* Lists the patterns that match a name, and returns their number. */

@@ -110,7 +110,7 @@ enum policy_type {
 #define POLICY_KEYS_MAX 32768 /* keys of the isolated pods of this node */
 #define POLICY_TOTAL_MEMBERS_MAX (1u << 21) /* members in all sets */
 #define POLICY_TOTAL_RULES_MAX 131072 /* rules in all chains together */
-#define POLICY_ANSWERS_MAX 65536 /* of POLICY_ANSWER in one change */
+#define POLICY_ANSWERS_MAX 262144 /* of POLICY_ANSWER in one change */
 
 struct policy_begin {
 	uint32_t serial;

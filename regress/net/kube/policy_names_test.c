@@ -486,6 +486,26 @@ TEST(connection_passes_to_another_pattern_in_force)
 	ATF_CHECK(!host_log_has(host, "the kernel refused"));
 }
 
+TEST(narrower_pattern_keeps_connections_to_a_cname_target)
+{
+	int open;
+
+	begin(false);
+	message_begin(&message, "db.shop.test");
+	message_add(&message, "db.shop.test", 600, "db.eu.good.test");
+	message_add(&message, "db.eu.good.test", 600, "7.cloud.test");
+	message_add(&message, "7.cloud.test", 600, far(1));
+	deliver(name_server, SERVICE, 1);
+	open = tcp_probe(far(1));
+	ATF_REQUIRE(arrives(30000));
+	lookup(GOOD, 600, far(2));
+	NET_WAIT(LISTED(GOOD) && !REFUSED(far(2)));
+
+	objects_put(objects, TIERS, policy("*.eu.good.test"));
+	NET_WAIT(REFUSED(far(2)));
+	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
+}
+
 /* So many answers are more than one transaction changes. */
 TEST(new_table_gives_earlier_answers_to_a_new_pattern)
 {

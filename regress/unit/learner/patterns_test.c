@@ -66,6 +66,23 @@ TEST(list_of_patterns_is_bounded)
 	ATF_CHECK(patterns_take(&part));
 }
 
+TEST(patterns_that_are_not_in_force_are_listed_once)
+{
+	struct matches matches = {0};
+	struct domain_id id;
+
+	begin();
+	patterns_match(name(0), 0, &matches);
+	patterns_match(name(1), 0, &matches);
+	ATF_REQUIRE(domain_parse("*.org", &id));
+	ATF_CHECK_EQ(2, matches.n);
+	ATF_CHECK_EQ(1, matches.unused.n);
+	ATF_CHECK(domain_is_listed(&id, matches.unused.ids, 1));
+	for (unsigned n = NAMES; n < 2 * NAMES; n++)
+		patterns_match(name(n), 0, &matches);
+	ATF_CHECK_EQ(UNUSED_MAX, matches.unused.n);
+}
+
 /* There are so many names that some share a bucket with the target. */
 TEST(cname_opens_only_its_target)
 {

@@ -29,6 +29,15 @@ TEST(wildcard_is_only_the_first_label)
 	ATF_CHECK(!domain_parse("*a.org", &id));
 }
 
+TEST(learned_list_of_unused_patterns_is_bounded)
+{
+	struct learned learned = {.unused = {UNUSED_MAX}};
+
+	ATF_CHECK(domain_learned_valid(&learned));
+	learned.unused.n++;
+	ATF_CHECK(!domain_learned_valid(&learned));
+}
+
 TEST(learned_name_must_end_within_its_field)
 {
 	struct learned learned = {.name = "a.org"};

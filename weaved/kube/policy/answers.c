@@ -15,13 +15,14 @@
 #define CLIENT_QUOTA 4
 #define ANSWERS (BUCKETS * WAYS)
 
-_Static_assert(ANSWERS * (1 + DOMAIN_WIDER_MAX) <= POLICY_ANSWERS_MAX,
+_Static_assert(ANSWERS *ANSWER_PATTERNS_MAX <= POLICY_ANSWERS_MAX,
     "netcfg takes each answer for each of its patterns");
 
 static struct dns_answer answers[ANSWERS];
 
 static struct dns_answer *bucket_of(struct ipaddr, struct ipaddr);
 static struct dns_answer *slot_for(const struct learned *, struct ipaddr);
+static void add_patterns(struct dns_answer *, const struct domain_id *, size_t);
 static int by_address_and_expiry(const void *, const void *);
 
 static struct dns_answer *
@@ -61,20 +62,25 @@ slot_for(const struct learned *learned, struct ipaddr addr)
 	return oldest->at != 0 && n >= CLIENT_QUOTA ? own : oldest;
 }
 
+static void
+add_patterns(struct dns_answer *entry, const struct domain_id *ids, size_t n)
+{
+	for (size_t i = 0; i < n && entry->npatterns < ANSWER_PATTERNS_MAX; i++)
+		entry->patterns[entry->npatterns++] = ids[i];
+}
+
 void
 answers_add(const struct learned *learned, uint32_t grace, uint64_t now)
 {
 	const uint64_t seconds = MIN(learned->ttl, DOMAIN_TTL_MAX) + grace;
-	struct domain_pattern patterns;
 
-	/* No wildcard is found for a name with odd characters. */
-	domain_parse_pattern(learned->name, &patterns);
 	for (size_t i = 0; i < learned->naddrs; i++) {
 		struct dns_answer *entry = slot_for(learned, learned->addrs[i]);
 
 		*entry = (struct dns_answer){learned->client, learned->addrs[i],
-		    now, now + 1000 * seconds, learned->nids > 0,
-		    .patterns = patterns};
+		    now, now + 1000 * seconds, learned->nids > 0};
+		add_patterns(entry, learned->unused.ids, learned->unused.n);
+		add_patterns(entry, learned->ids, learned->nids);
 		strlcpy(entry->name, learned->name, sizeof(entry->name));
 	}
 }
@@ -123,7 +129,7 @@ answers_replay(
 	size_t n = 0, unique = 0;
 
 	for (struct dns_answer *it = answers; it < answers + ANSWERS; it++) {
-		if (it->at == 0 || !domain_matches(&it->patterns, pattern))
+		if (!domain_is_listed(pattern, it->patterns, it->npatterns))
 			continue;
 		it->replayed = true;
 		found[n++] = (struct policy_answer){

@@ -8,12 +8,16 @@
 
 #include "weaved/shared/policy.h"
 
+#define ANSWER_PATTERNS_MAX 32
+
 struct dns_answer {
 	struct ipaddr client, addr;
 	uint64_t at, until; /* when it came, and when TTL and grace end, ms */
 	bool matched; /* a domainNames pattern on this host matched it then */
 	bool replayed; /* answers_replay() has found it since */
-	struct domain_pattern patterns; /* those that match the name */
+	uint8_t npatterns;
+	/* those that match the name or its CNAMEs, in force or not */
+	struct domain_id patterns[ANSWER_PATTERNS_MAX];
 	char name[DOMAIN_SIZE];
 };
 
@@ -29,7 +33,7 @@ const struct dns_answer *answers_find(struct ipaddr client, struct ipaddr addr);
  */
 const struct dns_answer *answers_next(const struct dns_answer *previous);
 /*
- * Lists each address of the names that the pattern matches, with its latest
+ * Lists each address of the answers that the pattern matches, with its latest
  * expiry, and returns their number. The list is valid until the next call.
  */
 size_t answers_replay(

@@ -221,7 +221,7 @@ domains_inherit(struct nft_batch *batch, const struct mirror *mirror,
 	 * "*.a.org" covers "b.a.org".
 	 */
 	for (size_t i = 0; i < npatterns && !in_force; i++)
-		if (domain_matches(&patterns[i], id))
+		if (domain_is_listed(id, patterns[i].wider, DOMAIN_WIDER_MAX))
 			domain_inherit(
 			    batch, live, &patterns[i].id, id, counts);
 	for (size_t i = 0; i < mirror->nanswers; i++)

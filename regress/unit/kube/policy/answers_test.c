@@ -56,7 +56,12 @@ look_up(const char *name, uint32_t server, uint32_t ttl)
 	struct learned learned = {ttl, .naddrs = 1,
 	    .addrs = {ipaddr_from_ipv4(server)},
 	    .client = ipaddr_from_ipv4(CLIENT)};
+	struct domain_id ids[DOMAIN_IDS_MAX];
 
+	/* The name itself is in force, and its wildcards are not. */
+	learned.unused.n = (uint32_t)domain_patterns(name, ids) - 1;
+	memcpy(learned.unused.ids, ids + 1, learned.unused.n * sizeof(*ids));
+	learned.ids[learned.nids++] = ids[0];
 	strlcpy(learned.name, name, sizeof(learned.name));
 	answers_add(&learned, 0, 1);
 }
@@ -86,4 +91,16 @@ TEST(pattern_gets_each_address_once_with_its_latest_expiry)
 	ATF_REQUIRE_EQ(1, replay("A.good.test.", &list));
 	ATF_CHECK_EQ(10001, list[0].until);
 	ATF_CHECK_EQ(0, replay("e.good.test", &list));
+}
+
+TEST(answer_with_many_patterns_keeps_the_first)
+{
+	struct learned learned = {60, LEARNED_MAX, 1, .unused = {UNUSED_MAX}};
+	const struct policy_answer *list;
+
+	for (uint8_t i = 0; i < LEARNED_MAX; i++)
+		learned.ids[i].bytes[0] = i;
+	answers_add(&learned, 0, 1);
+	ATF_CHECK_EQ(1, answers_replay(&learned.ids[7], &list));
+	ATF_CHECK_EQ(0, answers_replay(&learned.ids[8], &list));
 }

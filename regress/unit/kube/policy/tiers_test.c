@@ -448,7 +448,10 @@ look_up(const char *name, uint32_t n, bool matched)
 	struct learned learned = {60, matched, 1,
 	    .addrs = {ipaddr_from_ipv4(OUTSIDE + n)},
 	    .client = ipaddr_from_ipv4(0x0a200001)};
+	struct domain_id ids[DOMAIN_IDS_MAX];
 
+	learned.unused.n = (uint32_t)domain_patterns(name, ids);
+	memcpy(learned.unused.ids, ids, learned.unused.n * sizeof(*ids));
 	strlcpy(learned.name, name, sizeof(learned.name));
 	answers_add(&learned, 0, 1);
 }
