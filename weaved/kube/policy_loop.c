@@ -570,11 +570,16 @@ learner_ended(void *arg, enum pipe_end end)
 static void
 handle_learned(void *arg, struct imsg *imsg)
 {
-	if (domain_learned_valid(imsg->data))
-		answers_add(
-		    imsg->data, child_settings()->policy_dns_grace, proc_now());
-	else
+	const struct learned *learned = imsg->data;
+
+	if (!domain_learned_valid(learned)) {
 		learner_ended(NULL, PIPE_BROKEN);
+		return;
+	}
+	answers_add(learned, child_settings()->policy_dns_grace, proc_now());
+	if (policies.enforcer != NULL &&
+	    enforcer_learned(policies.enforcer, learned, proc_now()))
+		policies_reconcile();
 }
 
 /* Notes a pod that has exceeded the learner's budget. */

@@ -506,6 +506,23 @@ TEST(narrower_pattern_keeps_connections_to_a_cname_target)
 	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
 }
 
+/* The learner reads the answer while it still has the old patterns. */
+TEST(lookup_during_a_change_counts_for_the_new_pattern)
+{
+	pid_t netcfg;
+
+	begin(false);
+	ATF_REQUIRE((netcfg = host_process(host, "netcfg")) > 0);
+	kill(netcfg, SIGSTOP);
+	objects_put(objects, TIERS, policy("*.eu.good.test"));
+	NET_WAIT(says(host, "-j policy", "unconfirmed"));
+	lookup("www.eu.good.test", 600, far(1));
+	NET_WAIT(LISTED("www.eu.good.test"));
+	kill(netcfg, SIGCONT);
+	NET_WAIT(says(host, "policy", "Status: in force\n"));
+	NET_WAIT(!REFUSED(far(1)));
+}
+
 /* So many answers are more than one transaction changes. */
 TEST(new_table_gives_earlier_answers_to_a_new_pattern)
 {

@@ -1,7 +1,7 @@
 /*
  * The recent DNS answers of this host's pods, as the learner reports them. They
- * give names to the addresses of refused connections, and are replayed to the
- * patterns of a pod whose policies change.
+ * give names to the addresses of refused connections, and are replayed to
+ * patterns when policies change (compile/compile_replay.c).
  */
 #ifndef KUBE_POLICY_ANSWERS_H
 #define KUBE_POLICY_ANSWERS_H

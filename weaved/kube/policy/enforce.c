@@ -539,6 +539,16 @@ enforcer_announced(
 		enforcer_schedule_now(enforcer, now);
 }
 
+bool
+enforcer_learned(
+    struct enforcer *enforcer, const struct learned *learned, uint64_t now)
+{
+	if (!compiler_note_answer(enforcer->compiler, learned))
+		return false;
+	enforcer_schedule_now(enforcer, now);
+	return true;
+}
+
 /*
  * Returns true if the pod need not wait any longer: either the API server has
  * reported the pod, so that the compiled rules include the pod's rules, or the

@@ -114,6 +114,9 @@ void enforcer_bind(struct enforcer *enforcer, uint32_t id,
 /* Handles another node's announcement of a pod's address; see announced.h. */
 void enforcer_announced(
     struct enforcer *enforcer, const struct pod_address *pod, uint64_t now);
+/* Call this after answers_add(). Returns true if a change has become due. */
+bool enforcer_learned(
+    struct enforcer *enforcer, const struct learned *learned, uint64_t now);
 /*
  * Does what is due. Returns when to call this again, or UINT64_MAX if there is
  * nothing to do before the next event.

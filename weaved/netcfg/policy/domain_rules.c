@@ -398,8 +398,8 @@ domain_inherit(struct nft_batch *batch, const char *table,
 }
 
 void
-domain_replay(struct nft_batch *batch, const struct policy_answer *answer,
-    size_t counts[DOMAIN_SETS])
+domain_replay(struct nft_batch *batch, const char *table,
+    const struct policy_answer *answer, size_t counts[DOMAIN_SETS])
 {
 	const uint64_t now = proc_now();
 	const uint64_t left = answer->until > now ? answer->until - now : 0;
@@ -417,7 +417,10 @@ domain_replay(struct nft_batch *batch, const struct policy_answer *answer,
 			continue;
 		pattern_object_name(&answer->pattern,
 		    kept ? NFT_KEPT : NFT_FRESH, ipv6, successor.set);
-		copy_element(&element, &successor);
+		if (kept ||
+		    nft_time_left(NFPROTO_INET, table, successor.set,
+			&element.key) < element.expires)
+			copy_element(&element, &successor);
 	}
 }
 

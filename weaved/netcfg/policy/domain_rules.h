@@ -51,10 +51,10 @@ void domain_inherit(struct nft_batch *batch, const char *table,
     size_t counts[DOMAIN_SETS]);
 /*
  * Like domain_inherit(), for one earlier answer. An expired one only lets open
- * connections go on.
+ * connections go on. An address that lasts longer in the table keeps its time.
  */
-void domain_replay(struct nft_batch *batch, const struct policy_answer *answer,
-    size_t counts[DOMAIN_SETS]);
+void domain_replay(struct nft_batch *batch, const char *table,
+    const struct policy_answer *answer, size_t counts[DOMAIN_SETS]);
 /* Calls "found" for each pattern that the table has. */
 void domain_each(const char *table, void (*found)(const struct domain_id *));
 /*

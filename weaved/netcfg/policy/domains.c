@@ -63,8 +63,6 @@ static void add_pattern(const struct domain_id *);
 static void copy_patterns(const struct mirror *);
 static void send_patterns(void);
 static bool is_in_force(const struct domain_id *);
-static void replay(
-    struct nft_batch *, struct policy_answer, bool, size_t[DOMAIN_SETS]);
 static struct nlmsghdr *begin_request(uint16_t);
 static void bind_queue(void);
 static void learner_ended(void *, enum pipe_end);
@@ -184,25 +182,12 @@ is_in_force(const struct domain_id *id)
 	return false;
 }
 
-/*
- * A pattern in force has had the answer when it came, and maybe a later one. So
- * its fresh set must stay as it is.
- */
-static void
-replay(struct nft_batch *batch, struct policy_answer answer, bool in_force,
-    size_t counts[DOMAIN_SETS])
-{
-	if (in_force)
-		answer.until = 0;
-	domain_replay(batch, &answer, counts);
-}
-
 void
 domains_replay(struct nft_batch *batch, const struct policy_answer *answer)
 {
 	size_t counts[DOMAIN_SETS] = {0};
 
-	replay(batch, *answer, is_in_force(&answer->pattern), counts);
+	domain_replay(batch, ruleset_sync_table(), answer, counts);
 }
 
 void
@@ -226,7 +211,7 @@ domains_inherit(struct nft_batch *batch, const struct mirror *mirror,
 			    batch, live, &patterns[i].id, id, counts);
 	for (size_t i = 0; i < mirror->nanswers; i++)
 		if (memcmp(&mirror->answers[i].pattern, id, sizeof(*id)) == 0)
-			replay(batch, mirror->answers[i], in_force, counts);
+			domain_replay(batch, live, &mirror->answers[i], counts);
 }
 
 void

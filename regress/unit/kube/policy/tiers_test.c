@@ -573,6 +573,29 @@ TEST(answers_are_sent_once_when_pods_get_another_chain)
 	compiler_free(compiler);
 }
 
+TEST(answer_that_misses_a_sent_pattern_makes_a_change)
+{
+	struct learned learned = {60, .naddrs = 1, .unused = {1}};
+	struct compiler *compiler;
+	bool failed;
+
+	begin_with_names();
+	compiler = compiler_new(cluster, count_replayed, NULL);
+	ATF_CHECK_EQ(0, answers_in_change(compiler));
+	ATF_REQUIRE(domain_parse("*.b.org", &learned.unused.ids[0]));
+	ATF_CHECK(!compiler_note_answer(compiler, &learned));
+	ATF_REQUIRE(domain_parse("*.a.org", &learned.unused.ids[0]));
+	answers_add(&learned, 0, 1);
+	ATF_CHECK_EQ(0, compiler_run(compiler, &failed));
+	ATF_CHECK(compiler_note_answer(compiler, &learned));
+	ATF_CHECK_EQ(1, answers_in_change(compiler));
+	ATF_CHECK_EQ(0, compiler_run(compiler, &failed));
+	/* The pattern's set is gone. */
+	compiler_restart(compiler);
+	ATF_CHECK(!compiler_note_answer(compiler, &learned));
+	compiler_free(compiler);
+}
+
 TEST(denial_names_the_end_that_refuses)
 {
 	begin();

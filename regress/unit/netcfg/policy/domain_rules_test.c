@@ -151,17 +151,28 @@ TEST(expired_answer_is_only_kept)
 	    .addr = IPADDR4(0xc0000201), .until = UINT64_MAX};
 	size_t counts[DOMAIN_SETS] = {0, 0, 65534};
 
-	domain_replay(NULL, &answer, counts);
+	domain_replay(NULL, "table", &answer, counts);
 	CHECK_CALLS(FRESH " +4; kept_" HEX " +4");
 	answer.until = 1;
-	domain_replay(NULL, &answer, counts);
+	domain_replay(NULL, "table", &answer, counts);
 	CHECK_CALLS("kept_" HEX " +4");
 	ATF_CHECK_EQ(432000000, last_added.expires);
 	/* Now the kept set is full. */
 	answer.until = proc_now() + 60000;
-	domain_replay(NULL, &answer, counts);
+	domain_replay(NULL, "table", &answer, counts);
 	CHECK_CALLS(FRESH " +4");
 	ATF_CHECK(last_added.expires > 0 && last_added.expires <= 60000);
+}
+
+TEST(earlier_answer_shortens_no_lifetime)
+{
+	const struct policy_answer answer = {
+	    .addr = IPADDR4(0xc0000201), .until = proc_now() + 60000};
+	size_t counts[DOMAIN_SETS] = {0};
+
+	time_left = UINT64_MAX;
+	domain_replay(NULL, "table", &answer, counts);
+	CHECK_CALLS("kept_" HEX " +4");
 }
 
 TEST(earlier_answer_with_link_local_address_opens_nothing)
@@ -170,7 +181,7 @@ TEST(earlier_answer_with_link_local_address_opens_nothing)
 	    .addr = IPADDR4(0xa9fe0101), .until = UINT64_MAX};
 	size_t counts[DOMAIN_SETS] = {0};
 
-	domain_replay(NULL, &answer, counts);
+	domain_replay(NULL, "table", &answer, counts);
 	CHECK_CALLS("");
 }
 

@@ -48,7 +48,7 @@ FAKE(void, domain_inherit, struct nft_batch *batch, const char *table,
 	call("%d to %d", from->bytes[0], to->bytes[0]);
 }
 
-FAKE(void, domain_replay, struct nft_batch *batch,
+FAKE(void, domain_replay, struct nft_batch *batch, const char *table,
     const struct policy_answer *answer, size_t counts[DOMAIN_SETS])
 {
 	call("%d until %d", answer->pattern.bytes[0], (int)answer->until);
@@ -102,7 +102,7 @@ TEST(only_a_new_pattern_inherits_from_those_that_it_covers)
 	CHECK_CALLS("");
 }
 
-TEST(earlier_answer_is_fresh_only_for_a_new_pattern)
+TEST(pattern_inherits_only_its_own_answers)
 {
 	static struct policy_answer answers[] = {
 	    {{{2}}, .until = 20}, {{{4}}, .until = 40}, {{{5}}, .until = 50}};
@@ -113,10 +113,7 @@ TEST(earlier_answer_is_fresh_only_for_a_new_pattern)
 	domains_inherit(NULL, &mirror, &answers[2].pattern);
 	CHECK_CALLS("5 to 5; 5 until 50");
 	domains_inherit(NULL, &mirror, &answers[0].pattern);
-	CHECK_CALLS("2 to 2; 2 until 0");
-	domains_replay(NULL, &answers[0]);
-	domains_replay(NULL, &answers[1]);
-	CHECK_CALLS("2 until 0; 4 until 40");
+	CHECK_CALLS("2 to 2; 2 until 20");
 }
 
 TEST(invalid_answer_ends_the_learner)

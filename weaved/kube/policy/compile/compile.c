@@ -70,7 +70,7 @@ static void rules_flush(struct compiler *);
 static void rules_add(struct compiler *, const struct policy_rule *);
 static const struct intern *row_domain(const struct intern *);
 static bool has_domains(const struct intern *);
-static void replay_answers(struct compiler *, const struct intern *);
+static void request_replay(const struct intern *);
 static void row_add_rules(struct compiler *, const struct intern *);
 static struct chain *chain_get(
     struct compiler *, const struct pod *, enum direction);
@@ -433,19 +433,16 @@ has_domains(const struct intern *chain)
 	return false;
 }
 
-/*
- * The kernel knows an open connection's server only for the pattern that has
- * accepted it. So when a pod gets another chain, give that chain's patterns the
- * earlier DNS answers.
- */
+/* Marks the sets of the chain's patterns for compiler_replay(). */
 static void
-replay_answers(struct compiler *compiler, const struct intern *chain)
+request_replay(const struct intern *chain)
 {
 	for (uint32_t i = 0; i < chain->nparts; i++) {
 		const struct intern *domain = row_domain(chain->parts[i]);
+		struct set *set = domain != NULL ? domain->made : NULL;
 
-		if (domain != NULL && domain->made != NULL)
-			compiler_set_replay(compiler, domain->made);
+		if (set != NULL)
+			set->replay = true;
 	}
 }
 
@@ -638,7 +635,7 @@ pod_send(struct compiler *compiler, struct address *key,
 	/* In a whole change, the chain before is unknown. */
 	if (chains[EGRESS] != NULL && chains[EGRESS] != before &&
 	    (before != NULL || compiler->whole))
-		replay_answers(compiler, chains[EGRESS]->intern);
+		request_replay(chains[EGRESS]->intern);
 }
 
 /*
@@ -794,7 +791,7 @@ update_members(struct compiler *compiler)
 
 /*
  * Makes one attempt: updates the sets' members, then the pods' chains, then
- * removes what is unused. Returns the serial of the change, or 0 if nothing has
+ * removes what is unused, and replays DNS answers. Returns the serial of the change, or 0 if nothing has
  * changed or the change cannot be completed.
  */
 static uint32_t
@@ -822,6 +819,7 @@ attempt_change(struct compiler *compiler)
 	remove_unused(compiler);
 	if (!tables_fit(compiler))
 		return 0;
+	compiler_replay(compiler);
 	cluster_clear_dirty(cluster);
 	if (!compiler->begun)
 		return 0;

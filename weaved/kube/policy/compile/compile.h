@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "weaved/kube/policy/cluster.h"
+#include "weaved/shared/domain.h"
 
 /* Sends a message of weaved/shared/policy.h. */
 typedef void compiler_send(
@@ -42,6 +43,12 @@ void compiler_restart(struct compiler *compiler);
  * compiler_restart().
  */
 uint32_t compiler_run(struct compiler *compiler, bool *failed);
+/*
+ * Returns true if a pattern that has been sent lacks this DNS answer. The next
+ * compiler_run() then sends it.
+ */
+bool compiler_note_answer(
+    struct compiler *compiler, const struct learned *learned);
 /*
  * Writes the names of the refused namespaces, with ", " between them. Returns
  * "names", which is empty if no namespace is refused. A refused namespace gets

@@ -1,4 +1,4 @@
-/* What compile.c, which makes the chains, shares with compile_sets.c. */
+/* What compile.c, which makes the chains, shares with the files beside it. */
 #ifndef KUBE_POLICY_COMPILE_COMPILE_INTERNAL_H
 #define KUBE_POLICY_COMPILE_COMPILE_INTERNAL_H
 
@@ -21,7 +21,10 @@ struct set {
 	uint32_t number;
 	uint32_t refs; /* how many INTERN_ROWs in chains use the set */
 	uint32_t n; /* number of members */
-	uint32_t replayed; /* serial of the last compiler_set_replay() */
+	/* Only for an INTERN_DOMAIN. */
+	RB_ENTRY(set) by_pattern;
+	struct domain_id pattern;
+	bool replay; /* see compile_replay.c */
 	/*
 	 * The addresses that netcfg has in this set. If "intern" is a
 	 * INTERN_NAMED_PORT, "ports" has the port of each address, or 0 if the
@@ -54,11 +57,15 @@ struct chain {
 	uint32_t n; /* number of rules */
 };
 
+RB_HEAD(pattern_tree, set);
+RB_PROTOTYPE(pattern_tree, set, by_pattern, pattern_compare)
+
 struct compiler {
 	struct cluster *cluster;
 	compiler_send *send;
 	void *arg;
 	TAILQ_HEAD(set_list, set) sets;
+	struct pattern_tree patterns; /* the sets of INTERN_DOMAINs */
 	TAILQ_HEAD(, chain) chains;
 	uint32_t last_set; /* numbers last given to a set and to a chain */
 	uint32_t last_chain;
@@ -93,7 +100,7 @@ bool compiler_set_grow(struct set *set, uint32_t slots);
 void compiler_set_update(
     struct compiler *compiler, struct set *set, const struct address *address);
 struct set *compiler_set_get(struct compiler *compiler, struct intern *intern);
-void compiler_set_replay(struct compiler *compiler, struct set *set);
 void compiler_set_free(struct compiler *compiler, struct set *set);
+void compiler_replay(struct compiler *compiler);
 
 #endif

@@ -5,7 +5,7 @@
  *
  *   networks  The members are sent once. Other networks make another set.
  *   domain    Only the pattern is sent; netcfg fills the set from DNS answers.
- *             compiler_set_replay() sends earlier ones.
+ *             compile_replay.c sends earlier ones.
  *   pods      The members follow the pods, by compiler_set_update().
  *
  * For a set of pods we record a "value" for each address: 0 if it is not a
@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/kube/policy/answers.h"
 #include "weaved/kube/policy/compile/compile_internal.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/node_addresses.h"
@@ -226,6 +225,8 @@ set_fill(struct compiler *compiler, struct set *set)
 		message.kind = POLICY_DOMAIN;
 		memcpy(&message.domain, intern_data(set->intern),
 		    sizeof(message.domain));
+		set->pattern = message.domain.id;
+		RB_INSERT(pattern_tree, &compiler->patterns, set);
 		compiler_emit(compiler, POLICY_SET, &message, sizeof(message));
 	} else {
 		if (set->intern->kind == INTERN_NAMED_PORT)
@@ -265,28 +266,12 @@ compiler_set_get(struct compiler *compiler, struct intern *intern)
 	return set;
 }
 
-/* Sends the DNS answers that match a set's pattern, once in each change. */
-void
-compiler_set_replay(struct compiler *compiler, struct set *set)
-{
-	struct domain_pattern pattern;
-	const struct policy_answer *answers;
-	size_t n;
-
-	if (set->replayed == compiler->serial)
-		return;
-	set->replayed = compiler->serial;
-	memcpy(&pattern, intern_data(set->intern), sizeof(pattern));
-	n = answers_replay(&pattern.id, &answers);
-	for (size_t i = 0; i < n; i++)
-		compiler_emit(
-		    compiler, POLICY_ANSWER, &answers[i], sizeof(*answers));
-}
-
 void
 compiler_set_free(struct compiler *compiler, struct set *set)
 {
 	TAILQ_REMOVE(&compiler->sets, set, entry);
+	if (set->intern->kind == INTERN_DOMAIN)
+		RB_REMOVE(pattern_tree, &compiler->patterns, set);
 	compiler->used[TABLE_SETS]--;
 	compiler->used[TABLE_MEMBERS] -= set->n;
 	set->intern->made = NULL;
