@@ -15,7 +15,7 @@ static const struct netcfgpipe_ops *netcfg;
 static const struct enforcer_ops *loop;
 static void (*ping)(void);
 static uint32_t enforcer_state;
-static unsigned announced, lists, named;
+static unsigned announced, lists, named, ticks;
 static size_t pending;
 static struct nodes *nodes;
 
@@ -74,12 +74,20 @@ FAKE(void, explain_address, struct cluster *cluster, struct ipaddr addr,
 	snprintf(text, CTL_OBJECT_MAX, "pod");
 }
 
-/* The tests ignore the calls of these functions. */
+FAKE(bool, enforcer_learned, struct enforcer *enforcer,
+    const struct learned *learned, uint64_t now)
+{
+	ATF_REQUIRE(enforcer != NULL);
+	return learned->unused.n > 0;
+}
+
 FAKE(uint64_t, enforcer_tick, struct enforcer *enforcer, uint64_t now)
 {
+	ticks++;
 	return UINT64_MAX;
 }
 
+/* The tests ignore the calls of these functions. */
 FAKE(bool, enforcer_describe_tiers, const struct enforcer *enforcer,
     struct ctl_tiers *tiers, struct reason *forbidden,
     struct reason *unsupported)
@@ -322,6 +330,22 @@ TEST(invalid_pattern_or_learned_answer_is_refused)
 	play(IMSG_LEARNED, &learned, sizeof(learned));
 	CHECK_CALLS("answers_add");
 	ATF_CHECK(!played.open && played.protocol_errors == 1);
+}
+
+TEST(only_a_missed_answer_wakes_the_enforcer)
+{
+	struct learned learned = {0};
+
+	start(false);
+	policies_connect_learner(-1);
+	play(IMSG_LEARNED, &learned, sizeof(learned));
+	policies_start("own", &settings, nodes);
+	ticks = 0;
+	play(IMSG_LEARNED, &learned, sizeof(learned));
+	ATF_CHECK_EQ(0, ticks);
+	learned.unused.n = 1;
+	play(IMSG_LEARNED, &learned, sizeof(learned));
+	ATF_CHECK_EQ(1, ticks);
 }
 
 static void

@@ -413,7 +413,7 @@ domain_replay(struct nft_batch *batch, const char *table,
 		    .expires = kept ? KEPT_MS : MIN(left, LIFETIME_MAX_MS)};
 		struct successor successor = {batch, kept, &counts[i]};
 
-		if (pattern_sets[i].ipv6 != ipv6 || element.expires == 0)
+		if (pattern_sets[i].ipv6 != ipv6)
 			continue;
 		pattern_object_name(&answer->pattern,
 		    kept ? NFT_KEPT : NFT_FRESH, ipv6, successor.set);

@@ -13,6 +13,15 @@
 #include "regress/lib/test.h"
 #include "weaved/kube/api/json_filter.h"
 
+TEST(answer_for_no_sent_pattern_needs_no_change)
+{
+	rig_begin();
+	rig_read_lists();
+	rig_result(0);
+	ATF_CHECK(!enforcer_learned(
+	    rig.enforcer, &(struct learned){.unused = {1}}, rig.now));
+}
+
 TEST(changes_are_batched_and_serialized)
 {
 	size_t before;

@@ -590,8 +590,24 @@ TEST(answer_that_misses_a_sent_pattern_makes_a_change)
 	ATF_CHECK(compiler_note_answer(compiler, &learned));
 	ATF_CHECK_EQ(1, answers_in_change(compiler));
 	ATF_CHECK_EQ(0, compiler_run(compiler, &failed));
-	/* The pattern's set is gone. */
-	compiler_restart(compiler);
+	compiler_free(compiler);
+}
+
+TEST(pattern_misses_answers_only_while_a_rule_has_it)
+{
+	struct learned learned = {.unused = {1}};
+	struct compiler *compiler;
+
+	begin_with_names();
+	ATF_REQUIRE(domain_parse("*.a.org", &learned.unused.ids[0]));
+	compiler = compiler_new(cluster, count_replayed, NULL);
+	answers_in_change(compiler);
+	put_policy("p", "Admin", 1, ALL, RULE("Accept", NAMES));
+	answers_in_change(compiler);
+	ATF_CHECK(compiler_note_answer(compiler, &learned));
+	put_policy(
+	    "p", "Admin", 1, ALL, RULE("Deny", "{'networks':['0.0.0.0/0']}"));
+	answers_in_change(compiler);
 	ATF_CHECK(!compiler_note_answer(compiler, &learned));
 	compiler_free(compiler);
 }
