@@ -291,6 +291,8 @@ TEST(repair_undoes_and_logs_each_damage)
 	check_repair("", "cannot find out whether weave exists");
 	fail_calls("get tap", EIO);
 	check_repair("", "cannot find out whether tap exists");
+	fail_calls("list addresses", EIO);
+	check_repair("", "cannot list the addresses of weave");
 	fail_calls("list links", EIO);
 	check_repair("", "cannot list the network interfaces");
 	ATF_CHECK_EQ(1, links_count_ports());
@@ -400,6 +402,7 @@ TEST(failed_expose_or_hide_keeps_the_list)
 	fail_calls("remove", EPERM);
 	ATF_CHECK(!links_expose(&narrow, &why) && !links_hide(&all, &why));
 	ATF_CHECK_EQ(CAUSE_ADDRESS_REMOVE, why.cause);
+	ATF_CHECK(!links_hide(&conf.exposed[0], &why));
 	fail_calls("add", EPERM);
 	ATF_CHECK(!links_expose(&second, &why));
 	ATF_CHECK_EQ(CAUSE_ADDRESS_ADD, why.cause);
@@ -413,6 +416,52 @@ TEST(failed_expose_or_hide_keeps_the_list)
 	CHECK_CALLS("remove 10.32.0.2/12");
 	ATF_CHECK(links_hide(&all, &why));
 	CHECK_CALLS("remove 10.32.0.1/24");
+}
+
+TEST(address_that_is_gone_already_can_be_hidden)
+{
+	static const int errors[] = {EADDRNOTAVAIL, ENODEV};
+
+	for (size_t i = 0; i < LENGTH(errors); i++) {
+		begin_set_up();
+		fail_calls("remove", errors[i]);
+		ATF_CHECK(links_hide(&conf.exposed[0], &why));
+	}
+}
+
+TEST(failed_gratuitous_arp_is_only_a_warning)
+{
+	begin_set_up();
+	fail_calls("announce", EPERM);
+	ATF_CHECK(links_expose(&(struct ctl_expose){POD(2), 12}, &why));
+	CHECK_LOGGED("cannot send a gratuitous ARP");
+}
+
+TEST(no_address_is_adopted_beyond_the_limit)
+{
+	size_t n;
+
+	begin_set_up();
+	add_address(&host_ns, bridge->index, net_of("10.32.9.9/12"));
+	for (conf.nexposed = 0; conf.nexposed < CTL_EXPOSE_MAX; conf.nexposed++)
+		conf.exposed[conf.nexposed] = conf.exposed[0];
+	conf.adopt = true;
+	ATF_CHECK(set_up());
+	links_exposed(&n);
+	ATF_CHECK_EQ(CTL_EXPOSE_MAX, n);
+}
+
+TEST(restored_route_gets_its_mtu_again)
+{
+	begin_set_up();
+	add_pod("old", 1500);
+	links_repair();
+	forget_calls();
+	links_restore_routes();
+	CHECK_CALLS("route 10.32.0.1/12; route mtu 1376");
+	fail_calls("route 10", EEXIST);
+	links_restore_routes();
+	CHECK_CALLS("route 10.32.0.1/12");
 }
 
 TEST(erase_keeps_the_bridge_if_its_pods_are_unknown)

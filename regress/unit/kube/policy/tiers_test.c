@@ -536,13 +536,17 @@ TEST(denial_says_why_no_name_has_allowed_it)
 	}
 }
 
-static size_t nanswers;
+static size_t nanswers, nlearning;
 
 static void
 count_replayed(void *arg, uint32_t type, const void *data, size_t len)
 {
+	const struct policy_rules *rules = data;
+
 	ATF_REQUIRE(policy_valid(type, data, len));
 	nanswers += type == POLICY_ANSWER;
+	nlearning += type == POLICY_RULES && rules->n > 0 &&
+	    rules->rules[0].action == POLICY_LEARN;
 }
 
 static size_t
@@ -610,6 +614,28 @@ TEST(pattern_misses_answers_only_while_a_rule_has_it)
 	answers_in_change(compiler);
 	ATF_CHECK(!compiler_note_answer(compiler, &learned));
 	compiler_free(compiler);
+}
+
+/* The row for unknown pods has a third part, too. */
+TEST(rule_for_unknown_pods_copies_no_dns_answers)
+{
+	struct nodes *nodes = nodes_new("here");
+	struct compiler *compiler;
+
+	begin();
+	cluster->range = (struct subnet){0x0a200000, 12};
+	put_policy("p", "Admin", 1, ALL,
+	    RULE("Deny", "{'namespaces':{'matchLabels':{'k':'v'}}}"));
+	put_node(nodes, "{}");
+	ATF_REQUIRE(node_addresses_set(cluster, nodes));
+	compiler = compiler_new(cluster, count_replayed, NULL);
+	answers_in_change(compiler);
+	ATF_CHECK_EQ(0, nlearning);
+	put_policy("p", "Admin", 1, ALL, RULE("Accept", NAMES));
+	answers_in_change(compiler);
+	ATF_CHECK_EQ(1, nlearning);
+	compiler_free(compiler);
+	nodes_free(nodes);
 }
 
 TEST(denial_names_the_end_that_refuses)
