@@ -703,3 +703,35 @@ TEST(full_set_keeps_its_addresses)
 	NET_WAIT(is_learning());
 	ATF_CHECK(PASSES(far(7)) && REFUSED(far(65749)));
 }
+
+/* Some addresses get into their set while the rules see the first packet. */
+TEST(first_packets_that_race_the_learner_count_no_full_set)
+{
+	begin(false);
+	for (int i = 0; i < 4000; i++) {
+		lookup(GOOD, 600, far(i));
+		ATF_REQUIRE(PASSES(far(i)));
+	}
+	net_run(host->ns,
+	    "nft list sets >sets && grep -q 'set names_full' sets && "
+	    "! sed -n '/set names_full/,/}/p' sets | grep elements");
+}
+
+TEST(full_set_of_addresses_in_use_is_reported)
+{
+	test_require_real_root();
+	begin(false);
+	lookup(GOOD, 600, far(1));
+	ATF_REQUIRE(PASSES(far(1)));
+	/* Only then can another program change the table. */
+	host_stop(host);
+	net_run(host->ns,
+	    "nft list ruleset | awk '$1 == \"table\" { table = $3 } $1 == \"set\" { set = $2 } "
+	    "set ~ /^kept_/ && /198.18.1.2 / { for (i = 1; i < 65536; i++) "
+	    "print \"add element inet\", table, set, \"{ 198.19.\" int(i / 256) \".\" i %% 256, \"timeout 1h }\" }' | nft -f -");
+	host_start(host);
+	NET_WAIT(is_learning());
+	lookup(GOOD, 600, far(2));
+	ATF_CHECK(REFUSED(far(2)) && PASSES(far(1)));
+	NET_WAIT(REFUSED(far(2)) && WARNS(FULL));
+}

@@ -530,8 +530,9 @@ domain_delete_learn(struct nft_batch *batch, const char *chain)
  *  1. Accept an open connection to a kept address, and renew that address.
  *  2. Accept any connection to a fresh address, and keep that address.
  *  3. Label any other first packet MAY_MATCH. If its address is fresh, rule 2
- *     has found the kept set full; count that. The connection is then refused
- *     now, rather than cut later.
+ *     has found the kept set full, so it is refused now, rather than cut later.
+ *     Count that only after it was held: until then, netcfg may add its address
+ *     between the two rules.
  *
  * Rules 2 and 3 skip packets to this host.
  */
@@ -553,7 +554,8 @@ domain_write_accept(struct nft_batch *batch, const char *chain,
 	    server, fresh, match, keep_and_accept);
 	nft_add_rule(batch, chain,
 	    FIRST_PACKET " %sfib daddr type != local ct label set " MAY_MATCH
-			 " %s @%s update @" DOMAIN_FULL " " COUNT_PACKET,
+			 " ct label & " WAS_HELD
+			 " != 0 %s @%s update @" DOMAIN_FULL " " COUNT_PACKET,
 	    match, server, fresh);
 }
 
