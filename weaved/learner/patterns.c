@@ -5,7 +5,8 @@
  *            sorted after the last one.
  *   aliases  The targets of CNAMEs that matched a wanted pattern. A target
  *            matches that pattern, too, until the first CNAME on the way to it
- *            expires. This is a cache, with buckets by the target's hash.
+ *            expires. This is a cache, with buckets by the target's hash. Spare
+ *            slots have the CNAMEs' other patterns, which a policy may get.
  */
 #include <sys/endian.h>
 #include <sys/param.h>
@@ -31,7 +32,7 @@ static struct alias {
 } aliases[BUCKETS][BUCKET_SIZE];
 
 static int compare(const void *, const void *);
-static void add_unused(struct unused_patterns *, const struct domain_id *);
+static bool is_wanted(const struct domain_id *);
 static void add_match(struct matches *, const struct domain_id *, uint64_t);
 static void remember(const struct alias *, uint64_t);
 
@@ -55,31 +56,29 @@ patterns_take(const struct domain_list *part)
 	return true;
 }
 
-static void
-add_unused(struct unused_patterns *unused, const struct domain_id *id)
+static bool
+is_wanted(const struct domain_id *id)
 {
-	if (unused->n < UNUSED_MAX &&
-	    !domain_is_listed(id, unused->ids, unused->n))
-		unused->ids[unused->n++] = *id;
+	return bsearch(id, wanted, nwanted, sizeof(*id), compare) != NULL;
 }
 
-/* A duplicate of a pattern in force keeps the later expiry. */
+/* Adds a pattern to one of the two lists. A duplicate keeps the later expiry. */
 static void
 add_match(struct matches *matches, const struct domain_id *id, uint64_t until)
 {
+	const bool in_force = is_wanted(id);
+	struct domain_id *ids = in_force ? matches->ids : matches->unused.ids;
+	uint64_t *expiry = in_force ? matches->until : matches->unused_until;
+	uint32_t *n = in_force ? &matches->n : &matches->unused.n;
 	size_t i = 0;
 
-	if (bsearch(id, wanted, nwanted, sizeof(*id), compare) == NULL) {
-		add_unused(&matches->unused, id);
-		return;
-	}
-	while (i < matches->n && compare(&matches->ids[i], id) != 0)
+	while (i < *n && compare(&ids[i], id) != 0)
 		i++;
-	if (i < matches->n)
-		matches->until[i] = MAX(matches->until[i], until);
-	else if (i < MATCHES_MAX) {
-		matches->ids[i] = *id;
-		matches->until[matches->n++] = until;
+	if (i < *n)
+		expiry[i] = MAX(expiry[i], until);
+	else if (i < (in_force ? MATCHES_MAX : UNUSED_MAX)) {
+		ids[i] = *id;
+		expiry[(*n)++] = until;
 	}
 }
 
@@ -103,15 +102,16 @@ patterns_match(const char *name, uint64_t now, struct matches *matches)
 }
 
 /*
- * Stores an alias, or extends it if it is known. Takes an expired slot if there
- * is one. In a full bucket, a client replaces an alias of its own if it has
- * one, and otherwise the alias that expires first.
+ * Stores an alias, or extends it if it is known. Takes a spare slot if there is
+ * one: an expired one, or that of a pattern that is not in force. Otherwise
+ * only a pattern in force is stored. It replaces an alias of the same client if
+ * there is one, or else the alias that expires first.
  */
 static void
 remember(const struct alias *alias, uint64_t now)
 {
 	struct alias *bucket = aliases[be16dec(alias->target.bytes) % BUCKETS];
-	struct alias *oldest = bucket, *own = NULL;
+	struct alias *oldest = bucket, *own = NULL, *spare = NULL;
 
 	for (struct alias *it = bucket; it < bucket + BUCKET_SIZE; it++) {
 		if (compare(&it->target, &alias->target) == 0 &&
@@ -119,16 +119,19 @@ remember(const struct alias *alias, uint64_t now)
 			it->until = MAX(it->until, alias->until);
 			return;
 		}
+		if ((spare == NULL || it->until < spare->until) &&
+		    (it->until <= now || !is_wanted(&it->pattern)))
+			spare = it;
 		if (it->until < oldest->until)
 			oldest = it;
 		if (ipaddr_compare(it->client, alias->client) == 0 &&
 		    (own == NULL || it->until < own->until))
 			own = it;
 	}
-	if (oldest->until > now && own != NULL)
-		*own = *alias;
-	else
-		*oldest = *alias;
+	if (spare != NULL)
+		*spare = *alias;
+	else if (is_wanted(&alias->pattern))
+		*(own != NULL ? own : oldest) = *alias;
 }
 
 /*
@@ -146,6 +149,13 @@ patterns_follow(const char *target, struct ipaddr client, uint64_t now,
 	for (size_t i = 0; i < matches->n; i++) {
 		alias.pattern = matches->ids[i];
 		alias.until = matches->until[i] = MIN(matches->until[i], until);
+		if (valid)
+			remember(&alias, now);
+	}
+	for (size_t i = 0; i < matches->unused.n; i++) {
+		alias.pattern = matches->unused.ids[i];
+		alias.until = matches->unused_until[i] =
+		    MIN(matches->unused_until[i], until);
 		if (valid)
 			remember(&alias, now);
 	}

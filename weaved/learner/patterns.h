@@ -11,10 +11,11 @@
 #define MATCHES_MAX 256 /* patterns for one answer */
 
 struct matches {
-	size_t n;
+	uint32_t n;
 	struct domain_id ids[MATCHES_MAX];
 	uint64_t until[MATCHES_MAX]; /* when the CNAMEs so far expire, ms */
 	struct unused_patterns unused;
+	uint64_t unused_until[UNUSED_MAX];
 };
 
 /* Returns false if the part is invalid, or the list gets too long. */

@@ -506,6 +506,28 @@ TEST(narrower_pattern_keeps_connections_to_a_cname_target)
 	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
 }
 
+TEST(cached_cname_counts_for_a_narrower_pattern)
+{
+	int open;
+
+	begin(false);
+	message_begin(&message, "www.eu.good.test");
+	message_add(&message, "www.eu.good.test", 600, "cdn.test");
+	message_add(&message, "cdn.test", 600, far(1));
+	deliver(name_server, SERVICE, 1);
+	lookup("cdn.test", 600, far(2));
+	open = tcp_probe(far(2));
+	ATF_REQUIRE(arrives(30000));
+	lookup(GOOD, 600, far(3));
+	NET_WAIT(LISTED(GOOD) && !REFUSED(far(3)));
+
+	objects_put(objects, TIERS, policy("*.eu.good.test"));
+	NET_WAIT(REFUSED(far(3)));
+	ATF_REQUIRE(send(open, "x", 1, 0) == 1 && arrives(30000));
+	lookup("cdn.test", 600, far(4));
+	ATF_CHECK(PASSES(far(4)));
+}
+
 /* The learner reads the answer while it still has the old patterns. */
 TEST(lookup_during_a_change_counts_for_the_new_pattern)
 {

@@ -109,3 +109,47 @@ TEST(client_with_many_cnames_displaces_only_its_own)
 	follow(3, NAMES - 1, 3000);
 	ATF_CHECK(!matches_name(TARGET, 0) && matches_name(TARGET, NAMES - 1));
 }
+
+static void
+put_in_force(const char *pattern)
+{
+	struct domain_list list = {1, 1, 1};
+
+	ATF_REQUIRE(
+	    domain_parse(pattern, &list.ids[0]) && patterns_take(&list));
+}
+
+static bool
+target_matches(uint64_t now)
+{
+	struct matches matches = {0};
+
+	patterns_match(TARGET, now, &matches);
+	return matches.n > 0;
+}
+
+TEST(cname_counts_for_a_later_pattern_until_it_expires)
+{
+	begin();
+	follow(1, 0, 1000);
+	put_in_force("*.org");
+	ATF_CHECK(target_matches(999) && !target_matches(1000));
+}
+
+TEST(cname_of_a_name_that_nobody_wants_is_not_stored)
+{
+	begin();
+	follow(1, NAMES, 1000);
+	put_in_force("*.org");
+	ATF_CHECK(!target_matches(0));
+}
+
+TEST(pattern_that_is_not_in_force_displaces_none_that_is)
+{
+	begin();
+	/* Each of these also offers "*.org", which expires last. */
+	for (unsigned n = 0; n < 16; n++)
+		follow(1, n, 1000 + n);
+	for (unsigned n = 0; n < 16; n++)
+		ATF_CHECK_MSG(matches_name(TARGET, n), "name %u", n);
+}
