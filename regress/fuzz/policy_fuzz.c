@@ -167,6 +167,7 @@ take_dns_answer(const struct step *step)
 	if (!domain_learned_valid(&learned))
 		return;
 	answers_add(&learned, GRACE, it.now);
+	compiler_note_answer(it.compiler, &learned);
 	if (learned.naddrs > 0)
 		require(answers_find(learned.client,
 			    learned.addrs[learned.naddrs - 1]) != NULL);

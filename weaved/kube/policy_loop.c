@@ -25,6 +25,7 @@
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy_loop.h"
+#include "weaved/kube/saved_answers.h"
 #include "weaved/kube/policy/answers.h"
 #include "weaved/kube/policy/enforce.h"
 #include "weaved/kube/policy/refusals.h"
@@ -152,6 +153,7 @@ policies_init(void (*warn)(struct reason *, struct reason *))
 	policies.timer = timer_new(child_base(), policies_timer, NULL);
 	netcfgpipe_init(&netcfgpipe_ops);
 	recorder_init(&policies.service, policies_reconcile);
+	saved_answers_init();
 }
 
 void
@@ -577,6 +579,7 @@ handle_learned(void *arg, struct imsg *imsg)
 		return;
 	}
 	answers_add(learned, child_settings()->policy_dns_grace, proc_now());
+	saved_answers_changed();
 	if (policies.enforcer != NULL &&
 	    enforcer_learned(policies.enforcer, learned, proc_now()))
 		policies_reconcile();

@@ -62,7 +62,7 @@ is_wanted(const struct domain_id *id)
 	return bsearch(id, wanted, nwanted, sizeof(*id), compare) != NULL;
 }
 
-/* Adds a pattern to one of the two lists. A duplicate keeps the later expiry. */
+/* Adds a pattern to one of the lists. A duplicate keeps the later expiry. */
 static void
 add_match(struct matches *matches, const struct domain_id *id, uint64_t until)
 {

@@ -78,12 +78,17 @@ domain_is_listed(
 }
 
 bool
+domain_name_valid(const char name[DOMAIN_SIZE])
+{
+	return name[DOMAIN_SIZE - 1] == '\0' &&
+	    name[strspn(name, DOMAIN_CHARACTERS "?")] == '\0';
+}
+
+bool
 domain_learned_valid(const struct learned *learned)
 {
 	return learned->nids <= LEARNED_MAX && learned->naddrs <= LEARNED_MAX &&
-	    learned->unused.n <= UNUSED_MAX &&
-	    learned->name[DOMAIN_SIZE - 1] == '\0' &&
-	    learned->name[strspn(learned->name, DOMAIN_CHARACTERS "?")] == '\0';
+	    learned->unused.n <= UNUSED_MAX && domain_name_valid(learned->name);
 }
 
 /*

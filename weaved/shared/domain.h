@@ -63,6 +63,8 @@ struct learned {
 
 #define DOMAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-_."
 
+/* Returns true if the name is fit for a struct learned. */
+bool domain_name_valid(const char name[DOMAIN_SIZE]);
 bool domain_learned_valid(const struct learned *learned);
 /* Like domain_parse(), but also finds the wider patterns. */
 bool domain_parse_pattern(const char *text, struct domain_pattern *pattern);

@@ -528,6 +528,33 @@ TEST(cached_cname_counts_for_a_narrower_pattern)
 	ATF_CHECK(PASSES(far(4)));
 }
 
+TEST(narrower_pattern_keeps_connections_after_a_restart)
+{
+	int open, dropped;
+
+	begin(false);
+	lookup(GOOD, 600, far(1));
+	dropped = tcp_probe(far(1));
+	ATF_REQUIRE(arrives(30000));
+	NET_WAIT(net_try(host->ns, "grep -sq " GOOD " %s/state/dns-answers",
+		     host->directory) == 0);
+	lookup("www.eu.good.test", 600, far(2));
+	open = tcp_probe(far(2));
+	ATF_REQUIRE(arrives(30000));
+	NET_WAIT(net_try(host->ns, "grep -q www.eu %s/state/dns-answers",
+		     host->directory) == 0);
+	host_stop(host);
+	host_start(host);
+	NET_WAIT(is_learning());
+	ATF_CHECK(LISTED(GOOD));
+
+	objects_put(objects, TIERS, policy("*.eu.good.test"));
+	NET_WAIT(REFUSED(far(1)));
+	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
+	ATF_CHECK(send(dropped, "x", 1, 0) == 1 && !arrives(400));
+	ATF_CHECK(PASSES(far(2)));
+}
+
 /* The learner reads the answer while it still has the old patterns. */
 TEST(lookup_during_a_change_counts_for_the_new_pattern)
 {

@@ -117,6 +117,10 @@ FAKE(void, netcfgpipe_send, uint32_t type, const void *data, size_t len)
 {
 }
 
+FAKE(void, saved_answers_changed, void)
+{
+}
+
 FAKE(void, recorder_set_connected, bool connected)
 {
 }

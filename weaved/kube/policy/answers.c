@@ -21,7 +21,7 @@ _Static_assert(ANSWERS *ANSWER_PATTERNS_MAX <= POLICY_ANSWERS_MAX,
 static struct dns_answer answers[ANSWERS];
 
 static struct dns_answer *bucket_of(struct ipaddr, struct ipaddr);
-static struct dns_answer *slot_for(const struct learned *, struct ipaddr);
+static struct dns_answer *slot_for(const struct dns_answer *);
 static void add_patterns(struct dns_answer *, const struct domain_id *, size_t);
 static int by_address_and_expiry(const void *, const void *);
 
@@ -41,9 +41,9 @@ bucket_of(struct ipaddr client, struct ipaddr addr)
  * in the bucket, else the oldest of all. A free entry has "at" 0.
  */
 static struct dns_answer *
-slot_for(const struct learned *learned, struct ipaddr addr)
+slot_for(const struct dns_answer *answer)
 {
-	struct dns_answer *bucket = bucket_of(learned->client, addr);
+	struct dns_answer *bucket = bucket_of(answer->client, answer->addr);
 	struct dns_answer *oldest = bucket, *own = bucket;
 	size_t n = 0;
 
@@ -51,10 +51,10 @@ slot_for(const struct learned *learned, struct ipaddr addr)
 	    entry++) {
 		if (entry->at < oldest->at)
 			oldest = entry;
-		if (ipaddr_compare(entry->client, learned->client) != 0)
+		if (ipaddr_compare(entry->client, answer->client) != 0)
 			continue;
-		if (ipaddr_compare(entry->addr, addr) == 0 &&
-		    strcmp(entry->name, learned->name) == 0)
+		if (ipaddr_compare(entry->addr, answer->addr) == 0 &&
+		    strcmp(entry->name, answer->name) == 0)
 			return entry;
 		if (n++ == 0 || entry->at < own->at)
 			own = entry;
@@ -70,18 +70,27 @@ add_patterns(struct dns_answer *entry, const struct domain_id *ids, size_t n)
 }
 
 void
+answers_put(const struct dns_answer *answer)
+{
+	struct dns_answer *slot = slot_for(answer);
+
+	if (slot->at <= answer->at)
+		*slot = *answer;
+}
+
+void
 answers_add(const struct learned *learned, uint32_t grace, uint64_t now)
 {
 	const uint64_t seconds = MIN(learned->ttl, DOMAIN_TTL_MAX) + grace;
+	struct dns_answer answer = {learned->client, .at = now,
+	    .until = now + 1000 * seconds, .matched = learned->nids > 0};
 
+	add_patterns(&answer, learned->unused.ids, learned->unused.n);
+	add_patterns(&answer, learned->ids, learned->nids);
+	strlcpy(answer.name, learned->name, sizeof(answer.name));
 	for (size_t i = 0; i < learned->naddrs; i++) {
-		struct dns_answer *entry = slot_for(learned, learned->addrs[i]);
-
-		*entry = (struct dns_answer){learned->client, learned->addrs[i],
-		    now, now + 1000 * seconds, learned->nids > 0};
-		add_patterns(entry, learned->unused.ids, learned->unused.n);
-		add_patterns(entry, learned->ids, learned->nids);
-		strlcpy(entry->name, learned->name, sizeof(entry->name));
+		answer.addr = learned->addrs[i];
+		answers_put(&answer);
 	}
 }
 

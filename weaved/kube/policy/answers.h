@@ -25,6 +25,8 @@ struct dns_answer {
  * Stores the addresses of an answer. "grace" is added to the TTL, in seconds.
  */
 void answers_add(const struct learned *learned, uint32_t grace, uint64_t now);
+/* Stores one address, unless it would replace a later answer. */
+void answers_put(const struct dns_answer *answer);
 /* Returns the client's last answer with the address, or NULL. */
 const struct dns_answer *answers_find(struct ipaddr client, struct ipaddr addr);
 /*

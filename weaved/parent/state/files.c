@@ -317,7 +317,8 @@ file_of_message(const struct spawn *child, const struct imsg *imsg)
 	if (which >= STATE_FILES || files[which].owner != child ||
 	    files[which].complete)
 		return NULL;
-	if (imsg->hdr.type == IMSG_FILE_APPEND && which != STATE_FILE_FLOWS)
+	if (imsg->hdr.type == IMSG_FILE_APPEND && which != STATE_FILE_FLOWS &&
+	    which != STATE_FILE_ANSWERS)
 		return NULL;
 	return &files[which];
 }

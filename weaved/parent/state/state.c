@@ -15,8 +15,8 @@
 
 #include "weaved/parent/state/state_internal.h"
 
-static const char *const child_files[STATE_FILES] = {
-    STATE_IPAM, STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK};
+static const char *const child_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES,
+    STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK, STATE_ANSWERS};
 
 static int state_make_directory(const char *);
 static bool only_root_can_write(int);
@@ -374,7 +374,8 @@ state_erase(struct state *state, const char *directory)
 	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
 	    STATE_IPAM, STATE_IPAM_DAMAGED, STATE_HAD_PEERS, STATE_LIST,
 	    STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS,
-	    STATE_ADDRBOOK, STATE_RESTORED, STATE_SECRET, STATE_LOCK};
+	    STATE_ADDRBOOK, STATE_ANSWERS, STATE_RESTORED, STATE_SECRET,
+	    STATE_LOCK};
 	char temporary[64];
 
 	/* Wait without a timeout, or a late write would recreate a file. */

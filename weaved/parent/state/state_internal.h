@@ -21,6 +21,7 @@
 #define STATE_FLOWS "flows"
 #define STATE_RANGES "ranges"
 #define STATE_ADDRBOOK "address-book"
+#define STATE_ANSWERS "dns-answers"
 #define STATE_RESTORED "restored"
 #define STATE_SECRET "secret"
 #define STATE_HOST_KEY "host-key"

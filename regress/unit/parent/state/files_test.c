@@ -59,7 +59,7 @@ answer(void)
 	return LAST_SENT(IMSG_FILE_SAVED, imsg_file_saved)->error;
 }
 
-TEST(only_the_flows_can_be_appended_to)
+TEST(only_the_files_of_kube_can_be_appended_to)
 {
 	files_load(OPAQUE, STATE_FILE_NAMES);
 	files_load(OPAQUE, STATE_FILE_FLOWS);

@@ -791,8 +791,8 @@ update_members(struct compiler *compiler)
 
 /*
  * Makes one attempt: updates the sets' members, then the pods' chains, then
- * removes what is unused, and replays DNS answers. Returns the serial of the change, or 0 if nothing has
- * changed or the change cannot be completed.
+ * removes what is unused, and replays DNS answers. Returns the serial of the
+ * change, or 0 if nothing has changed or the change cannot be completed.
  */
 static uint32_t
 attempt_change(struct compiler *compiler)

@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/shared/domain.h"
+#include "weaved/shared/policy.h"
 
 /* Sends a message of weaved/shared/policy.h. */
 typedef void compiler_send(
