@@ -153,3 +153,15 @@ TEST(pattern_that_is_not_in_force_displaces_none_that_is)
 	for (unsigned n = 0; n < 16; n++)
 		ATF_CHECK_MSG(matches_name(TARGET, n), "name %u", n);
 }
+
+TEST(expired_cname_makes_room_for_any_pattern)
+{
+	begin();
+	for (unsigned n = 1; n < 16; n++)
+		follow(1, n, 1000);
+	/* This one has expired when the next comes. */
+	follow(1, 16, 0);
+	follow(1, 1, 2000);
+	put_in_force("*.org");
+	ATF_CHECK(target_matches(1500));
+}

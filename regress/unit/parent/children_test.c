@@ -161,11 +161,13 @@ TEST(kube_gets_its_files)
 {
 	setup();
 	ready(PROC_KUBE);
-	ATF_CHECK(calls("files_load") == 1 && !logged("cannot read"));
+	ATF_CHECK(calls("files_load") == 2 && !logged("cannot read"));
 	strlcpy(conf.set.host_ranges, "kubernetes", CTL_TEXT_MAX);
 	failing = "files_load";
 	ready(PROC_KUBE);
-	ATF_CHECK(calls("files_load") == 2 && logged("cannot read"));
+	ATF_CHECK(calls("files_load") == 3 && logged("DNS answers"));
+	ready(PROC_KUBE);
+	ATF_CHECK(logged("record of flows"));
 }
 
 TEST(health_runs_as_the_settings_say)

@@ -41,8 +41,11 @@ TEST(learned_list_of_unused_patterns_is_bounded)
 TEST(learned_name_must_end_within_its_field)
 {
 	struct learned learned = {.name = "a.org"};
+	char longer[DOMAIN_SIZE + 1] = "";
 
 	ATF_CHECK(domain_learned_valid(&learned));
 	memset(learned.name, 'a', sizeof(learned.name));
 	ATF_CHECK(!domain_learned_valid(&learned));
+	memset(longer, 'a', DOMAIN_SIZE);
+	ATF_CHECK(!domain_name_valid(longer));
 }

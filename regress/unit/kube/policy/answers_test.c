@@ -39,6 +39,19 @@ TEST(answer_is_found_only_for_its_client)
 		    answers_find(ipaddr_from_ipv4(CLIENT + i), SERVER) == NULL);
 }
 
+TEST(clients_with_the_same_answer_keep_their_own)
+{
+	struct dns_answer answer = {.addr = SERVER, .at = 1};
+
+	for (uint32_t i = 0; i < 1024; i++) {
+		answer.client = ipaddr_from_ipv4(CLIENT + i);
+		answers_put(&answer);
+	}
+	for (uint32_t i = 0; i < 1024; i++)
+		ATF_REQUIRE(
+		    answers_find(ipaddr_from_ipv4(CLIENT + i), SERVER) != NULL);
+}
+
 TEST(client_loses_its_oldest_answer_first)
 {
 	add(1);
