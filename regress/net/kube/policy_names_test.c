@@ -555,6 +555,32 @@ TEST(narrower_pattern_keeps_connections_after_a_restart)
 	ATF_CHECK(PASSES(far(2)));
 }
 
+/* The other pod keeps the table's rules for names, so the change is partial. */
+TEST(recreated_policy_keeps_connections)
+{
+	json_t *other = policy("dns.test");
+	int open;
+
+	begin(false);
+	json_object_set_new(
+	    json_object_get(other, "metadata"), "name", json_string("other"));
+	json_object_set_new(json_object_get(other, "spec"), "subject",
+	    json_pack("{s:{s:{s:{s:s}}}}", "pods", "podSelector", "matchLabels",
+		"app", "dns"));
+	objects_put(objects, TIERS, other);
+	lookup(GOOD, 600, far(1));
+	open = tcp_probe(far(1));
+	ATF_REQUIRE(arrives(30000));
+	NET_WAIT(LISTED(GOOD));
+
+	objects_delete(objects, TIERS, NULL, "names");
+	NET_WAIT(!REFUSED(far(2)));
+	objects_put(objects, TIERS, policy("*.good.test"));
+	NET_WAIT(REFUSED(far(2)));
+	ATF_REQUIRE(send(open, "x", 1, 0) == 1 && arrives(30000));
+	ATF_CHECK(PASSES(far(1)));
+}
+
 /* The learner reads the answer while it still has the old patterns. */
 TEST(lookup_during_a_change_counts_for_the_new_pattern)
 {

@@ -632,9 +632,9 @@ pod_send(struct compiler *compiler, struct address *key,
 	if (chains[EGRESS] != NULL)
 		message.egress = chains[EGRESS]->number;
 	compiler_emit(compiler, POLICY_POD, &message, sizeof(message));
-	/* In a whole change, the chain before is unknown. */
+	/* A new pod has no connections, but in a whole change all seem new. */
 	if (chains[EGRESS] != NULL && chains[EGRESS] != before &&
-	    (before != NULL || compiler->whole))
+	    (key->known != NULL || compiler->whole))
 		request_replay(chains[EGRESS]->intern);
 }
 

@@ -2,7 +2,7 @@
  * Gives patterns of domainNames the DNS answers that came before they were
  * needed (answers.h). A pattern's set is marked for a replay in two cases:
  *
- *  - A pod gets another chain with that pattern. The kernel knows an open
+ *  - A running pod gets a chain with that pattern. The kernel knows an open
  *    connection's server only for the pattern that has accepted it.
  *  - The learner has not known the pattern when it read an answer, although
  *    we had sent it. The learner gets it only when the change is in force.
