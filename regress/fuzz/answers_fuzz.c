@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/kube/policy/answers.h"
-#include "weaved/kube/policy/answers_file.h"
+#include "weaved/kube/policy/dns/answers.h"
+#include "weaved/kube/policy/dns/answers_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
@@ -26,7 +26,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	    line = end + 1) {
 		json_t *json = json_loadb(line, (size_t)(end - line), 0, NULL);
 
-		if (json_array_size(json) != 7)
+		if (json_array_size(json) < 6)
 			abort();
 		json_decref(json);
 	}

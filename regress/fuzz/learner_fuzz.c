@@ -19,6 +19,13 @@ take(const struct learned *learned)
 }
 
 static void
+take_alias(const struct domain_alias *alias)
+{
+	if (alias->slot >= DOMAIN_ALIASES)
+		abort();
+}
+
+static void
 over_budget(struct ipaddr client)
 {
 }
@@ -26,7 +33,7 @@ over_budget(struct ipaddr client)
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-	static struct reader reader = {take, over_budget};
+	static struct reader reader = {take, take_alias, over_budget};
 	static struct domain_list list = {1, 1, 2};
 
 	domain_parse("*.org", &list.ids[0]);

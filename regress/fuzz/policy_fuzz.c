@@ -11,7 +11,7 @@
 #include "common/log.h"
 #include "regress/fuzz/steps.h"
 #include "weaved/kube/policy/announced.h"
-#include "weaved/kube/policy/answers.h"
+#include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/refusals.h"

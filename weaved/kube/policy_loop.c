@@ -5,7 +5,7 @@
  *             refused connections (netcfg_recv())
  *   service   requests of the control process; also carries the pods'
  *             addresses that nodes announce
- *   learner   DNS answers (policy/answers.h)
+ *   learner   DNS answers and CNAMEs (policy/dns/)
  *
  * policies_reconcile() runs enforcer_tick() after each event that may give it
  * work. A "finding" is a warning for "weavectl status".
@@ -26,7 +26,8 @@
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy_loop.h"
 #include "weaved/kube/saved_answers.h"
-#include "weaved/kube/policy/answers.h"
+#include "weaved/kube/policy/dns/aliases.h"
+#include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/enforce.h"
 #include "weaved/kube/policy/refusals.h"
 #include "weaved/kube/flows/recorder.h"
@@ -84,8 +85,8 @@ static struct {
 } policies;
 
 static dispatch_handler handle_status, handle_explain, handle_pod,
-    handle_denied, handle_answers, handle_learned, handle_over_budget,
-    handle_pod_address;
+    handle_denied, handle_answers, handle_learned, handle_alias,
+    handle_over_budget, handle_pod_address;
 
 static void policies_reconcile(void);
 static void policies_refresh(void);
@@ -105,6 +106,7 @@ static void service_end(uint32_t, const struct reason *);
 static void denied_ask(void);
 static void denied_row(const struct policy_denied *);
 static void denied_end(const struct reason *);
+static void send_aliases(void);
 static void learner_ended(void *, enum pipe_end);
 static void update_names_problem(void);
 static void warn_of_limits(struct finding_slot *);
@@ -136,6 +138,7 @@ static const struct dispatch_entry service_table[] = {
 
 static const struct dispatch_entry learner_table[] = {
     DISPATCH(IMSG_LEARNED, struct learned, handle_learned),
+    DISPATCH(IMSG_LEARN_ALIAS, struct domain_alias, handle_alias),
     DISPATCH(IMSG_LEARN_OVER_BUDGET, struct ipaddr, handle_over_budget),
 };
 
@@ -549,6 +552,23 @@ handle_answers(void *arg, struct imsg *imsg)
 		service_end(imsg->hdr.id, REASON(NO_PATTERN));
 }
 
+static void
+send_aliases(void)
+{
+	const uint64_t now = proc_now();
+	const struct known_alias *it = aliases_next(NULL, now);
+
+	while (it != NULL) {
+		struct domain_alias_list list = {0};
+
+		for (; it != NULL && list.n < DOMAIN_ALIAS_LIST_MAX;
+		    it = aliases_next(it, now))
+			list.aliases[list.n++] = it->alias;
+		pipe_send(policies.learner, IMSG_LEARN_ALIASES, 0, -1, &list,
+		    sizeof(list));
+	}
+}
+
 void
 policies_connect_learner(int fd)
 {
@@ -558,6 +578,7 @@ policies_connect_learner(int fd)
 	    NULL);
 	if (policies.learner == NULL)
 		fatal("cannot use the pipe to the learner process");
+	send_aliases();
 }
 
 static void
@@ -583,6 +604,15 @@ handle_learned(void *arg, struct imsg *imsg)
 	if (policies.enforcer != NULL &&
 	    enforcer_learned(policies.enforcer, learned, proc_now()))
 		policies_reconcile();
+}
+
+static void
+handle_alias(void *arg, struct imsg *imsg)
+{
+	if (aliases_put(imsg->data, proc_now()))
+		saved_answers_changed();
+	else
+		learner_ended(NULL, PIPE_BROKEN);
 }
 
 /* Notes a pod that has exceeded the learner's budget. */

@@ -8,7 +8,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/ratelimit.h"
-#include "weaved/kube/policy/answers_file.h"
+#include "weaved/kube/policy/dns/answers_file.h"
 #include "weaved/kube/saved_answers.h"
 #include "weaved/privsep/child.h"
 

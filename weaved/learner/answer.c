@@ -157,8 +157,8 @@ follow_cname(struct chain *chain, const struct record *record)
 	chain->found.naddrs = 0;
 	if (!read_name(&in, chain->name) || in.at != record->at + record->len)
 		return false;
-	patterns_follow(chain->name, reader->client, reader->now,
-	    reader->now + 1000 * seconds, &chain->matches);
+	patterns_follow(
+	    chain->name, reader->now + 1000 * seconds, reader, &chain->matches);
 	return true;
 }
 

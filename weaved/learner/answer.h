@@ -6,6 +6,8 @@
 
 struct reader {
 	void (*take)(const struct learned *learned);
+	/* gets each new or extended alias of a pattern in force */
+	void (*take_alias)(const struct domain_alias *alias);
 	void (*over_budget)(struct ipaddr client);
 	uint64_t now; /* ms */
 	uint32_t grace; /* how long a CNAME counts beyond its TTL, s */

@@ -4,6 +4,7 @@
  * kernel has queued, so netcfg learns of a queued packet only after all earlier
  * answers. netcfg gets only the answers that match a pattern. The kube process
  * gets all, to name the servers of refused connections and for later patterns.
+ * It also keeps the CNAMEs that a later learner needs.
  */
 #include <sys/endian.h>
 
@@ -27,7 +28,9 @@ static struct pipe *netcfg, *kube;
 static bool has_patterns; /* netcfg has sent a whole list */
 static struct event *readable;
 
+static void send_to_kube(uint32_t, const void *, size_t);
 static void send_learned(const struct learned *);
+static void send_alias(const struct domain_alias *);
 static void send_over_budget(struct ipaddr);
 static void send_number(uint32_t, uint32_t);
 static void read_message(const struct nlmsghdr *);
@@ -36,6 +39,7 @@ static void resume(void *);
 static void netcfg_ended(void *, enum pipe_end);
 static void kube_ended(void *, enum pipe_end);
 static void handle_patterns(void *, struct imsg *);
+static void handle_aliases(void *, struct imsg *);
 static void handle_socket(void *, struct imsg *);
 static void handle_pipe(void *, struct imsg *);
 
@@ -49,22 +53,36 @@ static const struct dispatch_entry netcfg_table[] = {
     DISPATCH(IMSG_LEARN_PATTERNS, struct domain_list, handle_patterns),
 };
 
+static const struct dispatch_entry kube_table[] = {
+    DISPATCH(IMSG_LEARN_ALIASES, struct domain_alias_list, handle_aliases),
+};
+
+static void
+send_to_kube(uint32_t type, const void *data, size_t len)
+{
+	if (kube != NULL && pipe_pending(kube) < KUBE_PENDING_MAX)
+		pipe_send(kube, type, 0, -1, data, len);
+}
+
 static void
 send_learned(const struct learned *learned)
 {
-	if (kube != NULL && pipe_pending(kube) < KUBE_PENDING_MAX)
-		pipe_send(kube, IMSG_LEARNED, 0, -1, learned, sizeof(*learned));
+	send_to_kube(IMSG_LEARNED, learned, sizeof(*learned));
 	if (learned->nids > 0 && pipe_pending(netcfg) < IMSG_QUEUE_MAX / 2)
 		pipe_send(
 		    netcfg, IMSG_LEARNED, 0, -1, learned, sizeof(*learned));
 }
 
 static void
+send_alias(const struct domain_alias *alias)
+{
+	send_to_kube(IMSG_LEARN_ALIAS, alias, sizeof(*alias));
+}
+
+static void
 send_over_budget(struct ipaddr client)
 {
-	if (kube != NULL && pipe_pending(kube) < KUBE_PENDING_MAX)
-		pipe_send(kube, IMSG_LEARN_OVER_BUDGET, 0, -1, &client,
-		    sizeof(client));
+	send_to_kube(IMSG_LEARN_OVER_BUDGET, &client, sizeof(client));
 }
 
 static void
@@ -77,8 +95,8 @@ static void
 read_message(const struct nlmsghdr *hdr)
 {
 	const struct nlmsgerr *error = mnl_nlmsg_get_payload(hdr);
-	struct reader reader = {send_learned, send_over_budget, proc_now(),
-	    child_settings()->policy_dns_grace};
+	struct reader reader = {send_learned, send_alias, send_over_budget,
+	    proc_now(), child_settings()->policy_dns_grace};
 	const struct nlattr *attr;
 
 	switch (hdr->nlmsg_type) {
@@ -161,6 +179,13 @@ handle_patterns(void *arg, struct imsg *imsg)
 }
 
 static void
+handle_aliases(void *arg, struct imsg *imsg)
+{
+	if (!patterns_restore(imsg->data, proc_now()))
+		fatalx("the process kube sent an invalid message");
+}
+
+static void
 handle_socket(void *arg, struct imsg *imsg)
 {
 	readable =
@@ -174,7 +199,7 @@ handle_pipe(void *arg, struct imsg *imsg)
 
 	if (message->proc == PROC_KUBE) {
 		pipe_free(kube);
-		kube = pipe_new(child_base(), imsg_take_fd(imsg), NULL, 0,
+		kube = pipe_new(child_base(), imsg_take_fd(imsg), kube_table, 1,
 		    kube_ended, NULL);
 		if (kube == NULL)
 			fatal("cannot use the pipe to the kube process");

@@ -18,23 +18,20 @@
 #include "weaved/learner/patterns.h"
 
 #define PATTERNS_MAX 32768 /* as many as netcfg can have sets */
-#define BUCKETS 1024
 #define BUCKET_SIZE 16
+#define BUCKETS (DOMAIN_ALIASES / BUCKET_SIZE)
 
 static struct domain_id wanted[PATTERNS_MAX];
 static size_t nwanted;
 
-/* The targets of CNAMEs, each with a pattern that has led to it. */
-static struct alias {
-	struct domain_id target, pattern;
-	struct ipaddr client;
-	uint64_t until; /* ms */
-} aliases[BUCKETS][BUCKET_SIZE];
+static struct domain_alias aliases[DOMAIN_ALIASES];
 
 static int compare(const void *, const void *);
 static bool is_wanted(const struct domain_id *);
 static void add_match(struct matches *, const struct domain_id *, uint64_t);
-static void remember(const struct alias *, uint64_t);
+static struct domain_alias *bucket_of(const struct domain_id *);
+static const struct domain_alias *remember(
+    const struct domain_alias *, uint64_t);
 
 static int
 compare(const void *a, const void *b)
@@ -82,20 +79,28 @@ add_match(struct matches *matches, const struct domain_id *id, uint64_t until)
 	}
 }
 
+static struct domain_alias *
+bucket_of(const struct domain_id *target)
+{
+	return aliases +
+	    (size_t)(be16dec(target->bytes) % BUCKETS) * BUCKET_SIZE;
+}
+
 size_t
 patterns_match(const char *name, uint64_t now, struct matches *matches)
 {
 	struct domain_id ids[DOMAIN_IDS_MAX];
 	const size_t n = domain_patterns(name, ids);
-	const struct alias *bucket;
+	const struct domain_alias *bucket;
 
 	if (n == 0)
 		return 0;
 	for (size_t i = 0; i < n; i++)
 		add_match(matches, &ids[i], UINT64_MAX);
 	/* ids[0] stands for the name itself, the others for wildcards. */
-	bucket = aliases[be16dec(ids[0].bytes) % BUCKETS];
-	for (const struct alias *it = bucket; it < bucket + BUCKET_SIZE; it++)
+	bucket = bucket_of(&ids[0]);
+	for (const struct domain_alias *it = bucket; it < bucket + BUCKET_SIZE;
+	    it++)
 		if (it->until > now && compare(&it->target, &ids[0]) == 0)
 			add_match(matches, &it->pattern, it->until);
 	return n;
@@ -105,19 +110,21 @@ patterns_match(const char *name, uint64_t now, struct matches *matches)
  * Stores an alias, or extends it if it is known. Takes a spare slot if there is
  * one: an expired one, or that of a pattern that is not in force. Otherwise
  * only a pattern in force is stored. It replaces an alias of the same client if
- * there is one, or else the alias that expires first.
+ * there is one, or else the alias that expires first. Returns the stored alias,
+ * or NULL.
  */
-static void
-remember(const struct alias *alias, uint64_t now)
+static const struct domain_alias *
+remember(const struct domain_alias *alias, uint64_t now)
 {
-	struct alias *bucket = aliases[be16dec(alias->target.bytes) % BUCKETS];
-	struct alias *oldest = bucket, *own = NULL, *spare = NULL;
+	struct domain_alias *bucket = bucket_of(&alias->target);
+	struct domain_alias *oldest = bucket, *own = NULL, *spare = NULL;
 
-	for (struct alias *it = bucket; it < bucket + BUCKET_SIZE; it++) {
+	for (struct domain_alias *it = bucket; it < bucket + BUCKET_SIZE;
+	    it++) {
 		if (compare(&it->target, &alias->target) == 0 &&
 		    compare(&it->pattern, &alias->pattern) == 0) {
 			it->until = MAX(it->until, alias->until);
-			return;
+			return it;
 		}
 		if ((spare == NULL || it->until < spare->until) &&
 		    (it->until <= now || !is_wanted(&it->pattern)))
@@ -128,10 +135,13 @@ remember(const struct alias *alias, uint64_t now)
 		    (own == NULL || it->until < own->until))
 			own = it;
 	}
-	if (spare != NULL)
-		*spare = *alias;
-	else if (is_wanted(&alias->pattern))
-		*(own != NULL ? own : oldest) = *alias;
+	if (spare == NULL && !is_wanted(&alias->pattern))
+		return NULL;
+	if (spare == NULL)
+		spare = own != NULL ? own : oldest;
+	*spare = *alias;
+	spare->slot = (uint32_t)(spare - aliases);
+	return spare;
 }
 
 /*
@@ -139,10 +149,10 @@ remember(const struct alias *alias, uint64_t now)
  * pattern. A target that looks like a wildcard is not stored.
  */
 void
-patterns_follow(const char *target, struct ipaddr client, uint64_t now,
-    uint64_t until, struct matches *matches)
+patterns_follow(const char *target, uint64_t until, const struct reader *reader,
+    struct matches *matches)
 {
-	struct alias alias = {.client = client};
+	struct domain_alias alias = {.client = reader->client};
 	const bool valid = matches->n > 0 && target[0] != '*' &&
 	    domain_parse(target, &alias.target);
 
@@ -150,13 +160,29 @@ patterns_follow(const char *target, struct ipaddr client, uint64_t now,
 		alias.pattern = matches->ids[i];
 		alias.until = matches->until[i] = MIN(matches->until[i], until);
 		if (valid)
-			remember(&alias, now);
+			reader->take_alias(remember(&alias, reader->now));
 	}
 	for (size_t i = 0; i < matches->unused.n; i++) {
 		alias.pattern = matches->unused.ids[i];
 		alias.until = matches->unused_until[i] =
 		    MIN(matches->unused_until[i], until);
 		if (valid)
-			remember(&alias, now);
+			remember(&alias, reader->now);
 	}
+}
+
+bool
+patterns_restore(const struct domain_alias_list *list, uint64_t now)
+{
+	if (list->n > DOMAIN_ALIAS_LIST_MAX)
+		return false;
+	for (size_t i = 0; i < list->n; i++) {
+		const struct domain_alias *alias = &list->aliases[i];
+
+		if (alias->slot >= DOMAIN_ALIASES)
+			return false;
+		if (aliases[alias->slot].until <= now)
+			aliases[alias->slot] = *alias;
+	}
+	return true;
 }

@@ -6,7 +6,7 @@
 #ifndef PATTERNS_H
 #define PATTERNS_H
 
-#include "weaved/shared/domain.h"
+#include "weaved/learner/answer.h"
 
 #define MATCHES_MAX 256 /* patterns for one answer */
 
@@ -22,8 +22,13 @@ struct matches {
 bool patterns_take(const struct domain_list *part);
 /* Adds the patterns that match the name. Returns how many hashes that took. */
 size_t patterns_match(const char *name, uint64_t now, struct matches *matches);
-/* Follows a CNAME that the client may use until that time, ms. */
-void patterns_follow(const char *target, struct ipaddr client, uint64_t now,
-    uint64_t until, struct matches *matches);
+/* Follows a CNAME that the reader's client may use until that time, ms. */
+void patterns_follow(const char *target, uint64_t until,
+    const struct reader *reader, struct matches *matches);
+/*
+ * Takes back the aliases of an earlier learner, as far as their slots are free.
+ * Returns false if the list is invalid.
+ */
+bool patterns_restore(const struct domain_alias_list *list, uint64_t now);
 
 #endif

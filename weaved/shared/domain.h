@@ -18,6 +18,8 @@
 #define DOMAIN_TTL_MAX 86400 /* a longer TTL counts as this, s */
 #define DOMAIN_WIDER_MAX 7 /* wildcards that are kept for one pattern */
 #define DOMAIN_LIST_MAX 1024 /* patterns in one message */
+#define DOMAIN_ALIASES 16384 /* slots in the learner's cache of CNAMEs */
+#define DOMAIN_ALIAS_LIST_MAX 256 /* aliases in one message */
 
 /* The hash of a pattern. */
 struct domain_id {
@@ -38,6 +40,19 @@ struct domain_list {
 	uint32_t first, last; /* 1 if the part begins or ends the list */
 	uint32_t n;
 	struct domain_id ids[DOMAIN_LIST_MAX];
+};
+
+/* The target of a CNAME, and a pattern that has led to it. */
+struct domain_alias {
+	uint32_t slot, pad;
+	struct domain_id target, pattern;
+	struct ipaddr client;
+	uint64_t until; /* ms of proc_now() */
+};
+
+struct domain_alias_list {
+	uint32_t n, pad;
+	struct domain_alias aliases[DOMAIN_ALIAS_LIST_MAX];
 };
 
 /* Patterns that match a DNS answer, but are not in force. */

@@ -555,6 +555,23 @@ TEST(narrower_pattern_keeps_connections_after_a_restart)
 	ATF_CHECK(PASSES(far(2)));
 }
 
+TEST(cached_cname_counts_after_a_restart)
+{
+	begin(false);
+	message_begin(&message, GOOD);
+	message_add(&message, GOOD, 600, "cdn.test");
+	message_add(&message, "cdn.test", 600, far(1));
+	deliver(name_server, SERVICE, 1);
+	NET_WAIT(net_try(host->ns, "grep -sq " GOOD " %s/state/dns-answers",
+		     host->directory) == 0);
+	host_stop(host);
+	host_start(host);
+	NET_WAIT(is_learning());
+	NET_WAIT((lookup("cdn.test", 600, far(2)), !REFUSED(far(2))));
+	lookup("other.cdn.test", 600, far(3));
+	ATF_CHECK(REFUSED(far(3)));
+}
+
 /* The other pod keeps the table's rules for names, so the change is partial. */
 TEST(recreated_policy_keeps_connections)
 {

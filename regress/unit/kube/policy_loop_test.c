@@ -352,6 +352,28 @@ TEST(only_a_missed_answer_wakes_the_enforcer)
 	ATF_CHECK_EQ(1, ticks);
 }
 
+TEST(new_learner_gets_the_aliases_that_have_not_expired)
+{
+	struct domain_alias alias = {0};
+	struct domain_alias_list list;
+
+	start(true);
+	policies_connect_learner(-1);
+	ATF_CHECK_EQ(0, played.type);
+	for (; alias.slot < DOMAIN_ALIAS_LIST_MAX + 3; alias.slot++) {
+		alias.until = fake_clock.now + alias.slot;
+		play(IMSG_LEARN_ALIAS, &alias, sizeof(alias));
+	}
+	alias.slot = DOMAIN_ALIASES;
+	play(IMSG_LEARN_ALIAS, &alias, sizeof(alias));
+	ATF_CHECK(!played.open && played.protocol_errors == 1);
+	policies_connect_learner(-1);
+	ATF_REQUIRE_EQ(IMSG_LEARN_ALIASES, played.type);
+	memcpy(&list, played.data, sizeof(list));
+	ATF_CHECK_EQ(2, list.n);
+	ATF_CHECK_EQ(DOMAIN_ALIAS_LIST_MAX + 2, list.aliases[1].slot);
+}
+
 static void
 check_names_problem(struct policy_state state, const char *part)
 {

@@ -3,7 +3,7 @@
 
 #include "regress/lib/fakes/call_log.h"
 #include "regress/unit/clock_fixture.h"
-#include "weaved/kube/policy/answers.h"
+#include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/saved_answers.h"
 
 #define CLIENT 0x0a200002

@@ -29,12 +29,11 @@ FAKE(void, child_init, enum proc_id proc, const struct dispatch_entry *table,
 	longjmp(started, 1);
 }
 
-/* The learner expects no messages from the kube process. */
 FAKE(struct pipe *, pipe_new, struct event_base *base, int fd,
     const struct dispatch_entry *table, size_t entries,
     void (*ended)(void *, enum pipe_end), void *arg)
 {
-	struct peer *peer = entries == 0 ? &kube : &netcfg;
+	struct peer *peer = table->type == IMSG_LEARN_ALIASES ? &kube : &netcfg;
 
 	*peer = (struct peer){table, entries};
 	return (struct pipe *)peer;

@@ -28,14 +28,24 @@ begin(void)
 	ATF_REQUIRE(patterns_take(&list));
 }
 
+static struct domain_alias reported;
+
+static void
+take_alias(const struct domain_alias *alias)
+{
+	reported = *alias;
+}
+
 /* The client learns that name n is an alias of TARGET. */
 static void
 follow(uint32_t client, unsigned n, uint64_t until)
 {
+	const struct reader reader = {
+	    .take_alias = take_alias, .client = ipaddr_from_ipv4(client)};
 	struct matches matches = {0};
 
 	patterns_match(name(n), 0, &matches);
-	patterns_follow(TARGET, ipaddr_from_ipv4(client), 0, until, &matches);
+	patterns_follow(TARGET, until, &reader, &matches);
 }
 
 static bool
@@ -164,4 +174,23 @@ TEST(expired_cname_makes_room_for_any_pattern)
 	follow(1, 1, 2000);
 	put_in_force("*.org");
 	ATF_CHECK(target_matches(1500));
+}
+
+TEST(earlier_alias_returns_only_to_a_free_slot)
+{
+	static struct domain_alias_list list = {1};
+
+	begin();
+	follow(1, 0, 1000);
+	follow(1, 0, 2000);
+	ATF_REQUIRE_EQ(2000, reported.until);
+	list.aliases[0] = reported;
+	ATF_REQUIRE(domain_parse(name(1), &list.aliases[0].pattern));
+	ATF_CHECK(patterns_restore(&list, 1999) && !matches_name(TARGET, 1));
+	ATF_CHECK(patterns_restore(&list, 2000) && matches_name(TARGET, 1));
+	ATF_CHECK(!matches_name(TARGET, 0));
+	list.aliases[0].slot = DOMAIN_ALIASES;
+	ATF_CHECK(!patterns_restore(&list, 0));
+	list = (struct domain_alias_list){DOMAIN_ALIAS_LIST_MAX + 1};
+	ATF_CHECK(!patterns_restore(&list, 0));
 }

@@ -25,12 +25,18 @@ take(const struct learned *learned)
 }
 
 static void
+take_alias(const struct domain_alias *alias)
+{
+	ATF_CHECK(alias->slot < DOMAIN_ALIASES);
+}
+
+static void
 over_budget(struct ipaddr client)
 {
 	skipped++;
 }
 
-static struct reader reader = {take, over_budget, .grace = 2};
+static struct reader reader = {take, take_alias, over_budget, .grace = 2};
 
 static bool
 matches(const char *pattern)

@@ -21,7 +21,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/kube/policy/answers.h"
+#include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/scope.h"

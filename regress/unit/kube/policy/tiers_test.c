@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
-#include "weaved/kube/policy/answers.h"
+#include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/node_addresses.h"

@@ -1,6 +1,6 @@
 /*
  * Gives patterns of domainNames the DNS answers that came before they were
- * needed (answers.h). A pattern's set is marked for a replay in two cases:
+ * needed (dns/answers.h). A pattern's set is marked for a replay in two cases:
  *
  *  - A running pod gets a chain with that pattern. The kernel knows an open
  *    connection's server only for the pattern that has accepted it.
@@ -9,7 +9,7 @@
  */
 #include <string.h>
 
-#include "weaved/kube/policy/answers.h"
+#include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/compile/compile_internal.h"
 
 static int pattern_compare(const struct set *, const struct set *);

@@ -1,6 +1,6 @@
-/* The format in which DNS answers (answers.h) are saved. */
-#ifndef KUBE_POLICY_ANSWERS_FILE_H
-#define KUBE_POLICY_ANSWERS_FILE_H
+/* The format in which DNS answers (answers.h) and aliases.h are saved. */
+#ifndef KUBE_POLICY_DNS_ANSWERS_FILE_H
+#define KUBE_POLICY_DNS_ANSWERS_FILE_H
 
 #include <stdint.h>
 #include <stdio.h>
@@ -11,9 +11,9 @@ struct answers_time {
 	int64_t wall; /* since 1970 */
 };
 
-/* Prints the answers that came at "since", ms of proc_now(), or later. */
+/* Prints what came at "since", ms of proc_now(), or later. */
 void answers_print(uint64_t since, struct answers_time moment, FILE *out);
-/* Stores the answers of such a text. Skips the lines that are damaged. */
+/* Stores what such a text has. Skips the lines that are damaged. */
 void answers_parse(const char *text, size_t len, struct answers_time moment);
 
 #endif

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
-#include "weaved/kube/policy/answers.h"
+#include "weaved/kube/policy/dns/answers.h"
 
 #define CLIENT 0x0a200001u
 #define SERVER ipaddr_from_ipv4(0xc0000201u)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/sort.h"
-#include "weaved/kube/policy/answers.h"
+#include "weaved/kube/policy/dns/answers.h"
 
 /* The table is a set-associative cache, hashed by client and address. */
 #define BUCKETS 512

@@ -3,8 +3,8 @@
  * give names to the addresses of refused connections, and are replayed to
  * patterns when policies change (compile/compile_replay.c).
  */
-#ifndef KUBE_POLICY_ANSWERS_H
-#define KUBE_POLICY_ANSWERS_H
+#ifndef KUBE_POLICY_DNS_ANSWERS_H
+#define KUBE_POLICY_DNS_ANSWERS_H
 
 #include "weaved/shared/policy.h"
 
