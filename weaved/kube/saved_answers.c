@@ -14,7 +14,6 @@
 
 #define SAVE_MS 5000 /* interval of saves, on average */
 #define SAVE_BURST_MS (12 * SAVE_MS)
-#define GATHER_MS 100 /* one save takes all lookups of a pod that starts */
 #define APPENDED_MAX (2u << 20) /* bytes */
 
 static struct {
@@ -47,8 +46,7 @@ schedule_save(void)
 		return;
 	file.idle = false;
 	event_after(file.timer,
-	    GATHER_MS +
-		ratelimit_wait(file.ratelimit, SAVE_BURST_MS, proc_now()));
+	    ratelimit_wait(file.ratelimit, SAVE_BURST_MS, proc_now()));
 }
 
 static void

@@ -99,13 +99,13 @@ TEST(file_that_has_grown_is_replaced)
 	}
 }
 
-TEST(steady_lookups_are_saved_at_intervals)
+TEST(lookups_are_saved_at_once_and_then_at_intervals)
 {
 	saved_answers_init();
 	load_empty_file();
 	for (int i = 0; i < 13; i++) {
 		look_up(1);
-		advance(100);
+		advance(0);
 		CHECK_CALLED("save 1");
 		file_saved(NULL);
 	}
