@@ -604,6 +604,9 @@ TEST(lookup_during_a_change_counts_for_the_new_pattern)
 	pid_t netcfg;
 
 	begin(false);
+	/* The learner reads nothing until netcfg has sent it the patterns. */
+	lookup(GOOD, 600, far(2));
+	NET_WAIT(LISTED(GOOD));
 	ATF_REQUIRE((netcfg = host_process(host, "netcfg")) > 0);
 	kill(netcfg, SIGSTOP);
 	objects_put(objects, TIERS, policy("*.eu.good.test"));
