@@ -15,7 +15,7 @@
 #define CLIENT_QUOTA 4
 #define ANSWERS (BUCKETS * WAYS)
 
-_Static_assert(ANSWERS *ANSWER_PATTERNS_MAX <= POLICY_ANSWERS_MAX,
+_Static_assert(ANSWER_PATTERNS_MAX <= POLICY_ANSWERS_MAX / ANSWERS,
     "netcfg takes each answer for each of its patterns");
 
 static struct dns_answer answers[ANSWERS];
