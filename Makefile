@@ -208,11 +208,11 @@ $(OUT)/version.h: FORCE
 	line="#define VERSION \"$(VERSION)$${commit:++$$commit}\""; \
 	echo "$$line" | cmp -s - $@ || echo "$$line" >$@
 
-# Changes only with the numbers, so that a new wording compiles only cause.c.
+# Changes only with the numbers, and with how many details a sentence takes, so
+# that a new wording compiles only cause.c.
 $(OUT)/cause_numbers.h: FORCE
 	@mkdir -p $(@D)
-	@lines=$$(sed -nE 's/^[A-Z]+\(([0-9]+), (\w+),.*/CAUSE_\2 = \1,/p' \
-	    common/cause_table.h); \
+	@lines=$$(awk -f common/cause_numbers.awk common/cause_table.h); \
 	echo "$$lines" | cmp -s - $@ || echo "$$lines" >$@
 
 # The programs that run in the kernel. Only clang compiles for BPF, so

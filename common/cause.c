@@ -1,4 +1,6 @@
 /* Looks up causes in cause_table.h, and fills in their sentences. */
+#include <sys/param.h>
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -75,66 +77,90 @@ reason_valid(const struct reason *reason)
 	    memchr(reason->detail, '\0', sizeof(reason->detail)) != NULL;
 }
 
-void
-reason_set(struct reason *reason, enum cause cause)
+const struct reason *
+reason_fill(
+    struct reason *reason, enum cause cause, const char *const details[])
 {
-	*reason =
-	    (struct reason){.cause = is_known(cause) ? cause : CAUSE_OTHER};
+	struct reason new = {.cause = is_known(cause) ? cause : CAUSE_OTHER};
+	size_t used = 0;
+
+	for (; *details != NULL && used < sizeof(new.detail); details++)
+		used += 1 +
+		    strlcpy(
+			new.detail + used, *details, sizeof(new.detail) - used);
+	*reason = new;
+	return reason;
 }
 
-void
-reason_set_detail(struct reason *reason, enum cause cause, const char *fmt, ...)
+const char *
+reason_format_detail(char buf[CAUSE_TEXT_MAX], const char *fmt, ...)
 {
 	va_list ap;
 
-	reason_set(reason, cause);
 	va_start(ap, fmt);
-	vsnprintf(reason->detail, sizeof(reason->detail), fmt, ap);
+	vsnprintf(buf, CAUSE_TEXT_MAX, fmt, ap);
 	va_end(ap);
-}
-
-/*
- * Each %s takes the text of "detail" up to the next tab. The last %s takes all
- * the rest.
- */
-const char *
-cause_format(const char *sentence, const char *detail, char buf[CAUSE_TEXT_MAX])
-{
-	const char *pos, *next;
-	size_t used, len;
-
-	buf[0] = '\0';
-	for (pos = strstr(sentence, "%s"); pos != NULL; pos = next) {
-		next = strstr(pos + 2, "%s");
-		len = next == NULL ? strlen(detail) : strcspn(detail, "\t");
-		used = strlen(buf);
-		snprintf(buf + used, CAUSE_TEXT_MAX - used, "%.*s%.*s",
-		    (int)(pos - sentence), sentence, (int)len, detail);
-		detail += len + (detail[len] == '\t');
-		sentence = pos + 2;
-	}
-	strlcat(buf, sentence, CAUSE_TEXT_MAX);
 	return buf;
 }
 
-const char *
-reason_join(const struct reason *reason, const char *separator,
+void
+reason_set_cause(struct reason *reason, enum cause cause)
+{
+	reason_set_detail(reason, cause, "");
+}
+
+void
+reason_set_detail(struct reason *reason, enum cause cause, const char *detail)
+{
+	reason_fill(reason, cause, (const char *[]){detail, NULL});
+}
+
+/*
+ * Writes "sentence" to buf. Each %s takes the next of the reason's details,
+ * from offset "at" on. Returns the offset of the first detail that is left.
+ */
+static size_t
+fill_in(const char *sentence, const struct reason *reason, size_t at,
     char buf[CAUSE_TEXT_MAX])
 {
-	const struct row *row = row_of(reason->cause);
-	char both[CAUSE_TEXT_MAX];
+	const char *pos;
 
-	if (row->finder == BY_NOBODY || row->advice[0] == '\0')
-		return cause_format(row->sentence, reason->detail, buf);
-	snprintf(both, sizeof(both), "%s%s%s", row->sentence, separator,
-	    row->advice);
-	return cause_format(both, reason->detail, buf);
+	buf[0] = '\0';
+	for (; (pos = strstr(sentence, "%s")) != NULL; sentence = pos + 2) {
+		const char *detail = reason->detail + at;
+		const size_t len = strnlen(detail, sizeof(reason->detail) - at);
+		const size_t used = strlen(buf);
+
+		snprintf(buf + used, CAUSE_TEXT_MAX - used, "%.*s%.*s",
+		    (int)(pos - sentence), sentence, (int)len, detail);
+		at = MIN(at + len + 1, sizeof(reason->detail));
+	}
+	strlcat(buf, sentence, CAUSE_TEXT_MAX);
+	return at;
+}
+
+void
+reason_parts(const struct reason *reason, char wrong[CAUSE_TEXT_MAX],
+    char advice[CAUSE_TEXT_MAX])
+{
+	const struct row *row = row_of(reason->cause);
+	const size_t at = fill_in(row->sentence, reason, 0, wrong);
+
+	fill_in(
+	    row->finder == BY_NOBODY ? "" : row->advice, reason, at, advice);
 }
 
 const char *
 reason_text(const struct reason *reason, char buf[CAUSE_TEXT_MAX])
 {
-	return reason_join(reason, "; ", buf);
+	char advice[CAUSE_TEXT_MAX];
+
+	reason_parts(reason, buf, advice);
+	if (advice[0] != '\0') {
+		strlcat(buf, "; ", CAUSE_TEXT_MAX);
+		strlcat(buf, advice, CAUSE_TEXT_MAX);
+	}
+	return buf;
 }
 
 enum cause_finder
@@ -197,4 +223,15 @@ const char *
 cause_advice(enum cause cause)
 {
 	return row_of(cause)->advice;
+}
+
+const char *
+cause_format_advice(
+    enum cause cause, const char *source, char buf[CAUSE_TEXT_MAX])
+{
+	struct reason reason;
+
+	reason_set_detail(&reason, cause, source);
+	fill_in(cause_advice(cause), &reason, 0, buf);
+	return buf;
 }

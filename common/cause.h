@@ -13,6 +13,7 @@
 /* clang-format off */
 enum cause {
 	CAUSE_NONE = 0,
+#define CAUSE_NONE_DETAILS 0
 #include "cause_numbers.h"
 	CAUSE_MAX
 };
@@ -54,38 +55,66 @@ enum cause_finder {
 
 #define CAUSE_TEXT_MAX 512
 
-/*
- * A cause, with the text that replaces %s in its sentence. If the sentence has
- * several %s, tabs separate their texts.
- */
+/* A cause, with the details that replace each %s in its sentence and advice. */
 struct reason {
 	uint32_t cause; /* enum cause */
-	char detail[CAUSE_TEXT_MAX];
+	char detail[CAUSE_TEXT_MAX]; /* the strings, one after the other */
 };
 
-/* Points to a reason without details, as in REASON(NO_MEMORY). */
-#define REASON(name) (&(const struct reason){.cause = CAUSE_##name})
+/*
+ * These set a reason, or point to a temporary one:
+ *
+ *   reason_set(&why, CAUSE_BY_TCP, host, DETAIL("%u", port));
+ *   finding_set(&slot, REASON(BY_TCP, host, DETAIL("%u", port)));
+ *
+ * They compile only with one string for each %s of the cause's row. DETAIL()
+ * formats a string that lives until the end of the block.
+ */
+#define reason_set(reason, ...) REASON_CHECKED(reason, __VA_ARGS__, NULL)
+#define REASON(...) \
+	REASON_CHECKED(&(struct reason){0}, CAUSE_##__VA_ARGS__, NULL)
+#define DETAIL(...) reason_format_detail((char[CAUSE_TEXT_MAX]){0}, __VA_ARGS__)
 
+/* Counts the arguments before the last one, up to five. */
+#define REASON_COUNT(...) REASON_SEVENTH(__VA_ARGS__, 5, 4, 3, 2, 1, 0, 0)
+#define REASON_SEVENTH(a, b, c, d, e, f, seventh, ...) seventh
+#define REASON_CHECKED(reason, cause, ...)                                   \
+	((void)sizeof(struct {                                               \
+		_Static_assert(REASON_COUNT(__VA_ARGS__) == cause##_DETAILS, \
+		    #cause " needs one detail for each %s of its row");      \
+		int unused;                                                  \
+	}),                                                                  \
+	    reason_fill(reason, cause, (const char *[]){__VA_ARGS__}))
+
+/*
+ * Sets a reason; "details" ends with NULL. It writes all bytes of *reason, so
+ * that this can be sent to another process without old data in it. An unknown
+ * cause becomes CAUSE_OTHER. Returns "reason".
+ */
+const struct reason *reason_fill(
+    struct reason *reason, enum cause cause, const char *const details[]);
+const char *reason_format_detail(char buf[CAUSE_TEXT_MAX], const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+/*
+ * For a cause that is chosen at run time, and so cannot be checked. Its
+ * sentence may ignore the detail.
+ */
+void reason_set_cause(struct reason *reason, enum cause cause);
+void reason_set_detail(
+    struct reason *reason, enum cause cause, const char *detail);
 /*
  * Returns true if a reason from another process has a known cause, and its text
  * ends with NUL.
  */
 bool reason_valid(const struct reason *reason);
 /*
- * Both functions write all bytes of *reason, so that it can be sent to another
- * process without old data in it. An unknown cause becomes CAUSE_OTHER.
+ * Writes what is wrong, and for a finding what to do, with the details filled
+ * in. Either may be empty.
  */
-void reason_set(struct reason *reason, enum cause cause);
-void reason_set_detail(struct reason *reason, enum cause cause, const char *fmt,
-    ...) __attribute__((format(printf, 3, 4)));
-/*
- * Returns the sentence for the cause, with the details filled in. It is empty
- * for CAUSE_NONE.
- */
+void reason_parts(const struct reason *reason, char wrong[CAUSE_TEXT_MAX],
+    char advice[CAUSE_TEXT_MAX]);
+/* Returns both parts as one line. It is empty for CAUSE_NONE. */
 const char *reason_text(const struct reason *reason, char buf[CAUSE_TEXT_MAX]);
-/* The same, with "separator" instead of "; " before the advice of a finding. */
-const char *reason_join(const struct reason *reason, const char *separator,
-    char buf[CAUSE_TEXT_MAX]);
 enum cause_finder cause_finder(enum cause cause);
 /* Returns true for a finding of severity "note", which does not harm pods. */
 bool cause_is_note(enum cause cause);
@@ -104,17 +133,14 @@ const char *cause_subject(enum cause cause);
  * source of the password.
  */
 const char *cause_advice(enum cause cause);
+/* Returns that advice with "source" in place of its %s. */
+const char *cause_format_advice(
+    enum cause cause, const char *source, char buf[CAUSE_TEXT_MAX]);
 
 /*
  * Returns the cause of a sentence from a daemon of control protocol 1, or
  * CAUSE_OTHER if no client acts on that cause.
  */
 enum cause cause_from_v1_text(const char *text);
-
-/*
- * Writes the sentence to buf, with detail in place of its %s, and returns buf.
- */
-const char *cause_format(
-    const char *sentence, const char *detail, char buf[CAUSE_TEXT_MAX]);
 
 #endif

@@ -18,7 +18,8 @@
  * A sentence may change, except for the few phrases that clients of control
  * protocol 1 search for; cause.c lists them.
  *
- * Only cause.c includes this file. The Makefile extracts enum cause from it.
+ * Only cause.c includes this file. cause_numbers.awk extracts enum cause from
+ * it, and takes a line that ends with ")" for the end of a row.
  */
 /* clang-format off */
 #define REFUSAL(number, name, sentence) \
@@ -608,11 +609,11 @@ FINDING(410, OTHER_RANGE, WARNING, BY_ENGINE, NONE,
     "ipalloc-range is %s here, but %s on %s: these hosts cannot share "
     "addresses", "set the same range on all")
 /*
- * %s: FILE: has WHAT, which counts as part of the password; keep only the
- * password itself
+ * %s: FILE | has WHAT, or begins or ends with white space | keep only the
+ * password itself, on every host
  */
 FINDING(411, PASSWORD_STRAY, WARNING, BY_PARENT, NONE,
-    "%s", "")
+    "%s: %s, which counts as part of the password", "%s")
 /* %s: NUMBER */
 FINDING(412, PEERS_FULL, WARNING, BY_PARENT, NONE,
     "the cluster's list of peers has room for about %s nodes and is nearly "

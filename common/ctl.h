@@ -156,6 +156,7 @@ enum ctl_type {
 	CTL_ANSWER, /* struct ctl_answer */
 	CTL_REFUSED, /* struct ctl_refused: part of CTL_SHOW_STATUS */
 	CTL_ABSENT, /* struct ctl_absent: part of CTL_SHOW_CONNECTIONS */
+	CTL_FINDING, /* struct ctl_finding: part of CTL_SHOW_STATUS */
 	CTL_TYPE_MAX
 };
 
@@ -371,6 +372,17 @@ struct ctl_cause {
 	/* enum ctl_type of the row to which the cause belongs, or CTL_NOTE */
 	uint32_t of;
 	char text[CTL_CAUSE_MAX];
+};
+
+/*
+ * A warning or note of the daemon, with its advice apart. The CTL_CAUSE row
+ * before this one has both as one line; up to 0.7, daemons send only that.
+ */
+struct ctl_finding {
+	uint32_t cause; /* enum cause */
+	uint32_t warning; /* 0 for a note */
+	char wrong[CTL_CAUSE_MAX];
+	char advice[CTL_CAUSE_MAX];
 };
 
 struct ctl_subnet {

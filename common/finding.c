@@ -57,7 +57,8 @@ finding_add(void *slot, const struct reason *why)
 		return;
 	TAILQ_FOREACH(entry, &entries, link)
 		if (entry->slot == slot && entry->why.cause == why->cause &&
-		    strcmp(entry->why.detail, why->detail) == 0)
+		    memcmp(entry->why.detail, why->detail,
+			sizeof(why->detail)) == 0)
 			break;
 	if (entry != NULL) {
 		TAILQ_REMOVE(&entries, entry, link);

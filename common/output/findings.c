@@ -10,7 +10,6 @@
 #include <sys/param.h>
 
 #include <ctype.h>
-#include <stdarg.h>
 #include <string.h>
 
 #include "common/output/findings.h"
@@ -49,10 +48,8 @@ struct summary {
 
 static void emit_finding(
     struct list *, enum cause, bool, const char *, const char *);
-static void add_finding(struct list *, enum cause, const char *, ...)
-    __attribute__((format(printf, 3, 4)));
-static void report_daemon_finding(
-    struct list *, bool, const struct ctl_cause *);
+static void add_finding(struct list *, const struct reason *);
+static void add_daemon_findings(struct list *, bool);
 static void check_host(struct list *);
 static bool is_misconfiguration(enum cause);
 static bool has_reconnected(
@@ -90,39 +87,51 @@ emit_finding(struct list *list, enum cause number, bool warning,
 		text, advice});
 }
 
-/* Adds a FINDING() of cause_table.h. Tabs separate the texts for its %s. */
+/* Adds a FINDING() of cause_table.h. */
 static void
-add_finding(struct list *list, enum cause number, const char *fmt, ...)
+add_finding(struct list *list, const struct reason *why)
 {
-	struct reason reason = {.cause = number};
-	char text[CAUSE_TEXT_MAX], *advice = text;
-	va_list ap;
+	char wrong[CAUSE_TEXT_MAX], advice[CAUSE_TEXT_MAX];
 
-	va_start(ap, fmt);
-	vsnprintf(reason.detail, sizeof(reason.detail), fmt, ap);
-	va_end(ap);
-	reason_join(&reason, "\n", text);
-	strsep(&advice, "\n");
-	emit_finding(list, number,
-	    !cause_is_note(number) && !list->demote_to_note, text,
-	    advice == NULL ? "" : advice);
+	reason_parts(why, wrong, advice);
+	emit_finding(list, why->cause,
+	    !cause_is_note(why->cause) && !list->demote_to_note, wrong, advice);
 }
 
 /*
- * Reports a finding of the daemon. In its sentence, the advice follows the
- * first semicolon.
+ * Adds the warnings or the notes of a daemon up to 0.7, which sends each as one
+ * line, with the advice after the first semicolon.
  */
 static void
-report_daemon_finding(
-    struct list *list, bool warning, const struct ctl_cause *row)
+add_lines_of_old_daemon(struct list *list, bool warnings)
 {
+	const struct ctl_cause *row;
 	char text[TEXT_CLEAN_MAX], *end;
 
-	text_clean(row->text, text);
-	if ((end = strstr(text, "; ")) != NULL)
-		*end = '\0';
-	emit_finding(
-	    list, row->cause, warning, text, end == NULL ? "" : end + 2);
+	REPORT_FOREACH(
+	    row, list->report, warnings ? REPORT_WARNINGS : REPORT_NOTES) {
+		text_clean(row->text, text);
+		if ((end = strstr(text, "; ")) != NULL)
+			*end = '\0';
+		emit_finding(list, row->cause, warnings, text,
+		    end == NULL ? "" : end + 2);
+	}
+}
+
+/* Adds the daemon's own warnings, or its notes. */
+static void
+add_daemon_findings(struct list *list, bool warnings)
+{
+	char wrong[TEXT_CLEAN_MAX], advice[TEXT_CLEAN_MAX];
+	const struct ctl_finding *row;
+
+	if (list->report->rows[CTL_FINDING].count == 0)
+		add_lines_of_old_daemon(list, warnings);
+	REPORT_FOREACH(row, list->report, CTL_FINDING)
+		if ((row->warning != 0) == warnings)
+			emit_finding(list, row->cause, warnings,
+			    text_clean(row->wrong, wrong),
+			    text_clean(row->advice, advice));
 }
 
 /*
@@ -139,30 +148,30 @@ check_host(struct list *list)
 	bool has_fault = report_fault(report) != NULL;
 	char clean[TEXT_CLEAN_MAX], sentence[OUTPUT_POLICIES_MAX];
 	const struct ctl_process *process;
-	const struct ctl_cause *row;
 
-	REPORT_FOREACH(row, report, REPORT_WARNINGS)
-		report_daemon_finding(list, true, row);
+	add_daemon_findings(list, true);
 	if (has_fault)
 		return;
 	if (!report->has_status)
-		add_finding(list, CAUSE_NO_STATUS, "%s", "");
+		add_finding(list, REASON(NO_STATUS));
 	else if (report->status.tap[0] == '\0')
-		add_finding(list, CAUSE_NO_TAP, "%s", "");
+		add_finding(list, REASON(NO_TAP));
 	REPORT_FOREACH(process, report, CTL_PROCESS)
 		if (strcmp(process->sandbox, CTL_STARTING) == 0)
-			add_finding(list, CAUSE_PROCESS_STARTING, "%s",
-			    text_clean(process->name, clean));
+			add_finding(list,
+			    REASON(PROCESS_STARTING,
+				text_clean(process->name, clean)));
 	if (guard != NULL && guard->on && !guard->in_force &&
 	    report_warning(report, CAUSE_GUARD_FAILED) == NULL)
-		add_finding(list, CAUSE_GUARD_PENDING, "%s", "");
+		add_finding(list, REASON(GUARD_PENDING));
 	if (policies != NULL &&
 	    (policies->state != CTL_NETPOL_ENFORCED ||
 		policies->outdated_since != 0) &&
 	    report_warning(report, CAUSE_POLICIES_BYPASSED) == NULL &&
 	    report_warning(report, CAUSE_POLICIES_REFUSED) == NULL)
-		add_finding(list, CAUSE_POLICIES_STATE, "%s",
-		    output_policies_sentence(policies, sentence));
+		add_finding(list,
+		    REASON(POLICIES_STATE,
+			output_policies_sentence(policies, sentence)));
 }
 
 bool
@@ -259,8 +268,8 @@ findings_advice(
 	char source[TEXT_CLEAN_MAX];
 
 	text_clean(report->status.password_source, source);
-	return cause_format(
-	    cause_advice(cause), source[0] == '\0' ? "none" : source, buf);
+	return cause_format_advice(
+	    cause, source[0] == '\0' ? "none" : source, buf);
 }
 
 const char *
@@ -328,12 +337,14 @@ note_if_departed(struct list *list)
 		/* A host that left may be trying to return, and failing. */
 		if (!matches || (!gone->evicted && is_misconfiguration(cause)))
 			continue;
-		add_finding(list, CAUSE_DEPARTED, "%.100s\t%s\t%s",
-		    text_peer(gone->peer, gone->nickname, name),
-		    findings_departure_reason(list->report, gone->peer),
-		    row->targeted
-			? "to stop dialling it, use weavectl peer forget ADDRESS, and remove it from the setting peers"
-			: "");
+		add_finding(list,
+		    REASON(DEPARTED,
+			DETAIL("%.100s",
+			    text_peer(gone->peer, gone->nickname, name)),
+			findings_departure_reason(list->report, gone->peer),
+			row->targeted
+			    ? "to stop dialling it, use weavectl peer forget ADDRESS, and remove it from the setting peers"
+			    : ""));
 		return true;
 	}
 	return false;
@@ -399,10 +410,12 @@ check_unestablished(struct list *list)
 	if (findings_advice(report, cause, advice)[0] == '\0')
 		strlcpy(advice, "run weavectl doctor", sizeof(advice));
 	list->demote_to_note = path_suffices;
-	add_finding(list, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
-	    text_state(row->state), text_age(row->age, age),
-	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, clean),
-	    advice);
+	add_finding(list,
+	    REASON(NOT_ESTABLISHED, text_state(row->state),
+		DETAIL("%s%s%.250s", text_age(row->age, age),
+		    row->cause[0] == '\0' ? "" : ": ",
+		    text_clean(row->cause, clean)),
+		advice));
 	list->demote_to_note = false;
 }
 
@@ -429,16 +442,18 @@ check_connection(struct list *list)
 	/* The advice to lower the MTU is useless if it is the lowest. */
 	if (row->mtu != 0 && row->mtu < pod_mtu && pod_mtu != MTU_WEAVE &&
 	    pod_mtu > least)
-		add_finding(list, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu,
-		    pod_mtu, MAX(row->mtu, least));
+		add_finding(list,
+		    REASON(PATH_NARROW, DETAIL("%u", row->mtu),
+			DETAIL("%u", pod_mtu),
+			DETAIL("%u", MAX(row->mtu, least))));
 	if (row->has_key && row->slot == CTL_SLOT_PREVIOUS &&
 	    !report_has_note(list->report, CAUSE_PASSWORD_PROVING))
-		add_finding(list, CAUSE_PASSWORD_PREVIOUS, "%s", "");
+		add_finding(list, REASON(PASSWORD_PREVIOUS));
 	if (row->has_key && row->rekey_in != CTL_NEVER &&
 	    row->key_age >= KEY_OLD)
-		add_finding(list, CAUSE_KEYS_OLD, "%s\t%s",
-		    text_age(row->key_age, age),
-		    row->outbound ? "this host" : "the peer");
+		add_finding(list,
+		    REASON(KEYS_OLD, text_age(row->key_age, age),
+			row->outbound ? "this host" : "the peer"));
 }
 
 void
@@ -462,8 +477,9 @@ check_mesh(struct list *list)
 		check_connection(list);
 	list->row = NULL;
 	if (n > 0 && list->warnings == before)
-		add_finding(
-		    list, CAUSE_NO_PATH, "%zu host%s", n, n == 1 ? "" : "s");
+		add_finding(list,
+		    REASON(
+			NO_PATH, DETAIL("%zu host%s", n, n == 1 ? "" : "s")));
 }
 
 /*
@@ -485,16 +501,20 @@ check_owners(struct list *list)
 			 list->report, peer->peer)) == NULL)
 			unreachable++;
 		else
-			add_finding(list, CAUSE_DEPARTED_OWNER,
-			    "%.100s\t%s\t%.300s",
-			    text_peer(peer->peer, peer->nickname, name),
-			    departure_reason,
-			    findings_removal_advice(
-				list->report, peer, advice));
+			add_finding(list,
+			    REASON(DEPARTED_OWNER,
+				DETAIL("%.100s",
+				    text_peer(
+					peer->peer, peer->nickname, name)),
+				departure_reason,
+				DETAIL("%.300s",
+				    findings_removal_advice(
+					list->report, peer, advice))));
 	}
 	if (unreachable > 0)
-		add_finding(list, CAUSE_OWNERS_GONE, "%u\t%s", unreachable,
-		    unreachable == 1 ? "host owns" : "hosts own");
+		add_finding(list,
+		    REASON(OWNERS_GONE, DETAIL("%u", unreachable),
+			unreachable == 1 ? "host owns" : "hosts own"));
 }
 
 static bool
@@ -536,23 +556,27 @@ check_ipam(struct list *list)
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		free += entry->free;
 	if (ipam->save_error[0] != '\0')
-		add_finding(list, CAUSE_IPAM_UNSAVED, "%.300s",
-		    text_clean(ipam->save_error, text));
+		add_finding(list,
+		    REASON(IPAM_UNSAVED,
+			DETAIL("%.300s", text_clean(ipam->save_error, text))));
 	else if (uses_ring && report->rows[CTL_RING_ENTRY].count > 0 &&
 	    free <= RESERVED_ADDRESSES)
-		add_finding(list, CAUSE_RANGE_FULL, "%s",
-		    text_subnet(
-			&(struct ctl_subnet){ipam->range_addr, ipam->range_len},
-			text));
+		add_finding(list,
+		    REASON(RANGE_FULL,
+			text_subnet(&(struct ctl_subnet){ipam->range_addr,
+					ipam->range_len},
+			    text)));
 	else if (uses_ring &&
 	    report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
 	    pods_must_wait(ipam))
-		add_finding(list, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
+		add_finding(list, REASON(PODS_WAIT, text_ipam(ipam, text)));
 	check_owners(list);
 	REPORT_FOREACH(conflict, report, CTL_IPAM_CONFLICT)
 		if (conflict->last < CONFLICT_AGE_MAX)
-			add_finding(list, CAUSE_IPAM_CONFLICT, "%.400s",
-			    text_clean(conflict->text, text));
+			add_finding(list,
+			    REASON(IPAM_CONFLICT,
+				DETAIL("%.400s",
+				    text_clean(conflict->text, text))));
 }
 
 /*
@@ -583,12 +607,15 @@ check_lanes(struct list *list)
 		    "; if cores are idle, set workers above %zu and restart",
 		    lanes);
 	if (at_limit > 0)
-		add_finding(list, CAUSE_LANE_BUSY, "%u\t%u\t%s\t%s",
-		    busiest->number, busiest->load, tally, advice);
+		add_finding(list,
+		    REASON(LANE_BUSY, DETAIL("%u", busiest->number),
+			DETAIL("%u", busiest->load), tally, advice));
 	if (most_shared != NULL)
-		add_finding(list, CAUSE_LANES_SHARE, "%u\t%u\t%u\t%u",
-		    list->report->status.port, most_shared->shared,
-		    most_shared->peers, most_shared->port);
+		add_finding(list,
+		    REASON(LANES_SHARE, DETAIL("%u", list->report->status.port),
+			DETAIL("%u", most_shared->shared),
+			DETAIL("%u", most_shared->peers),
+			DETAIL("%u", most_shared->port)));
 }
 
 static const char *
@@ -617,10 +644,13 @@ check_peer_mtus(struct list *list)
 		smallest_mtu = (uint32_t)MIN(smallest_mtu, advertised->mtu);
 	}
 	if (other != NULL && pod_mtu != MTU_WEAVE)
-		add_finding(list, CAUSE_MTU_DIFFERS, "%u\t%u\t%.300s%s\t%u",
-		    pod_mtu, (unsigned)other->mtu,
-		    name_peer(list->report, other->peer, name),
-		    differ > 1 ? ", and more hosts differ" : "", smallest_mtu);
+		add_finding(list,
+		    REASON(MTU_DIFFERS, DETAIL("%u", pod_mtu),
+			DETAIL("%u", (unsigned)other->mtu),
+			DETAIL("%.300s%s",
+			    name_peer(list->report, other->peer, name),
+			    differ > 1 ? ", and more hosts differ" : ""),
+			DETAIL("%u", smallest_mtu)));
 }
 
 /* Adds a note if all paths allow an MTU that is a quarter larger. */
@@ -635,15 +665,15 @@ check_path_mtus(struct list *list)
 			path_mtu = MIN(path_mtu, row->mtu);
 	if (path_mtu != UINT16_MAX && path_mtu > pod_mtu &&
 	    path_mtu >= pod_mtu + pod_mtu / 4)
-		add_finding(list, CAUSE_MTU_SMALL, "%u\t%u\t%u", path_mtu,
-		    pod_mtu, path_mtu);
+		add_finding(list,
+		    REASON(MTU_SMALL, DETAIL("%u", path_mtu),
+			DETAIL("%u", pod_mtu), DETAIL("%u", path_mtu)));
 }
 
 size_t
 findings_list(const struct report *report, findings_take *take, void *arg)
 {
 	struct list list = {report, take, arg};
-	const struct ctl_cause *note;
 
 	check_host(&list);
 	check_mesh(&list);
@@ -651,8 +681,7 @@ findings_list(const struct report *report, findings_take *take, void *arg)
 	check_lanes(&list);
 	check_peer_mtus(&list);
 	check_path_mtus(&list);
-	REPORT_FOREACH(note, report, REPORT_NOTES)
-		report_daemon_finding(&list, false, note);
+	add_daemon_findings(&list, false);
 	return list.warnings;
 }
 

@@ -36,6 +36,22 @@ unsupported_systems_are_refused_body() {
 	atf_check -s exit:2 -e match:'not support musl' ./mk CC="cc -nostdinc -I$PWD/musl" "$object"
 }
 
+findings_compile_only_with_their_details_body() {
+	begin
+	atf_check -o ignore ./mk "$PWD/b/cause_numbers.h"
+	compiles() {
+		printf '#include "common/cause.h"\nvoid f(struct reason *why) { %s; }\n' "$1" |
+		    cc -std=c17 -Wformat -Werror -I"$WEAVED_SRCDIR" -Ib -fsyntax-only -xc -
+	}
+	compiles 'reason_set(why, CAUSE_BY_TCP, "host", DETAIL("%d", 1)); *why = *REASON(NO_TAP)' ||
+	    atf_fail "a correct use does not compile"
+	for wrong in 'reason_set(why, CAUSE_BY_TCP)' 'reason_set(why, CAUSE_BY_TCP, "host")' \
+	    'reason_set(why, CAUSE_BY_TCP, "host", 1)' 'reason_set(why, CAUSE_BY_TCP, "host", DETAIL("%s", 1))' \
+	    '*why = *REASON(NO_TAP, "more")'; do
+		! compiles "$wrong" || atf_fail "$wrong compiles"
+	done
+}
+
 packager_flags_are_respected_body() {
 	begin
 	atf_check -o match:FORTIFY_SOURCE=2 ./mk -n CC='cc -U_FORTIFY_SOURCE' "$object"

@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <string.h>
 
 #include "regress/lib/causes.h"
@@ -12,19 +13,34 @@ cause_fits(enum cause cause, enum cause wanted)
 const char *
 cause_words(enum cause cause)
 {
-	/*
-	 * Put newlines where details belong, so that strsep() cuts the sentence
-	 * there.
-	 */
-	const struct reason reason = {cause, "\n\t\n\t\n\t\n"};
-	static char text[CAUSE_TEXT_MAX];
+	/* With newlines as details, strsep() cuts the sentence at each. */
+	static const char *const details[] = {"\n", "\n", "\n", "\n", NULL};
+	static char text[2 * CAUSE_TEXT_MAX + 2];
+	char wrong[CAUSE_TEXT_MAX], advice[CAUSE_TEXT_MAX], *rest, *part;
 	const char *words = "";
-	char *rest, *part;
+	struct reason reason;
 
-	reason_join(
-	    &reason, cause_finder(cause) == BY_CLIENT ? "\n" : "; ", text);
-	for (rest = text; (part = strsep(&rest, "\n\t")) != NULL;)
+	reason_parts(reason_fill(&reason, cause, details), wrong, advice);
+	snprintf(text, sizeof(text), "%s%s%s", wrong,
+	    advice[0] == '\0' || cause_finder(cause) == BY_CLIENT ? "\n" : "; ",
+	    advice);
+	for (rest = text; (part = strsep(&rest, "\n")) != NULL;)
 		if (strlen(part) > strlen(words))
 			words = part;
 	return words;
+}
+
+const char *
+details_of(const struct reason *reason)
+{
+	static char text[CAUSE_TEXT_MAX];
+	size_t len = sizeof(text) - 1;
+
+	memcpy(text, reason->detail, len);
+	while (len > 0 && text[len - 1] == '\0')
+		len--;
+	for (size_t i = 0; i < len; i++)
+		if (text[i] == '\0')
+			text[i] = '\t';
+	return text;
 }

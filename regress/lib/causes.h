@@ -18,5 +18,10 @@ bool cause_fits(enum cause cause, enum cause wanted);
  * result is valid until the next call.
  */
 const char *cause_words(enum cause cause);
+/*
+ * Returns the details of a reason with a tab between two, and without empty
+ * ones at the end. The result is valid until the next call.
+ */
+const char *details_of(const struct reason *reason);
 
 #endif

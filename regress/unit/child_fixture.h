@@ -3,6 +3,7 @@
 #define UNIT_CHILD_FIXTURE_H
 
 #include "common/finding.h"
+#include "regress/lib/causes.h"
 #include "regress/lib/test.h"
 #include "weaved/privsep/child.h"
 
@@ -45,7 +46,7 @@ finding_detail(uint32_t cause)
 
 	wanted = (struct reason){.cause = cause};
 	finding_each(keep_finding, &wanted);
-	return wanted.detail;
+	return details_of(&wanted);
 }
 
 #endif

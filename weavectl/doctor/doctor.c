@@ -386,7 +386,7 @@ doctor_run(struct call *call, struct report *report)
 	else if (!doctor_trace(call, report, text, &checks, &doctor.at)) {
 		/* It is no pod or outside address, so treat it as a peer. */
 		reason_set_detail(
-		    &why, doctor_find(report, text, &doctor), "%s", text);
+		    &why, doctor_find(report, text, &doctor), text);
 		if (why.cause != CAUSE_NONE) {
 			fprintf(
 			    stderr, "weavectl: %s\n", reason_text(&why, error));

@@ -117,7 +117,7 @@ cause_of(const struct addrbook_entry *entry, char text[CAUSE_TEXT_MAX])
 {
 	struct reason why;
 
-	reason_set_detail(&why, entry->cause, "%s", entry->detail);
+	reason_set_detail(&why, entry->cause, entry->detail);
 	return reason_text(&why, text);
 }
 
@@ -178,13 +178,13 @@ explain_alone(const struct addrbook *book, struct reason *why)
 	text[strcspn(text, ";")] = '\0';
 	/* Tabs separate the arguments of the cause's text. */
 	if (refused)
-		reason_set_detail(
-		    why, CAUSE_ALONE_REFUSED, "%s\t%s\t%.200s", name, at, text);
+		reason_set(
+		    why, CAUSE_ALONE_REFUSED, name, at, DETAIL("%.200s", text));
 	else if (text[0] == '\0')
-		reason_set_detail(why, CAUSE_ALONE, "%s\t%s\t", name, at);
+		reason_set(why, CAUSE_ALONE, name, at, "");
 	else
-		reason_set_detail(
-		    why, CAUSE_ALONE, "%s\t%s\t (%.150s)", name, at, text);
+		reason_set(
+		    why, CAUSE_ALONE, name, at, DETAIL(" (%.150s)", text));
 }
 
 void

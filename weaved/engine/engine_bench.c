@@ -104,7 +104,7 @@ engine_handle_bench(void *arg, struct imsg *imsg)
 	struct reason why;
 
 	bench->peer[sizeof(bench->peer) - 1] = '\0';
-	reason_set_detail(&why, start_measuring(bench), "%s", bench->peer);
+	reason_set_detail(&why, start_measuring(bench), bench->peer);
 	if (why.cause != CAUSE_NONE)
 		engine_reply_end(imsg->hdr.id, &why);
 	else

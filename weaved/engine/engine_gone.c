@@ -149,9 +149,10 @@ engine_gone_findings(uint64_t now)
 			host->seen_at = now;
 		else if (nmissing < MISSED_MAX) {
 			nmissing++;
-			reason_set_detail(&why, CAUSE_PODS_UNREACHABLE,
-			    "%s(%s)", peername_format(host->row.peer, name),
-			    host->row.nickname);
+			reason_set(&why, CAUSE_PODS_UNREACHABLE,
+			    DETAIL("%s(%s)",
+				peername_format(host->row.peer, name),
+				host->row.nickname));
 			finding_add(&missing, &why);
 		}
 	}

@@ -68,7 +68,7 @@ engine_last_seen_findings(struct finding_slot *slot, uint64_t now)
 	for (size_t i = 1; i < DEPARTURES_MAX && departures[i].at != 0; i++)
 		if (departures[i].repeats >= FLAP_REPEATS &&
 		    now - departures[i].at < FLAP_MS)
-			reason_set_detail(&why, CAUSE_PEER_FLAPS, "%s",
+			reason_set(&why, CAUSE_PEER_FLAPS,
 			    peername_format(departures[i].peer, name));
 	finding_add(slot, &why);
 }

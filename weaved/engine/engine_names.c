@@ -210,7 +210,7 @@ engine_names_save_done(const char *error)
 
 	state.is_saving = false;
 	if (error != NULL) {
-		reason_set_detail(&why, CAUSE_NAMES_UNSAVED, "%s", error);
+		reason_set(&why, CAUSE_NAMES_UNSAVED, error);
 		log_warn("cannot save the names: %s", why.detail);
 		evbuffer_free(state.being_saved);
 		/*

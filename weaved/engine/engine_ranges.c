@@ -87,16 +87,23 @@ report_fault(enum cause cause, uint64_t peer, uint32_t addr)
 	    mesh_paths(engine.mesh), peer, nickname, sizeof(nickname));
 	snprintf(host, sizeof(host), "%s(%s)", peername_format(peer, name),
 	    nickname);
+	if (peer == engine.conf.name)
+		strlcpy(host, "this host", sizeof(host));
 	ipv4_format(addr, text);
 	if (cause == CAUSE_RANGES_NONE && !is_file(source))
 		reason_set(&why, CAUSE_RANGES_NO_POD_CIDR);
 	else if (cause == CAUSE_RANGES_NONE)
-		reason_set_detail(&why, cause, "%s", source);
-	else if (addr == 0)
-		reason_set_detail(&why, cause, "%s",
-		    peer == engine.conf.name ? "this host" : host);
+		reason_set(&why, CAUSE_RANGES_NONE, source);
+	else if (cause == CAUSE_RANGES_OTHER_KEY)
+		reason_set(&why, CAUSE_RANGES_OTHER_KEY, host);
+	else if (cause == CAUSE_RANGES_UNLISTED)
+		reason_set(&why, CAUSE_RANGES_UNLISTED, host);
+	else if (cause == CAUSE_RANGES_SOURCE)
+		reason_set(&why, CAUSE_RANGES_SOURCE, text, host);
+	else if (cause == CAUSE_RANGES_NO_OWNER)
+		reason_set(&why, CAUSE_RANGES_NO_OWNER, text);
 	else
-		reason_set_detail(&why, cause, "%s\t%s", text, host);
+		reason_set(&why, CAUSE_RANGES_LOCAL_SOURCE, text);
 	finding_add(&ranges.found, &why);
 }
 
@@ -121,18 +128,18 @@ engine_ranges_findings(uint64_t now)
 	if (!settings_have_ranges(&engine.parent_conf.set))
 		return;
 	if (ranges.too_many) {
-		reason_set_detail(
-		    &why, CAUSE_RANGES_TOO_MANY, "%s\t%d", source, RANGES_MAX);
+		reason_set(&why, CAUSE_RANGES_TOO_MANY, source,
+		    DETAIL("%d", RANGES_MAX));
 		finding_add(&ranges.found, &why);
 	}
 	if (ranges.table.malformed != 0) {
-		reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
-		    ranges.table.malformed, source);
+		reason_set(&why, CAUSE_RANGES_MALFORMED,
+		    DETAIL("%u", ranges.table.malformed), source);
 		finding_add(&ranges.found, &why);
 	}
 	if (ranges.table.overlapping != 0) {
-		reason_set_detail(&why, CAUSE_RANGES_OVERLAP, "%u\t%s",
-		    ranges.table.overlapping,
+		reason_set(&why, CAUSE_RANGES_OVERLAP,
+		    DETAIL("%u", ranges.table.overlapping),
 		    is_file(source) ? source
 				    : "the file ranges in the state directory");
 		finding_add(&ranges.found, &why);

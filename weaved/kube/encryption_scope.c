@@ -537,10 +537,10 @@ encryption_scope_warn(void)
 		snprintf(more, sizeof(more), " and %u more",
 		    scope.lacking - NAMED_MAX);
 	if (own_scope() != child_settings()->scope)
-		reason_set_detail(&why, CAUSE_SCOPE_UNPUBLISHED, "%s",
+		reason_set(&why, CAUSE_SCOPE_UNPUBLISHED,
 		    ctl_scope_name(child_settings()->scope));
 	else if (scope.lacking > 0)
-		reason_set_detail(&why, CAUSE_SCOPE_NODES, "%s\t%s%s",
-		    ctl_scope_name(own_scope()), scope.names, more);
+		reason_set(&why, CAUSE_SCOPE_NODES, ctl_scope_name(own_scope()),
+		    DETAIL("%s%s", scope.names, more));
 	finding_set(&slot, &why);
 }

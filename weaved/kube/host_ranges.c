@@ -48,10 +48,9 @@ on_file_saved(const char *error)
 {
 	table.saving = false;
 	table.parent_answered = true;
-	reason_set_detail(&table.unsaved,
-	    error == NULL ? CAUSE_NONE : CAUSE_RANGES_UNSAVED, "%s",
-	    error == NULL ? "" : error);
+	reason_set(&table.unsaved, CAUSE_NONE);
 	if (error != NULL) {
+		reason_set(&table.unsaved, CAUSE_RANGES_UNSAVED, error);
 		free(table.text);
 		table.text = NULL;
 	}

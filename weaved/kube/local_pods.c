@@ -295,6 +295,6 @@ local_pods_warn(const struct local_pods *local_pods, struct reason *warning)
 		ipnet_format_address(&first->addrs[0], addr);
 	if (n > 1)
 		snprintf(more, sizeof(more), " and %zu more", n - 1);
-	reason_set_detail(warning, CAUSE_PODS_ELSEWHERE, "%.160s (%s)%s",
-	    first->name, addr, more);
+	reason_set(warning, CAUSE_PODS_ELSEWHERE,
+	    DETAIL("%.160s (%s)%s", first->name, addr, more));
 }

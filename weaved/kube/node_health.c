@@ -45,12 +45,13 @@ check_families(const struct node_info *own, struct reason *why)
 
 	subnet_format(set->ipalloc_range, range4);
 	if (own->ipv6 && set->ip6map.prefix.family == 0)
-		reason_set_detail(why, CAUSE_CLUSTER_FAMILY,
-		    "IPv6\t%s%sfd00:32::/64", own->ipv4 ? range4 : "",
-		    own->ipv4 ? "," : "");
+		reason_set(why, CAUSE_CLUSTER_FAMILY, "IPv6",
+		    DETAIL("%s%sfd00:32::/64", own->ipv4 ? range4 : "",
+			own->ipv4 ? "," : ""));
 	else if (own->ipv4 && set->ip6map.only)
-		reason_set_detail(why, CAUSE_CLUSTER_FAMILY, "IPv4\t%s,%s",
-		    range4, ipnet_format(&set->ip6map.prefix, prefix6));
+		reason_set(why, CAUSE_CLUSTER_FAMILY, "IPv4",
+		    DETAIL("%s,%s", range4,
+			ipnet_format(&set->ip6map.prefix, prefix6)));
 }
 
 /*
@@ -79,7 +80,7 @@ check_pod_cidr(const struct node_info *own, struct reason *why)
 		if (own->cidrs[ipv6].family != 0 &&
 		    !ipnet_contains(&near, &own->cidrs[ipv6]) &&
 		    !ipnet_contains(&own->cidrs[ipv6], range))
-			reason_set_detail(why, CAUSE_POD_CIDR, "%s\t%s",
+			reason_set(why, CAUSE_POD_CIDR,
 			    ipnet_format(&own->cidrs[ipv6], theirs),
 			    ipnet_format(range, text));
 	}

@@ -669,7 +669,7 @@ warn_of_limits(struct finding_slot *slot)
 			continue;
 		explain_address(enforcer_cluster(policies.enforcer),
 		    policies.over_budget[i].addr, pod);
-		reason_set_detail(&why, CAUSE_DOMAINS_OVER_BUDGET, "%s", pod);
+		reason_set(&why, CAUSE_DOMAINS_OVER_BUDGET, pod);
 		finding_add(slot, &why);
 	}
 	if (policies.table_full_until > proc_now())

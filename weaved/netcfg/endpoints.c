@@ -154,7 +154,7 @@ replace_pair(
 		make_pair(endpoint, name, bridge, why) == 0))
 		return;
 	if (why->cause == CAUSE_NONE)
-		reason_set_detail(why, CAUSE_ENDPOINT_FAILED, "%s\t%s", name,
+		reason_set(why, CAUSE_ENDPOINT_FAILED, name,
 		    errno == EXFULL ? "the bridge has as many ports as the "
 				      "kernel allows"
 				    : strerror(errno));
@@ -173,10 +173,9 @@ endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
 		replace_pair(endpoint, bridge, why);
 	} else if (endpoint->owner[0] != '\0') {
 		if (!remove_unused(endpoint->owner))
-			reason_set_detail(
-			    why, CAUSE_ADDRESS_OWNED, "%s", endpoint->owner);
+			reason_set(why, CAUSE_ADDRESS_OWNED, endpoint->owner);
 	} else if (netlink_list_links(
 		       links_netlink(), report_ended, &requester) == -1) {
-		reason_set_detail(why, CAUSE_NO_LINKS, "%s", strerror(errno));
+		reason_set(why, CAUSE_NO_LINKS, strerror(errno));
 	}
 }

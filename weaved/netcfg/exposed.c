@@ -70,9 +70,8 @@ put_address(const struct ctl_expose *address, struct reason *why)
 		if (netlink_add_address(
 			links.netlink, links.bridge, &nets[n]) == 0)
 			continue;
-		reason_set_detail(why, CAUSE_ADDRESS_ADD, "%s\t%s\t%s",
-		    ipnet_format(&nets[n], text), links.conf.bridge,
-		    strerror(errno));
+		reason_set(why, CAUSE_ADDRESS_ADD, ipnet_format(&nets[n], text),
+		    links.conf.bridge, strerror(errno));
 		return false;
 	}
 	/*
@@ -101,7 +100,7 @@ drop_address(const struct ctl_expose *address, struct reason *why)
 			links.netlink, links.bridge, &nets[n]) == 0 ||
 		    errno == EADDRNOTAVAIL || errno == ENODEV)
 			continue;
-		reason_set_detail(why, CAUSE_ADDRESS_REMOVE, "%s\t%s\t%s",
+		reason_set(why, CAUSE_ADDRESS_REMOVE,
 		    ipnet_format(&nets[n], text), links.conf.bridge,
 		    strerror(errno));
 		return false;
@@ -145,7 +144,8 @@ links_expose(const struct ctl_expose *address, struct reason *why)
 	struct ctl_expose *known = find_exposed(address);
 
 	if (known == NULL && links.conf.nexposed == CTL_EXPOSE_MAX) {
-		reason_set_detail(why, CAUSE_EXPOSED_MAX, "%d", CTL_EXPOSE_MAX);
+		reason_set(
+		    why, CAUSE_EXPOSED_MAX, DETAIL("%d", CTL_EXPOSE_MAX));
 		return false;
 	}
 	if (known != NULL && known->len != address->len &&
@@ -180,8 +180,8 @@ links_hide(const struct ctl_expose *address, struct reason *why)
 	if (address->addr == 0)
 		return hide_all(why);
 	if ((known = find_exposed(address)) == NULL) {
-		reason_set_detail(why, CAUSE_NOT_EXPOSED, "%s",
-		    ipv4_format(address->addr, text));
+		reason_set(
+		    why, CAUSE_NOT_EXPOSED, ipv4_format(address->addr, text));
 		return false;
 	}
 	if (!drop_address(known, why))

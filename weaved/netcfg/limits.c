@@ -101,19 +101,21 @@ limits_read(struct usage usage[LIMITS])
 	    0, usage);
 }
 
+static void
+describe(size_t limit, const char *max, struct reason *why)
+{
+	if (limit == LIMIT_PORTS)
+		reason_set(why, CAUSE_PORTS_SHORT, max);
+	else if (limit == LIMIT_CONNTRACK)
+		reason_set(why, CAUSE_CONNTRACK_SHORT, max);
+	else
+		reason_set(why, CAUSE_NEIGHBOURS_SHORT, max,
+		    limit == LIMIT_NEIGHBOURS ? "ipv4" : "ipv6");
+}
+
 void
 limits_warn(struct usage usage[LIMITS], struct reason found[LIMITS])
 {
-	static const struct {
-		enum cause cause;
-		const char *family;
-	} warnings[LIMITS] = {
-	    [LIMIT_PORTS] = {CAUSE_PORTS_SHORT, ""},
-	    [LIMIT_NEIGHBOURS] = {CAUSE_NEIGHBOURS_SHORT, "\tipv4"},
-	    [LIMIT_NEIGHBOURS6] = {CAUSE_NEIGHBOURS_SHORT, "\tipv6"},
-	    [LIMIT_CONNTRACK] = {CAUSE_CONNTRACK_SHORT, ""},
-	};
-
 	for (size_t i = 0; i < LIMITS; i++) {
 		uint64_t percent = usage[i].high ? END_PERCENT : BEGIN_PERCENT;
 
@@ -121,7 +123,6 @@ limits_warn(struct usage usage[LIMITS], struct reason found[LIMITS])
 		    usage[i].used * UINT64_C(100) >= usage[i].max * percent;
 		reason_set(&found[i], CAUSE_NONE);
 		if (usage[i].high)
-			reason_set_detail(&found[i], warnings[i].cause, "%u%s",
-			    usage[i].max, warnings[i].family);
+			describe(i, DETAIL("%u", usage[i].max), &found[i]);
 	}
 }

@@ -319,8 +319,8 @@ links_mtu(struct reason *warning)
 
 	reason_set(warning, CAUSE_NONE);
 	if (port->mtu != 0 && port->mtu < bridge_mtu())
-		reason_set_detail(warning, CAUSE_MTU_MIXED, "%s\t%u\t%u",
-		    port->name, port->mtu, bridge_mtu());
+		reason_set(warning, CAUSE_MTU_MIXED, port->name,
+		    DETAIL("%u", port->mtu), DETAIL("%u", bridge_mtu()));
 	return links.conf.mtu;
 }
 
@@ -695,21 +695,20 @@ links_erase(struct reason *why)
 	links.setup_done = false;
 	reason_set(why, CAUSE_NONE);
 	if (link_cache_list(collect_own_veth, &pods) == -1) {
-		reason_set_detail(why, CAUSE_NO_LINKS, "%s", strerror(errno));
+		reason_set(why, CAUSE_NO_LINKS, strerror(errno));
 		return false;
 	}
 	for (size_t i = 0; i < pods.n; i++)
 		if (netlink_delete_link(links.netlink, pods.list[i].index) ==
 			-1 &&
 		    errno != ENODEV)
-			reason_set_detail(
-			    why, CAUSE_PORT_REMOVE, "%s", strerror(errno));
+			reason_set(why, CAUSE_PORT_REMOVE, strerror(errno));
 	free(pods.list);
 	shaper_sweep(links.netlink);
 	if (netlink_delete_link(links.netlink, links.bridge) == -1 &&
 	    errno != ENODEV)
-		reason_set_detail(why, CAUSE_BRIDGE_REMOVE, "%s\t%s",
-		    links.conf.bridge, strerror(errno));
+		reason_set(why, CAUSE_BRIDGE_REMOVE, links.conf.bridge,
+		    strerror(errno));
 	links.conf.nexposed = 0;
 	return why->cause == CAUSE_NONE;
 }

@@ -137,7 +137,7 @@ retire_ip6(
 	old_range = ip6map_around(&old.found, ipv4->len);
 	bridge.ip6map = &old_range;
 	if (may_have_pods(bridge, (struct subnet){0, ipv4->len}))
-		reason_set_detail(warning, CAUSE_OLD_RANGE, "%s", text);
+		reason_set(warning, CAUSE_OLD_RANGE, text);
 	else if (netlink_delete_address(
 		     bridge.netlink, bridge.bridge, &old.found) == 0)
 		log_info("removed address %s of this host, because it is no "
@@ -167,6 +167,6 @@ old_range_retire(struct reason *warning)
 		if (!set_up ||
 		    may_have_pods(
 			bridge, (struct subnet){ipnet_ipv4(&net), net.len}))
-			reason_set_detail(warning, CAUSE_OLD_RANGE, "%s", text);
+			reason_set(warning, CAUSE_OLD_RANGE, text);
 	}
 }

@@ -63,7 +63,7 @@ parent_answer_unsaved(const struct imsg *imsg)
 {
 	struct reason why;
 
-	reason_set_detail(&why, CAUSE_UNCHANGED, "%s", strerror(errno));
+	reason_set(&why, CAUSE_UNCHANGED, strerror(errno));
 	parent_answer(imsg, &why);
 }
 
@@ -124,7 +124,7 @@ parent_handle_forget(void *arg, struct imsg *imsg)
 		return;
 	}
 	if ((target = targets_find(&parent.targets, text)) == NULL) {
-		reason_set_detail(&why, CAUSE_NO_TARGET, "%s", text);
+		reason_set(&why, CAUSE_NO_TARGET, text);
 		parent_answer(imsg, &why);
 		return;
 	}

@@ -165,7 +165,7 @@ exposed_prepare(const struct netcfg_request *request, struct reason *why)
 	else
 		list_remove(request->address.addr);
 	if (!(saved = list_save()))
-		reason_set_detail(why, CAUSE_UNCHANGED, "%s", strerror(errno));
+		reason_set(why, CAUSE_UNCHANGED, strerror(errno));
 	host.current = before;
 	return saved;
 }
@@ -429,7 +429,6 @@ exposed_shadows_name_server(
 		if (subnet_contains(
 			subnet_of(&host.current.exposed[i]), server))
 			return false;
-	reason_set_detail(
-	    why, CAUSE_EXPOSE_NAME_SERVER, "%s", ipv4_format(server, text));
+	reason_set(why, CAUSE_EXPOSE_NAME_SERVER, ipv4_format(server, text));
 	return true;
 }

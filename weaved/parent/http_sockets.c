@@ -151,8 +151,8 @@ http_sockets_warn(void)
 
 		if (at.port == 0 || !descriptors_address_is_missing(at.addr))
 			continue;
-		reason_set_detail(&warning, CAUSE_HTTP_ADDRESS, "%s\t%s",
-		    keys[i], ipaddr_format(at.addr, text));
+		reason_set(&warning, CAUSE_HTTP_ADDRESS, keys[i],
+		    ipaddr_format(at.addr, text));
 		finding_add(&slot, &warning);
 	}
 	finding_commit(&slot);

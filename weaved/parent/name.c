@@ -83,8 +83,7 @@ parent_warn_quarantine(void)
 	struct reason why = {0};
 
 	if (state_has_quarantine(parent.state))
-		reason_set_detail(
-		    &why, CAUSE_STATE_QUARANTINED, "%s\t%s\t%s", dir, dir, dir);
+		reason_set(&why, CAUSE_STATE_QUARANTINED, dir, dir, dir);
 	finding_set(&slot, &why);
 }
 

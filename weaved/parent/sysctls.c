@@ -115,11 +115,11 @@ explain_ipv4_forwarding(struct reason *why)
 	if (is_on(path, is_on(FORWARDING, true)))
 		return;
 	if (is_on(FORWARDING, false))
-		reason_set_detail(why, CAUSE_NO_FORWARDING, "%s\t%s", path,
-		    path + strlen(PROC_SYS));
+		reason_set(
+		    why, CAUSE_NO_FORWARDING, path, path + strlen(PROC_SYS));
 	else
-		reason_set_detail(why, CAUSE_NO_FORWARDING, "%s\t%s",
-		    FORWARDING, "net.ipv4.ip_forward");
+		reason_set(why, CAUSE_NO_FORWARDING, FORWARDING,
+		    "net.ipv4.ip_forward");
 }
 
 /* Since Linux 6.17, IPv6 can also be forwarded for single interfaces. */
@@ -192,7 +192,7 @@ warn_if_read_only(void)
 	struct reason warning = {0};
 
 	if (state_is_read_only(parent.state))
-		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
+		reason_set(&warning, CAUSE_STATE_READ_ONLY,
 		    parent.conf->state_directory);
 	finding_set(&slot, &warning);
 }
@@ -224,7 +224,7 @@ warn_of_firewall(void)
 	bool sees_pods;
 
 	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
-		reason_set_detail(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
+		reason_set(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
 	finding_set(&not_bridged, &warning);
 	sees_pods = sysctls.exposed || is_on(BRIDGED, false);
 	finding_set(&drop, sees_pods ? &sysctls.drop : REASON(NONE));

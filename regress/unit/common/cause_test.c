@@ -71,16 +71,23 @@ TEST(sentences_of_old_daemon_are_recognized)
 		    cause_from_v1_text(known[i].text), "%s", known[i].text);
 }
 
-/* Tabs separate details. The last detail may contain tabs itself. */
-TEST(tabs_separate_details)
+TEST(details_may_contain_any_separator)
 {
+	char wrong[CAUSE_TEXT_MAX], advice[CAUSE_TEXT_MAX];
+
+	reason_parts(REASON(BY_TCP, "a\t; %s\n", "6783"), wrong, advice);
+	ATF_CHECK(strstr(wrong, "frames to a\t; %s\n go by TCP") == wrong);
+	ATF_CHECK_STREQ("open UDP port 6783 in both directions", advice);
+}
+
+TEST(long_details_are_cut)
+{
+	const char *longest = DETAIL("%600s", "x");
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
 
-	ATF_CHECK_STREQ("2 of 1", cause_format("%s of %s", "2\t1", text));
-	ATF_CHECK_STREQ("2 of 1\tx", cause_format("%s of %s", "2\t1\tx", text));
-	ATF_CHECK_STREQ("2 of ", cause_format("%s of %s", "2", text));
-	reason_set(&reason, CAUSE_IPAM_CONSENSUS);
+	reason_set(&reason, CAUSE_IPAM_CONSENSUS, longest, longest);
+	ATF_CHECK(reason_valid(&reason));
 	memset(reason.detail, 'x', sizeof(reason.detail));
 	ATF_CHECK(!reason_valid(&reason));
 	reason.detail[sizeof(reason.detail) - 1] = '\0';
@@ -96,14 +103,14 @@ TEST(every_cause_has_text_and_word)
 	reason_set(&reason, CAUSE_NONE);
 	ATF_CHECK_STREQ("", reason_text(&reason, text));
 	for (unsigned i = 1; i < CAUSE_MAX; i++) {
-		reason_set_detail(&reason, (enum cause)i, "100%%s");
+		reason_set_detail(&reason, (enum cause)i, "100%s");
 		ATF_CHECK_MSG(reason_text(&reason, text)[0] != '\0', "%u", i);
 		ATF_CHECK_MSG(cause_word((enum cause)i)[0] != '\0', "%u", i);
 		if (i < CAUSE_KINDS_END)
 			ATF_CHECK_EQ(i, (unsigned)cause_kind((enum cause)i));
 	}
 	/* A newer daemon may send a cause that we do not know. */
-	reason_set(&reason, CAUSE_MAX);
+	reason_set_cause(&reason, CAUSE_MAX);
 	ATF_CHECK_EQ(CAUSE_OTHER, reason.cause);
 	ATF_CHECK_EQ(TOPIC_NONE, cause_topic(CAUSE_MAX));
 }

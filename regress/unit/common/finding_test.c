@@ -26,7 +26,7 @@ add(unsigned detail)
 {
 	struct reason why;
 
-	reason_set_detail(&why, CAUSE_PATH_LOSES, "%u", detail);
+	reason_set(&why, CAUSE_PATH_LOSES, DETAIL("%u", detail));
 	finding_add(&slot, &why);
 }
 

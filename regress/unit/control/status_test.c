@@ -66,6 +66,8 @@ TEST(parent_whose_answer_is_overdue_is_reported)
 	status.until[CLIENTS_PARENT] = NOW;
 	show(CTL_SHOW_STATUS);
 	ATF_CHECK_EQ(1, rows[CTL_WARNING].count);
+	ATF_CHECK_STREQ("if that lasts, restart weaved",
+	    ((const struct ctl_finding *)rows[CTL_FINDING].data)->advice);
 }
 
 TEST(lists_have_a_row_for_each_entry)

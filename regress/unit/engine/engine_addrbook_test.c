@@ -121,7 +121,7 @@ TEST(warning_names_a_host_that_refuses_the_password_or_else_the_latest)
 	findings_after(0);
 	findings_after(ALONE_MS);
 	ATF_CHECK_STREQ(
-	    "02:00:00:00:00:02\t192.0.2.2:1\t", finding_detail(CAUSE_ALONE));
+	    "02:00:00:00:00:02\t192.0.2.2:1", finding_detail(CAUSE_ALONE));
 	book.entries[0].cause = CAUSE_NO_MEMORY;
 	book.entries[0].identified = true;
 	/* A host that has not shown its ID may belong to another mesh. */

@@ -25,7 +25,8 @@ FAKE(void, overlay_ranges_problems, struct overlay *overlay,
     overlay_ranges_cb *report, uint64_t at)
 {
 	if (fault != CAUSE_NONE)
-		report(fault, SELF, 0);
+		report(
+		    fault, SELF, fault == CAUSE_RANGES_NO_OWNER ? POD(9) : 0);
 }
 
 static unsigned
@@ -74,7 +75,15 @@ TEST(host_without_a_range_reports_where_to_get_one)
 	strlcpy(source, "kubernetes", CTL_TEXT_MAX);
 	findings_of(THEIRS);
 	ATF_CHECK(found(CAUSE_RANGES_NO_POD_CIDR));
-	fault = CAUSE_RANGES_OVERLAP;
+	fault = CAUSE_RANGES_OTHER_KEY;
 	findings_of(THEIRS);
 	ATF_CHECK_STREQ("this host", finding_detail(fault));
+}
+
+TEST(dropped_packets_are_reported_by_their_address_alone)
+{
+	fault = CAUSE_RANGES_NO_OWNER;
+	strlcpy(source, "/ranges", CTL_TEXT_MAX);
+	findings_of(OURS);
+	ATF_CHECK_STREQ("10.32.0.9", finding_detail(fault));
 }

@@ -4,6 +4,7 @@
 #include <linux/rtnetlink.h>
 
 #include "common/net/pod.h"
+#include "regress/lib/causes.h"
 #include "regress/lib/fakes/fake_links.h"
 #include "weaved/netcfg/links.h"
 
@@ -351,7 +352,7 @@ TEST(mtus_follow_the_pods_ports_only)
 	add_pod("new", MTU);
 	links_repair();
 	links_mtu(&why);
-	ATF_CHECK_STREQ("small\t1300\t1500", why.detail);
+	ATF_CHECK_STREQ("small\t1300\t1500", details_of(&why));
 	forget_calls();
 	delete_link(old->index);
 	links_repair();

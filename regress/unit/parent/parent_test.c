@@ -221,7 +221,7 @@ TEST(check_says_ok_only_if_all_is_valid)
 	check_run("-nv", 0, "10.32.0.0/12");
 	check_run("-n", 0, "configuration OK");
 	ATF_CHECK(!apart_said("weaved:"));
-	reason_set_detail(&placeholder, CAUSE_CONFIGURATION, "a placeholder");
+	reason_set(&placeholder, CAUSE_CONFIGURATION, "a placeholder");
 	check_run("-n", 0, "a placeholder");
 	failing = "passwords_read";
 	check_run("-n", 1, failing);

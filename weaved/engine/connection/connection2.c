@@ -63,7 +63,7 @@ connection2_step_flag(struct connection *conn, uint64_t now)
 	if (buffer_len(&conn->in) == 0)
 		return false;
 	if (*in != FLAG_PLAIN && *in != FLAG_ENCRYPTED) {
-		reason_set_detail(&reason, CAUSE_BAD_FLAG, "%u", *in);
+		reason_set(&reason, CAUSE_BAD_FLAG, DETAIL("%u", *in));
 		connection_end_reason(conn, &reason, now);
 		return false;
 	}

@@ -170,14 +170,14 @@ ipam_findings(
 	if (ipam->lost)
 		reason_set(&list[n++], CAUSE_IPAM_LOST);
 	else if (wait == CAUSE_IPAM_SHUT_OUT || wait == CAUSE_IPAM_RESTORED)
-		reason_set(&list[n++], wait);
+		reason_set_cause(&list[n++], wait);
 	else if (!ipam->left && split_brain_lost(ipam, &list[n], now))
 		n++;
 	else if (smaller_subnet_is_full(ipam))
-		reason_set_detail(&list[n++], CAUSE_SUBNET_FULL, "%s",
+		reason_set(&list[n++], CAUSE_SUBNET_FULL,
 		    subnet_format(ipam->conf.subnet, subnet));
 	if (n == 0 && requests_would_fail(ipam, now))
-		reason_set_detail(&list[n++], CAUSE_NO_ADDRESS, "%s",
+		reason_set(&list[n++], CAUSE_NO_ADDRESS,
 		    reason_text(&ipam->failed.why, text));
 	for (size_t i = 0; i < n; i++)
 		take(arg, &list[i]);

@@ -128,7 +128,7 @@ claim_recorded(struct ipam *ipam, struct request *request, struct owner *owner,
 		    ipam, request, request->addr, request->len, false, now);
 		return;
 	}
-	reason_set_detail(&why, CAUSE_ADDRESS_OWNED, "%s", owner->id);
+	reason_set(&why, CAUSE_ADDRESS_OWNED, owner->id);
 	request_fail(ipam, request, &why);
 }
 
@@ -185,12 +185,10 @@ claim_from_peer(
 	ipam_peer_text(ipam, peer, text, sizeof(text));
 	if (ipam_request_space(ipam, peer, range)) {
 		request->unreachable_since = 0;
-		reason_set_detail(
-		    &request->reason, CAUSE_ADDRESS_ASKED, "%s", text);
+		reason_set(&request->reason, CAUSE_ADDRESS_ASKED, text);
 		return;
 	}
-	reason_set_detail(
-	    &request->reason, CAUSE_ADDRESS_UNREACHABLE, "%s", text);
+	reason_set(&request->reason, CAUSE_ADDRESS_UNREACHABLE, text);
 	if (request->unreachable_since == 0)
 		request->unreachable_since = now;
 	else if (now - request->unreachable_since >= CLAIM_ROUTE_MS)

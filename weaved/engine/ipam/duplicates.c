@@ -116,10 +116,10 @@ describe(
 		id += strlen(CTL_PORT_ID);
 		kind = "the port ";
 	}
-	reason_set_detail(why, CAUSE_ADDRESS_TWICE, "%s\t%s%.96s\t%s\t%.96s",
-	    ipv4_format(suspect->addr, addr), kind, id,
-	    peername_format(suspect->mac, mac),
-	    ipam_peer_text(ipam, suspect->peer, peer, sizeof(peer)));
+	reason_set(why, CAUSE_ADDRESS_TWICE, ipv4_format(suspect->addr, addr),
+	    DETAIL("%s%.96s", kind, id), peername_format(suspect->mac, mac),
+	    DETAIL("%.96s",
+		ipam_peer_text(ipam, suspect->peer, peer, sizeof(peer))));
 }
 
 /*
@@ -181,7 +181,7 @@ duplicates_list(const struct ipam *ipam, struct reason *list, size_t max)
 	for (owner = owners_first(&ipam->owners, NULL);
 	    owner != NULL && n < max; owner = owners_next(owner, NULL))
 		if (owner->duplicate_scans > 1)
-			reason_set_detail(&list[n++], CAUSE_ADDRESS_TWICE_HERE,
-			    "%s", ipv4_format(owner->addr, addr));
+			reason_set(&list[n++], CAUSE_ADDRESS_TWICE_HERE,
+			    ipv4_format(owner->addr, addr));
 	return n;
 }

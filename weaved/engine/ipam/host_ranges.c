@@ -69,8 +69,8 @@ host_ranges_warnings(const struct ipam *ipam, struct reason list[2])
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL && n == 0;
 	    owner = owners_next(owner, NULL))
 		if (host_ranges_is_outside(ipam, owner->addr))
-			reason_set_detail(&list[n++], CAUSE_RANGES_OUTSIDE,
-			    "%s", ipv4_format(owner->addr, addr));
+			reason_set(&list[n++], CAUSE_RANGES_OUTSIDE,
+			    ipv4_format(owner->addr, addr));
 	if (ipam->conf.host_ranges && ipam->space.owned.n > 0 &&
 	    space_count_free(
 		&ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0)

@@ -59,7 +59,7 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 			return;
 		if (!ports_has(ipam, owner))
 			continue;
-		reason_set_detail(&why, CAUSE_ADDRESS_ATTACHED, "%s",
+		reason_set(&why, CAUSE_ADDRESS_ATTACHED,
 		    ipv4_format(owner->addr, text));
 		request_fail(ipam, request, &why);
 		return;

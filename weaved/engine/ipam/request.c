@@ -346,7 +346,7 @@ requests_unsaved(struct ipam *ipam)
 	struct request *request;
 	struct reason why;
 
-	reason_set_detail(&why, CAUSE_IPAM_DISK, "%s", ipam->save_error);
+	reason_set(&why, CAUSE_IPAM_DISK, ipam->save_error);
 	/*
 	 * Undo the last request first, because it may have got an address that
 	 * an earlier one has released.
@@ -407,9 +407,10 @@ requests_tick(struct ipam *ipam, uint64_t now)
 	}
 	TAILQ_FOREACH_SAFE(request, &ipam->decided, entry, next) {
 		if (request->deadline <= now) {
-			reason_set_detail(&why, CAUSE_IPAM_DISK_SLOW, "%s%s",
-			    ipam->save_error[0] == '\0' ? "" : ": ",
-			    ipam->save_error);
+			reason_set(&why, CAUSE_IPAM_DISK_SLOW,
+			    DETAIL("%s%s",
+				ipam->save_error[0] == '\0' ? "" : ": ",
+				ipam->save_error));
 			finish(ipam, request, &why);
 		} else if (request->deadline < first)
 			first = request->deadline;
@@ -510,8 +511,9 @@ request_await_ring(struct ipam *ipam, struct request *request)
 	else if (ipam->conf.init == IPAM_INIT_OBSERVER)
 		reason_set(&request->reason, CAUSE_IPAM_OBSERVER);
 	else
-		reason_set_detail(&request->reason, CAUSE_IPAM_CONSENSUS,
-		    "%zu\t%zu", ipam->paxos.quorum, ipam->paxos.known.n);
+		reason_set(&request->reason, CAUSE_IPAM_CONSENSUS,
+		    DETAIL("%zu", ipam->paxos.quorum),
+		    DETAIL("%zu", ipam->paxos.known.n));
 }
 
 /*
@@ -529,7 +531,7 @@ request_block_on_ring(struct ipam *ipam, struct request *request,
 	if (owner == NULL && split_brain_lost(ipam, &why, now))
 		request_fail(ipam, request, &why);
 	else if (!ipam->lost && ipam_awaits_ring(ipam, now))
-		reason_set(&request->reason, ipam_wait_cause(ipam, now));
+		reason_set_cause(&request->reason, ipam_wait_cause(ipam, now));
 	else if (transfer_is_committing(ipam))
 		reason_set(&request->reason, CAUSE_IPAM_TURN);
 	else
@@ -549,9 +551,10 @@ ipam_allocate(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 		subnet = ipam->conf.subnet;
 	if (subnet.len > IPAM_PREFIX_MAX || subnet.len < ipam->conf.range.len ||
 	    !subnet_contains(ipam->conf.range, subnet.addr)) {
-		reason_set_detail(&why, CAUSE_IPAM_SUBNET, "%s\t%s\t%d",
+		reason_set(&why, CAUSE_IPAM_SUBNET,
 		    subnet_format(subnet, wanted),
-		    subnet_format(ipam->conf.range, all), IPAM_PREFIX_MAX);
+		    subnet_format(ipam->conf.range, all),
+		    DETAIL("%d", IPAM_PREFIX_MAX));
 		request_refuse(ipam, id, &why);
 		return;
 	}
@@ -847,8 +850,9 @@ ask_peers(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 
 	subnet_format(subnet, text);
 	if (ipam->conf.host_ranges) {
-		reason_set_detail(reason, CAUSE_IPAM_FULL,
-		    "the part of %s that host-ranges gives this host", text);
+		reason_set(reason, CAUSE_IPAM_FULL,
+		    DETAIL("the part of %s that host-ranges gives this host",
+			text));
 		return;
 	}
 	if ((list = calloc(ipam->ring.nentries, sizeof(*list))) == NULL) {
@@ -857,10 +861,9 @@ ask_peers(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 	}
 	n = list_candidates(ipam, subnet_range(subnet), list);
 	if (n == 0)
-		reason_set_detail(reason, CAUSE_IPAM_FULL, "%s", text);
+		reason_set(reason, CAUSE_IPAM_FULL, text);
 	else
-		reason_set_detail(reason, CAUSE_IPAM_UNREACHABLE, "%s\t%s",
-		    text,
+		reason_set(reason, CAUSE_IPAM_UNREACHABLE, text,
 		    ipam_peer_text(ipam, list[0].peer, peer, sizeof(peer)));
 	for (size_t i = 0; i < n; i++) {
 		if (i > 0 && list[i].peer == list[i - 1].peer)
@@ -868,7 +871,7 @@ ask_peers(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 		if (!ipam_request_space(
 			ipam, list[i].peer, subnet_range(subnet)))
 			continue;
-		reason_set_detail(reason, CAUSE_IPAM_ASKED, "%s\t%s", text,
+		reason_set(reason, CAUSE_IPAM_ASKED, text,
 		    ipam_peer_text(ipam, list[i].peer, peer, sizeof(peer)));
 		break;
 	}
@@ -894,7 +897,7 @@ requests_denied(
 		    request->addr < range.start || request->addr >= range.end ||
 		    ring_owner(&ipam->ring, request->addr) != from)
 			continue;
-		reason_set_detail(&why, CAUSE_ADDRESS_USED_THERE, "%s",
+		reason_set(&why, CAUSE_ADDRESS_USED_THERE,
 		    ipam_peer_text(ipam, from, text, sizeof(text)));
 		request_fail(ipam, request, &why);
 	}

@@ -90,8 +90,10 @@ split_brain_lost(const struct ipam *ipam, struct reason *why, uint64_t now)
 
 	if (!split_brain_is_known(ipam, now) || !other_ring_wins(ipam))
 		return false;
-	reason_set_detail(why, CAUSE_IPAM_SPLIT_BRAIN, "%.96s",
-	    ipam_peer_text(ipam, ipam->split_brain.peer, peer, sizeof(peer)));
+	reason_set(why, CAUSE_IPAM_SPLIT_BRAIN,
+	    DETAIL("%.96s",
+		ipam_peer_text(
+		    ipam, ipam->split_brain.peer, peer, sizeof(peer))));
 	return true;
 }
 

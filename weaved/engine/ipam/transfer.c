@@ -98,7 +98,7 @@ ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
 	struct reason why;
 	uint64_t peer = PEERNAME_UNKNOWN;
 
-	reason_set(&why,
+	reason_set_cause(&why,
 	    ipam->conf.host_ranges ? CAUSE_IPAM_ASSIGNED
 				   : find_peer(ipam, text, &peer));
 	if (why.cause == CAUSE_NONE)
@@ -281,7 +281,7 @@ transfer_saved(struct ipam *ipam, bool saved)
 		transfer->step = TRANSFER_WRITTEN;
 		return true;
 	}
-	reason_set_detail(&why, CAUSE_IPAM_DISK, "%s", ipam->save_error);
+	reason_set(&why, CAUSE_IPAM_DISK, ipam->save_error);
 	if (transfer->request != NULL)
 		request_fail(ipam, transfer->request, &why);
 	memset(transfer, 0, sizeof(*transfer));
@@ -373,7 +373,7 @@ begin_asking(struct ipam *ipam, enum cause wait, uint64_t now)
 		 */
 		if (request->peer != ipam->conf.name && wait != CAUSE_NONE &&
 		    wait != CAUSE_IPAM_RESTORED) {
-			reason_set(&request->reason, wait);
+			reason_set_cause(&request->reason, wait);
 			continue;
 		}
 		transfer->request = request;

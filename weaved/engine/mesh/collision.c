@@ -180,8 +180,9 @@ set_collision(struct mesh *mesh, struct ipaddr winner, struct ipaddr loser,
 {
 	char a[IPADDR_STRLEN], b[IPADDR_STRLEN], text[CAUSE_TEXT_MAX];
 
-	reason_set_detail(reason, CAUSE_NAME_TWICE, "%s and %s",
-	    ipaddr_format(winner, a), ipaddr_format(loser, b));
+	reason_set(reason, CAUSE_NAME_TWICE,
+	    DETAIL("%s and %s", ipaddr_format(winner, a),
+		ipaddr_format(loser, b)));
 	if (now < mesh->collision_log_due)
 		return;
 	mesh->collision_log_due = now + LOG_PAUSE;
@@ -425,7 +426,7 @@ collision_make_room(struct mesh *mesh, struct connection *conn,
 	}
 	if (waited && shed_for(mesh, conn, now))
 		return true;
-	reason_set_detail(reason, CAUSE_LIMIT, "%u", (uint32_t)limit);
+	reason_set(reason, CAUSE_LIMIT, DETAIL("%u", (uint32_t)limit));
 	if (conn->features.answers)
 		connection_send(conn, WIRE_FULL, (const uint8_t *)&wire_limit,
 		    sizeof(wire_limit));
@@ -447,7 +448,7 @@ collision_recv_full(const struct connection *conn, const uint8_t *body,
 		return false;
 	}
 	memcpy(&limit, body, sizeof(limit));
-	reason_set_detail(
-	    reason, CAUSE_LIMIT, "%u at the peer", be32toh(limit));
+	reason_set(
+	    reason, CAUSE_LIMIT, DETAIL("%u at the peer", be32toh(limit)));
 	return false;
 }

@@ -66,8 +66,9 @@ mesh_is_outsider(struct mesh *mesh, struct connection *conn, uint64_t peer,
 	    topology_find(mesh->topology, peer) != NULL ||
 	    addrbook_find(&mesh->addrbook, peer) != NULL)
 		return false;
-	reason_set_detail(reason, CAUSE_NAME_UNKNOWN, "%s at %s",
-	    peername_format(peer, name), endpoint_format(conn->remote, at));
+	reason_set(reason, CAUSE_NAME_UNKNOWN,
+	    DETAIL("%s at %s", peername_format(peer, name),
+		endpoint_format(conn->remote, at)));
 	return true;
 }
 

@@ -229,7 +229,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	row.weaved = conn->features.software[0] != '\0';
 	describe_keys(show, conn, &row);
 	show->mesh->ops->overlay_describe(show->mesh->overlay, conn->id, &row);
-	reason_set(&reason, neighbour_suspicion(conn, show->now));
+	reason_set_cause(&reason, neighbour_suspicion(conn, show->now));
 	emit_connection(show, &row, &reason);
 	connection_escape(software.version, sizeof(software.version),
 	    conn->features.software);
@@ -559,9 +559,10 @@ show_by_tcp(const struct show *show)
 		path_describe(&show->mesh->paths, conn->features.name, &path);
 		if (path.kind != CTL_PATH_TCP)
 			continue;
-		reason_set_detail(&warning, CAUSE_BY_TCP, "%s(%s)\t%u",
-		    peername_format(path.peer, name), path.nickname,
-		    show->mesh->conf.port);
+		reason_set(&warning, CAUSE_BY_TCP,
+		    DETAIL("%s(%s)", peername_format(path.peer, name),
+			path.nickname),
+		    DETAIL("%u", show->mesh->conf.port));
 		show->found(show->arg, &warning);
 		n++;
 	}
@@ -598,8 +599,9 @@ show_losses(const struct show *show)
 		if (!lossy || n == WARNINGS_MAX)
 			continue;
 		n++;
-		reason_set_detail(&warning, CAUSE_PATH_LOSES, "%s(%s)",
-		    peername_format(path.peer, name), path.nickname);
+		reason_set(&warning, CAUSE_PATH_LOSES,
+		    DETAIL("%s(%s)", peername_format(path.peer, name),
+			path.nickname));
 		show->found(show->arg, &warning);
 	}
 }
@@ -647,8 +649,10 @@ show_blocked(const struct show *show)
 		if (path.kind != CTL_PATH_BLOCKED ||
 		    path.cause == CAUSE_PATH_UNUSED)
 			continue;
-		reason_set_detail(&warning, CAUSE_SEALED_ONLY, "%s(%s)\t%s",
-		    peername_format(path.peer, name), path.nickname, path.why);
+		reason_set(&warning, CAUSE_SEALED_ONLY,
+		    DETAIL("%s(%s)", peername_format(path.peer, name),
+			path.nickname),
+		    path.why);
 		show->found(show->arg, &warning);
 		n++;
 	}
@@ -675,7 +679,7 @@ has_other_password(const struct mesh *mesh, const struct connection *conn,
 	    slot_of(mesh, conn) == CTL_SLOT_PREVIOUS)
 		return false;
 	connection_escape(nickname, sizeof(nickname), conn->features.nickname);
-	reason_set_detail(warning, CAUSE_REAUTH_REFUSED, "%s", nickname);
+	reason_set(warning, CAUSE_REAUTH_REFUSED, nickname);
 	return true;
 }
 
@@ -709,9 +713,9 @@ show_crowded(const struct show *show)
 
 	if (!discovery_is_crowded(mesh))
 		return;
-	reason_set_detail(&reason, CAUSE_RELAYED, "%zu\t%zu\t%zu",
-	    mesh->nneighbours, topology_count(mesh->topology) - 1,
-	    discovery_limit(mesh));
+	reason_set(&reason, CAUSE_RELAYED, DETAIL("%zu", mesh->nneighbours),
+	    DETAIL("%zu", topology_count(mesh->topology) - 1),
+	    DETAIL("%zu", discovery_limit(mesh)));
 	show->found(show->arg, &reason);
 }
 
@@ -732,7 +736,7 @@ show_no_range(const struct show *show)
 		return;
 	RB_FOREACH(conn, neighbour_tree, &tree)
 		if (conn->features.range.len != 0) {
-			reason_set_detail(&reason, CAUSE_NO_RANGE, "%s",
+			reason_set(&reason, CAUSE_NO_RANGE,
 			    subnet_format(conn->features.range, range));
 			show->found(show->arg, &reason);
 			return;

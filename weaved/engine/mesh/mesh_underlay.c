@@ -15,8 +15,7 @@ mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 	struct connection *conn;
 	struct reason reason;
 
-	reason_set_detail(
-	    &reason, CAUSE_ADDRESS_LOST, "%s", ipaddr_format(addr, text));
+	reason_set(&reason, CAUSE_ADDRESS_LOST, ipaddr_format(addr, text));
 	RB_FOREACH(conn, connection_tree, &mesh->connections) {
 		if (!connection_live(conn) ||
 		    !ipaddr_equal(conn->local.addr, addr))

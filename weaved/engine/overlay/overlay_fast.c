@@ -398,14 +398,16 @@ explain_failure(const struct overlay_conn *conn, struct reason *why)
 
 	peername_format(conn->peer, peer);
 	if (overlay->ops->short_id(overlay->mesh, conn->peer) >= FAST_IDS)
-		reason_set_detail(why, CAUSE_FAST_ID, "%s", peer);
+		reason_set(why, CAUSE_FAST_ID, peer);
 	else if (conn->fastdp.mtu_exceeded)
-		reason_set_detail(why, CAUSE_FAST_NARROW, "%u\t%s",
-		    overlay->conf.mtu + VXLAN_OVERHEAD, peer);
+		reason_set(why, CAUSE_FAST_NARROW,
+		    DETAIL("%u", overlay->conf.mtu + VXLAN_OVERHEAD), peer);
+	else if (conn->has_key)
+		reason_set(why, CAUSE_FAST_ESP_SILENT,
+		    DETAIL("%u", conn->fast_remote.port), peer);
 	else
-		reason_set_detail(why,
-		    conn->has_key ? CAUSE_FAST_ESP_SILENT : CAUSE_FAST_SILENT,
-		    "%u\t%s", conn->fast_remote.port, peer);
+		reason_set(why, CAUSE_FAST_SILENT,
+		    DETAIL("%u", conn->fast_remote.port), peer);
 }
 
 void

@@ -172,6 +172,6 @@ overlay_flap_problem(
 
 	reason_set(why, CAUSE_NONE);
 	if (flap->moves >= FORWARD_FLAP_MOVES && now < flap->until)
-		reason_set_detail(why, CAUSE_MAC_FLAPS, "%s",
-		    peername_format(flap->mac, mac));
+		reason_set(
+		    why, CAUSE_MAC_FLAPS, peername_format(flap->mac, mac));
 }

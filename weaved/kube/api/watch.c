@@ -238,17 +238,13 @@ watcher_warn(
     const struct watcher *watcher, struct reason *stuck, struct reason *ignored)
 {
 	const struct watch_kind *kind = watcher->kind;
-	char error[WATCH_ERROR_MAX];
 
-	/* Cut at a tab, which is the separator of a reason's details. */
-	strlcpy(error, watcher->error, sizeof(error));
-	error[strcspn(error, "\t")] = '\0';
 	if (stuck->cause == CAUSE_NONE && watcher_stuck(watcher))
-		reason_set_detail(
-		    stuck, CAUSE_WATCH_STUCK, "%s\t%s", kind->plural, error);
+		reason_set(
+		    stuck, CAUSE_WATCH_STUCK, kind->plural, watcher->error);
 	if (ignored->cause == CAUSE_NONE && watcher->omitted.first[0] != '\0')
-		reason_set_detail(ignored, CAUSE_OBJECT_IGNORED, "%s\t%s\t%s",
-		    kind->plural, watcher->omitted.first, kind->left_out);
+		reason_set(ignored, CAUSE_OBJECT_IGNORED, kind->plural,
+		    watcher->omitted.first, kind->left_out);
 }
 
 /* Makes the next request read the whole list again, from its first page. */

@@ -599,7 +599,7 @@ wait_expire(struct enforcer *enforcer, struct wait *wait)
 	struct reason why;
 
 	if (pod != NULL && enforcer_synced(enforcer)) {
-		reason_set_detail(&why, CAUSE_POD_UNKNOWN, "%s", pod);
+		reason_set(&why, CAUSE_POD_UNKNOWN, pod);
 		log_warn("%s", reason_text(&why, text));
 	}
 	wait_end(enforcer, wait, false);
@@ -758,7 +758,7 @@ enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
 	for (size_t i = enforcer->nwatchers; i-- > 0;)
 		watcher_warn(enforcer->watchers[i], stuck, ignored);
 	if (pod != NULL && enforcer->applied_at != 0)
-		reason_set_detail(unknown, CAUSE_POD_UNKNOWN, "%s", pod);
+		reason_set(unknown, CAUSE_POD_UNKNOWN, pod);
 }
 
 bool
@@ -776,8 +776,7 @@ enforcer_describe_tiers(const struct enforcer *enforcer,
 		return false;
 	}
 	if (name != NULL)
-		reason_set_detail(
-		    unsupported, CAUSE_TIERS_UNSUPPORTED, "%s", name);
+		reason_set(unsupported, CAUSE_TIERS_UNSUPPORTED, name);
 	*tiers = (struct ctl_tiers){
 	    (uint32_t)cluster->ntiered[0], (uint32_t)cluster->ntiered[1]};
 	return true;

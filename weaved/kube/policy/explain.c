@@ -177,7 +177,7 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
 	    namespace, sizeof(namespace), "%.*s", (int)(slash - text), text);
 	if ((pod = cluster_pod(cluster, namespace, slash + 1)) == NULL) {
 		*conn_end = (struct conn_end){0};
-		reason_set_detail(why, CAUSE_NO_POD, "%s", text);
+		reason_set(why, CAUSE_NO_POD, text);
 		/* If only our node's pods are known, it may run elsewhere. */
 		return cluster->only_ours;
 	}

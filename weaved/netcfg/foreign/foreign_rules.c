@@ -333,16 +333,13 @@ suggest_nft(const struct foreign_chain *chain, const char *bridge,
 	snprintf(insert, sizeof(insert), "insert rule %s %.64s %.64s", family,
 	    chain->table, chain->name);
 	if (chain->hook != NF_INET_FORWARD)
-		reason_set_detail(warning, CAUSE_INPUT_DROPS,
-		    "%s\t%s\t%s iifname \"%s\" accept", where, bridge, insert,
-		    bridge);
+		reason_set(warning, CAUSE_INPUT_DROPS, where, bridge,
+		    DETAIL("%s iifname \"%s\" accept", insert, bridge));
 	else
-		reason_set_detail(warning, CAUSE_CHAIN_DROPS,
-		    "%s\t%s\t%s iifname \"%s\" accept; %s oifname \"%s\" "
-		    "ct state established,related accept; "
-		    "%s oifname \"%s\" ct status dnat accept",
-		    where, bridge, insert, bridge, insert, bridge, insert,
-		    bridge);
+		reason_set(warning, CAUSE_CHAIN_DROPS, where, bridge,
+		    DETAIL(
+			"%s iifname \"%s\" accept; %s oifname \"%s\" ct state established,related accept; %s oifname \"%s\" ct status dnat accept",
+			insert, bridge, insert, bridge, insert, bridge));
 }
 
 /* Like suggest_nft(), with commands for "program", a variant of iptables(8). */
@@ -355,14 +352,15 @@ suggest_iptables(const struct foreign_needs *needs,
 	const char *add = (passes & PASSES_DROPS_OTHERS) ? "-I" : "-A";
 	const char *bridge = needs->bridge;
 
-	reason_set_detail(warning, CAUSE_IPTABLES_DROPS,
-	    "%s of %s\t%s\t%s -t %s %s FORWARD -i %s -j ACCEPT && "
-	    "%s -t %s %s FORWARD -o %s %s-j ACCEPT",
-	    chain->name, program, bridge, program, chain->table, add, bridge,
-	    program, chain->table, add, bridge,
-	    needs->inbound
-		? ""
-		: "-m conntrack --ctstate ESTABLISHED,RELATED,DNAT ");
+	reason_set(warning, CAUSE_IPTABLES_DROPS,
+	    DETAIL("%s of %s", chain->name, program), bridge,
+	    DETAIL(
+		"%s -t %s %s FORWARD -i %s -j ACCEPT && %s -t %s %s FORWARD -o %s %s-j ACCEPT",
+		program, chain->table, add, bridge, program, chain->table, add,
+		bridge,
+		needs->inbound
+		    ? ""
+		    : "-m conntrack --ctstate ESTABLISHED,RELATED,DNAT "));
 }
 
 /*
@@ -423,11 +421,11 @@ detect_firewalld(
 		    strcmp(strrchr(has.zone, '_'), "_trusted") == 0)
 			return true;
 		if (!has.source_zone || blocked)
-			reason_set_detail(&found[FOREIGN_DROP], CAUSE_FIREWALLD,
-			    "%s\t%s", bridge, bridge);
+			reason_set(&found[FOREIGN_DROP], CAUSE_FIREWALLD,
+			    bridge, bridge);
 		else if (!needs->checked)
-			reason_set_detail(&found[FOREIGN_MAY_DROP],
-			    CAUSE_CHAIN_MAY_DROP, "%s\tfirewalld", chains[i]);
+			reason_set(&found[FOREIGN_MAY_DROP],
+			    CAUSE_CHAIN_MAY_DROP, chains[i], "firewalld");
 		return true;
 	}
 	return false;
@@ -454,10 +452,9 @@ detect_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 		if (has.to_weave)
 			reason_set_detail(&found[chains[i].which],
 			    chains[i].cause,
-			    "iptables -t %s -S | sed -n '/-[io] "
-			    "weave \\|-j WEAVE/{s/\\\\//g;s/^-A/-D/p}' | xargs "
-			    "-rL1 iptables -t %s",
-			    chains[i].table, chains[i].table);
+			    DETAIL(
+				"iptables -t %s -S | sed -n '/-[io] weave \\|-j WEAVE/{s/\\\\//g;s/^-A/-D/p}' | xargs -rL1 iptables -t %s",
+				chains[i].table, chains[i].table));
 	}
 }
 
@@ -561,15 +558,14 @@ check_docker_dns(const struct foreign_chain *chain, struct reason *warning)
 	/* Only the existence of this chain matters: it shows that ufw runs. */
 	if (nft_get_chain(
 		chain->family, table, "ufw-user-input", collect_hook, &none))
-		reason_set_detail(warning, CAUSE_DNS_DROPS,
-		    "INPUT of ufw\trun: ufw allow in on " DOCKER_BRIDGE
-		    " to any port 53");
+		reason_set(warning, CAUSE_DNS_DROPS, "INPUT of ufw",
+		    "run: ufw allow in on " DOCKER_BRIDGE " to any port 53");
 	else
-		reason_set_detail(warning, CAUSE_DNS_DROPS,
-		    "%.64s of table %s %.64s\tadd this to your saved firewall "
-		    "rules, and run: nft '%s udp dport 53 accept; %s tcp dport "
-		    "53 accept'",
-		    name, family, table, rule, rule);
+		reason_set(warning, CAUSE_DNS_DROPS,
+		    DETAIL("%.64s of table %s %.64s", name, family, table),
+		    DETAIL(
+			"add this to your saved firewall rules, and run: nft '%s udp dport 53 accept; %s tcp dport 53 accept'",
+			rule, rule));
 }
 
 /*
@@ -588,8 +584,9 @@ note_if_uncertain(const struct foreign_needs *needs,
 	    found_if_blocked);
 	if (found_if_blocked[FOREIGN_DROP].cause != CAUSE_NONE ||
 	    found_if_blocked[FOREIGN_INPUT].cause != CAUSE_NONE)
-		reason_set_detail(note, CAUSE_CHAIN_MAY_DROP, "%.64s\t%.64s",
-		    chain->name, chain->table);
+		reason_set(note, CAUSE_CHAIN_MAY_DROP,
+		    DETAIL("%.64s", chain->name),
+		    DETAIL("%.64s", chain->table));
 }
 
 /*

@@ -393,22 +393,22 @@ describe_probe_failure(struct reason *why)
 	char text[ENDPOINT_STRLEN];
 
 	if (keeps_failing(PROBE_SOURCE) && health.result.source != 0)
-		reason_set_detail(why, CAUSE_HEALTH_SOURCE, "%s",
+		reason_set(why, CAUSE_HEALTH_SOURCE,
 		    ipv4_format(health.result.source, text));
 	else if (keeps_failing(PROBE_TCP))
-		reason_set_detail(why, CAUSE_HEALTH_BRIDGE, "TCP");
+		reason_set(why, CAUSE_HEALTH_BRIDGE, "TCP");
 	else if (keeps_failing(PROBE_UDP))
-		reason_set_detail(why, CAUSE_HEALTH_BRIDGE, "full-size UDP");
+		reason_set(why, CAUSE_HEALTH_BRIDGE, "full-size UDP");
 	else if (keeps_failing(PROBE_TCP6))
-		reason_set_detail(why, CAUSE_HEALTH_BRIDGE, "IPv6");
+		reason_set(why, CAUSE_HEALTH_BRIDGE, "IPv6");
 	else if (keeps_failing(PROBE_ARP))
-		reason_set_detail(why, CAUSE_HEALTH_GATEWAY, "%s",
+		reason_set(why, CAUSE_HEALTH_GATEWAY,
 		    ipv4_format(health.round.gateway, text));
 	else if (keeps_failing(PROBE_DNS))
-		reason_set_detail(why, CAUSE_HEALTH_DNS, "%s",
-		    endpoint_format(set->dns, text));
+		reason_set(
+		    why, CAUSE_HEALTH_DNS, endpoint_format(set->dns, text));
 	else if (keeps_failing(PROBE_TARGET))
-		reason_set_detail(why, CAUSE_HEALTH_TARGET, "%s\t%s",
+		reason_set(why, CAUSE_HEALTH_TARGET,
 		    endpoint_format(set->health_target, text), text);
 	else if (set->health_check && proc_now() < health.dns_outage_until)
 		reason_set(why, CAUSE_DNS_UPSTREAM);
@@ -423,8 +423,8 @@ report_failure(void)
 	char name[IF_NAMESIZE];
 
 	if (health.port_failures >= WARN_AFTER)
-		reason_set_detail(&why, CAUSE_HEALTH_PORT, "%s\t%s",
-		    port_name(name), strerror(health.port_error));
+		reason_set(&why, CAUSE_HEALTH_PORT, port_name(name),
+		    strerror(health.port_error));
 	else if (why.cause == CAUSE_NONE && !firewall_explains_loss())
 		describe_probe_failure(&why);
 	finding_set(&slot, &why);
@@ -450,7 +450,7 @@ report_unused_target(void)
 		because = "the health check needs a bridge port and two free "
 			  "addresses of this host";
 	if (set->health_target.port != 0 && because != NULL)
-		reason_set_detail(&why, CAUSE_HEALTH_TARGET_UNUSED, "%s\t%s",
+		reason_set(&why, CAUSE_HEALTH_TARGET_UNUSED,
 		    endpoint_format(set->health_target, text), because);
 	finding_set(&slot, &why);
 }

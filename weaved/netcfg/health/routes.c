@@ -111,7 +111,7 @@ find_unreachable_pod(const struct search *search, struct reason *why)
 		    route_lookup(links_netlink(), (struct ipaddr){0},
 			ipnet_address(pod), 0, route) == search->bridge)
 			continue;
-		reason_set_detail(why, CAUSE_POD_ROUTE, "%s\t%s",
+		reason_set(why, CAUSE_POD_ROUTE,
 		    ipnet_format_address(pod, address),
 		    route[0] == '\0' ? "no route" : route);
 		return true;
@@ -141,8 +141,8 @@ find_diverted_part(const struct search *search, struct reason *why)
 		if (route_find_diversion(links_netlink(),
 			&search->subnets[i].gateway, search->bridge,
 			&diversion))
-			reason_set_detail(&found, CAUSE_RANGE_DIVERTED,
-			    "%s\t%s", ipnet_format(&diversion.part, part),
+			reason_set(&found, CAUSE_RANGE_DIVERTED,
+			    ipnet_format(&diversion.part, part),
 			    diversion.route[0] == '\0' ? "no route"
 						       : diversion.route);
 	rounds_to_skip = diversion.entries_read / ROUTES_PER_ROUND;
@@ -236,13 +236,12 @@ check_answer(
 		-1)
 		return;
 	if (back == ROUTE_NONE) {
-		reason_set_detail(why, CAUSE_UPLINK_NO_FORWARDING, "%s\t%s",
-		    link.name, link.name);
+		reason_set(
+		    why, CAUSE_UPLINK_NO_FORWARDING, link.name, link.name);
 		return;
 	}
 	route_lookup(netlink, server, pod, out, route);
-	reason_set_detail(
-	    why, CAUSE_ANSWERS_DIVERTED, "%s\t%s", link.name, route);
+	reason_set(why, CAUSE_ANSWERS_DIVERTED, link.name, route);
 }
 
 /*

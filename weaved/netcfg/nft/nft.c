@@ -301,11 +301,12 @@ nft_send(const struct nft_batch *batch, size_t len, struct reason *why)
 	hdr = (const void *)(batch->messages + answer.refused_at);
 	name_features(batch, &answer, needs);
 	if (answer.refused_at < len && table_of(hdr)[0] != '\0')
-		reason_set_detail(why, CAUSE_NFTABLES, "%s table %s: %s%s",
-		    changes[NFNL_MSG_TYPE(hdr->nlmsg_type)], table_of(hdr),
-		    strerror(answer.error), needs);
+		reason_set(why, CAUSE_NFTABLES,
+		    DETAIL("%s table %s: %s%s",
+			changes[NFNL_MSG_TYPE(hdr->nlmsg_type)], table_of(hdr),
+			strerror(answer.error), needs));
 	else
-		reason_set_detail(why, CAUSE_NFTABLES, "%s",
+		reason_set(why, CAUSE_NFTABLES,
 		    answer.error == 0 ? "no answer" : strerror(answer.error));
 	return false;
 }

@@ -81,8 +81,8 @@ void
 nft_fail(struct nft_batch *batch, const char *what, const char *text)
 {
 	if (batch->failure.cause == CAUSE_NONE)
-		reason_set_detail(
-		    &batch->failure, CAUSE_NFTABLES, "%s: %s", what, text);
+		reason_set(&batch->failure, CAUSE_NFTABLES,
+		    DETAIL("%s: %s", what, text));
 }
 
 /* Returns "allocated". If that is false, the transaction will fail. */

@@ -343,14 +343,16 @@ report_and_retry_socket(struct finding_slot *slot, uint64_t now)
 	struct reason why = {0};
 
 	if (learner.socket == -1 && now > learner.asked_at + TIMEOUT_MS) {
-		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
-		    "the nflog groups %d and %d are taken, or CONFIG_NETFILTER_NETLINK_LOG is missing",
-		    DOMAIN_NETFILTER_ID, DOMAIN_NETFILTER_ID + 1);
+		reason_set(&why, CAUSE_DOMAINS_KERNEL,
+		    DETAIL(
+			"the nflog groups %d and %d are taken, or CONFIG_NETFILTER_NETLINK_LOG is missing",
+			DOMAIN_NETFILTER_ID, DOMAIN_NETFILTER_ID + 1));
 		notify_parent();
 	} else if (learner.bind_error != 0)
-		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
-		    "nfqueue %d is taken, or CONFIG_NETFILTER_NETLINK_QUEUE is missing",
-		    DOMAIN_NETFILTER_ID);
+		reason_set(&why, CAUSE_DOMAINS_KERNEL,
+		    DETAIL(
+			"nfqueue %d is taken, or CONFIG_NETFILTER_NETLINK_QUEUE is missing",
+			DOMAIN_NETFILTER_ID));
 	finding_add(slot, &why);
 	if (learner.socket != -1 && !learner.bound)
 		bind_queue();
@@ -375,7 +377,7 @@ check_learner(struct finding_slot *slot, const char *live)
 		finding_add(slot, REASON(DOMAINS_UNGUARDED));
 	learner.other_server = domain_other_server(live);
 	if (ipaddr_is_set(learner.other_server)) {
-		reason_set_detail(&why, CAUSE_DOMAINS_OTHER_SERVER, "%s",
+		reason_set(&why, CAUSE_DOMAINS_OTHER_SERVER,
 		    ipaddr_format(learner.other_server, server));
 		finding_add(slot, &why);
 	}
@@ -383,8 +385,8 @@ check_learner(struct finding_slot *slot, const char *live)
 	    denied_sum_counters(NFPROTO_INET, live, DOMAIN_FULL) > 0)
 		finding_add(slot, REASON(DOMAINS_FULL));
 	if (lost > 0) {
-		reason_set_detail(
-		    &why, CAUSE_DOMAINS_LOST, "%llu", (unsigned long long)lost);
+		reason_set(&why, CAUSE_DOMAINS_LOST,
+		    DETAIL("%llu", (unsigned long long)lost));
 		finding_add(slot, &why);
 	}
 }

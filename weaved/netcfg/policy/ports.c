@@ -500,8 +500,8 @@ ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 	table.n = n;
 	reason_set(&table.problem, CAUSE_NONE);
 	if (!table.in_sync)
-		reason_set_detail(&table.problem, CAUSE_POLICIES_PARTLY,
-		    "%.250s", reason_text(&why, text));
+		reason_set(&table.problem, CAUSE_POLICIES_PARTLY,
+		    DETAIL("%.250s", reason_text(&why, text)));
 }
 
 void

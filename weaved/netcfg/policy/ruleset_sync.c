@@ -399,8 +399,7 @@ copy_tables(bool owned, struct reason *why)
 	/* nft_copy() would misread the intervals that weaved 0.1 wrote. */
 	if (!has_chain(syncer.live_slot, "senders") &&
 	    !has_chain(syncer.live_slot, "strays")) {
-		reason_set_detail(
-		    why, CAUSE_NFTABLES, "weaved 0.1 made the table");
+		reason_set(why, CAUSE_NFTABLES, "weaved 0.1 made the table");
 		return false;
 	}
 	/* A change to any table interrupts the dump, so try again. */
@@ -679,8 +678,8 @@ prepare_domains(bool has_domains)
 	if (syncer.conf.queue != NULL)
 		domains_want(true);
 	else if (has_domains)
-		reason_set_detail(&warning, CAUSE_DOMAINS_KERNEL, "%.300s",
-		    reason_text(&why, text));
+		reason_set(&warning, CAUSE_DOMAINS_KERNEL,
+		    DETAIL("%.300s", reason_text(&why, text)));
 	finding_set(&slot, &warning);
 }
 
@@ -1027,6 +1026,6 @@ ruleset_sync_problem(struct reason *why)
 
 	*why = *ports_problem();
 	if (syncer.problem.cause != CAUSE_NONE)
-		reason_set_detail(why, CAUSE_POLICIES_REFUSED, "%.300s",
-		    reason_text(&syncer.problem, text));
+		reason_set(why, CAUSE_POLICIES_REFUSED,
+		    DETAIL("%.300s", reason_text(&syncer.problem, text)));
 }

@@ -155,10 +155,10 @@ describe(const struct kind *kind, const struct sum *sum, struct reason *why)
 	memcpy(addr.bytes + sizeof(addr.bytes) - len, key, len);
 	ipaddr_format(addr, text);
 	if (kind == &kinds[REFUSED])
-		reason_set_detail(
-		    why, kind->cause, "%s\t%u", text, be16dec(key + len));
+		reason_set(why, CAUSE_SCOPE_FIREWALL, text,
+		    DETAIL("%u", be16dec(key + len)));
 	else
-		reason_set_detail(why, kind->cause, "%s", text);
+		reason_set_detail(why, kind->cause, text);
 }
 
 void

@@ -116,7 +116,7 @@ static void use_incoming_list(void);
 static void
 set_failure(struct reason *why, const char *what, const char *error)
 {
-	reason_set_detail(why, CAUSE_SCOPE_FAILED, "%s\t%.200s", what, error);
+	reason_set(why, CAUSE_SCOPE_FAILED, what, DETAIL("%.200s", error));
 }
 
 /* Returns the most serious error that keeps the scope from being ready. */
@@ -372,8 +372,8 @@ trace_route(void)
 		node->addr, SCOPE_MARK, route) == scope.bridge)
 		scope.next_trace++;
 	else
-		reason_set_detail(&scope.trace_error, CAUSE_SCOPE_DIVERTED,
-		    "%s\t%s", ipaddr_format(node->addr, text),
+		reason_set(&scope.trace_error, CAUSE_SCOPE_DIVERTED,
+		    ipaddr_format(node->addr, text),
 		    route[0] != '\0' ? route : "no route");
 }
 

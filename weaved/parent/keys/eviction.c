@@ -481,7 +481,7 @@ yield_and_confirm(struct session *leader, const struct session_body *body)
 	struct reason why;
 
 	members_describe(leader->peer, name);
-	reason_set_detail(&why, CAUSE_EVICT_OTHER, "%s", name);
+	reason_set(&why, CAUSE_EVICT_OTHER, name);
 	rotation_driver_yield(leader->peer, &why);
 	if (warn_of_other_password())
 		return;
@@ -718,7 +718,7 @@ eviction_handle(void *arg, struct imsg *imsg)
 	struct reason why;
 	bool can_lead;
 
-	reason_set(&why, check_request(request));
+	reason_set_cause(&why, check_request(request));
 	can_lead = why.cause == CAUSE_NONE &&
 	    keyring_may_generate(version3_keyring(), &why);
 	/* A request without names only asks whether we could evict. */

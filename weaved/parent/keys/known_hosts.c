@@ -462,7 +462,7 @@ known_hosts_start(void)
 		log_warn_errno(
 		    "this host has no key, because it cannot keep one");
 	if (lost)
-		reason_set_detail(&warning, CAUSE_OWN_KEY_LOST, "%s",
+		reason_set(&warning, CAUSE_OWN_KEY_LOST,
 		    peername_format(parent.name, text));
 	finding_set(&new_key, &warning);
 }
@@ -557,8 +557,8 @@ update_key_warning(const struct ctl_host *host)
 			host = &hosts.all[i];
 	peername_format(host->name, name);
 	if (known_hosts_is_mismatch(host->state))
-		reason_set_detail(&warning, CAUSE_KEY_CHANGED, "%s(%s)\t%s\t%s",
-		    name, host->nickname,
+		reason_set(&warning, CAUSE_KEY_CHANGED,
+		    DETAIL("%s(%s)", name, host->nickname),
 		    host->state == CTL_HOST_OTHER ? "another key" : "no key",
 		    name);
 	finding_set(&changed, &warning);
@@ -873,8 +873,8 @@ forget_host(uint64_t name, struct reason *why)
 	char text[PEERNAME_STRLEN];
 
 	if (host == NULL) {
-		reason_set_detail(
-		    why, CAUSE_HOST_UNKNOWN, "%s", peername_format(name, text));
+		reason_set(
+		    why, CAUSE_HOST_UNKNOWN, peername_format(name, text));
 		return;
 	}
 	before = *host;
@@ -886,8 +886,7 @@ forget_host(uint64_t name, struct reason *why)
 	}
 	hosts.changed = true;
 	if (!known_hosts_save()) {
-		reason_set_detail(
-		    why, CAUSE_HOSTS_UNSAVED, "%s", strerror(errno));
+		reason_set(why, CAUSE_HOSTS_UNSAVED, strerror(errno));
 		*host = before;
 		return;
 	}

@@ -150,16 +150,15 @@ static void
 check_password(const struct password *password,
     const struct password_source *source, struct reason *warning)
 {
-	char text[PASSWORD_WARNING_MAX];
 	const char *advice;
 
 	if (password == NULL || warning->cause == CAUSE_PASSWORD_PUBLIC)
 		return;
 	if ((advice = password_placeholder_advice(password)) != NULL)
-		reason_set_detail(warning, CAUSE_PASSWORD_PUBLIC, "%.80s\t%s",
-		    source->path, advice);
-	else if (password_has_stray_text(password, source, text))
-		reason_set_detail(warning, CAUSE_PASSWORD_STRAY, "%s", text);
+		reason_set(warning, CAUSE_PASSWORD_PUBLIC,
+		    DETAIL("%.80s", source->path), advice);
+	else
+		password_warn_of_stray_text(password, source, warning);
 }
 
 /*
@@ -175,8 +174,8 @@ refuse_placeholder(const struct passwords_read *read, size_t kind,
 	if (advice == NULL || previous == NULL ||
 	    password_placeholder_advice(previous) != NULL)
 		return false;
-	reason_set_detail(warning, CAUSE_PASSWORD_KEPT, "%.80s\t%s",
-	    read->source[kind].path, advice);
+	reason_set(warning, CAUSE_PASSWORD_KEPT,
+	    DETAIL("%.80s", read->source[kind].path), advice);
 	return true;
 }
 

@@ -655,7 +655,7 @@ rotation_driver_take_over(uint32_t request)
 {
 	struct reason why;
 
-	reason_set_detail(&why, CAUSE_EVICT_OTHER, "this host");
+	reason_set(&why, CAUSE_EVICT_OTHER, "this host");
 	rotation_driver_yield(parent.name, &why);
 	driver.mesh_request = request;
 }
@@ -742,7 +742,7 @@ rotation_driver_handle(void *arg, struct imsg *imsg)
 	uint32_t id = imsg->hdr.id;
 	struct reason why;
 
-	reason_set(&why, check_request(message));
+	reason_set_cause(&why, check_request(message));
 	if (why.cause != CAUSE_NONE ||
 	    !password_from_request(message, generate, &password, &why)) {
 		parent_answer_id(id, &why);

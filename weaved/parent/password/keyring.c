@@ -540,7 +540,7 @@ source_holds_new(const struct keyring *keyring, struct reason *why)
 	 */
 	if (keyring->from_start)
 		return true;
-	reason_set(why, CAUSE_ROTATION);
+	reason_set(why, CAUSE_ROTATION, "");
 	source = password_read(keyring->source.path, why->detail);
 	if (source == NULL)
 		return false;

@@ -69,7 +69,7 @@ bool keyring_set_second(struct keyring *keyring,
 static inline bool
 fail(struct reason *why, enum cause cause, const char *path)
 {
-	reason_set_detail(why, cause, "%.300s", path);
+	reason_set_detail(why, cause, DETAIL("%.300s", path));
 	return false;
 }
 

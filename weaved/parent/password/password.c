@@ -330,8 +330,8 @@ stray_text(const struct password *password)
 }
 
 bool
-password_has_stray_text(const struct password *password,
-    const struct password_source *source, char warning[PASSWORD_WARNING_MAX])
+password_warn_of_stray_text(const struct password *password,
+    const struct password_source *source, struct reason *warning)
 {
 	const char *first = stray_prefix(password);
 	const char *last = whitespace_byte(password->bytes[password->len - 1]);
@@ -340,10 +340,9 @@ password_has_stray_text(const struct password *password,
 
 	if (first == NULL && last == NULL) {
 		if (stray != NULL)
-			snprintf(warning, PASSWORD_WARNING_MAX,
-			    "%s: has %s, which counts as part of the password; "
-			    "keep only the password itself, on every host",
-			    source->path, stray);
+			reason_set(warning, CAUSE_PASSWORD_STRAY, source->path,
+			    DETAIL("has %s", stray),
+			    "keep only the password itself, on every host");
 		return stray != NULL;
 	}
 	if (last == NULL)
@@ -353,17 +352,12 @@ password_has_stray_text(const struct password *password,
 	else
 		snprintf(where, sizeof(where),
 		    "begins with %s and ends with %s", first, last);
-	snprintf(warning, PASSWORD_WARNING_MAX,
-	    "%s: the password %s, which counts as part of the "
-	    "password; to correct this on every host: ",
-	    source->path, where);
-	if (source->origin == PASSWORD_FILE) {
-		strlcat(
-		    warning, WHITESPACE_REMOVE_COMMAND, PASSWORD_WARNING_MAX);
-		strlcat(warning, source->path, PASSWORD_WARNING_MAX);
-	} else
-		strlcat(
-		    warning, "set the password again", PASSWORD_WARNING_MAX);
+	reason_set(warning, CAUSE_PASSWORD_STRAY, source->path,
+	    DETAIL("the password %s", where),
+	    DETAIL("to correct this on every host: %s",
+		source->origin == PASSWORD_FILE
+		    ? DETAIL("%s%s", WHITESPACE_REMOVE_COMMAND, source->path)
+		    : "set the password again"));
 	return true;
 }
 

@@ -11,12 +11,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/cause.h"
 #include "weaved/parent/conf/conf.h"
 
 #define PASSWORD_PATH "/etc/weaved/password"
 #define PASSWORD_MAX 1024
 /* fits two paths, because a warning names the file twice */
-#define PASSWORD_WARNING_MAX (PATH_MAX * 2 + 256)
 
 /* A password, in locked memory. */
 struct password {
@@ -86,12 +86,12 @@ void password_free(struct password *password);
 bool password_exists(const struct conf *conf);
 bool password_equal(const struct password *a, const struct password *b);
 /*
- * Returns true and a warning if the password begins or ends with something that
- * an editor may have left there, such as a carriage return, or if it has a
+ * Returns true and sets *warning if the password begins or ends with something
+ * that an editor may have left there, such as a carriage return, or if it has a
  * second line, a no-break space or the name of the variable.
  */
-bool password_has_stray_text(const struct password *password,
-    const struct password_source *source, char warning[PASSWORD_WARNING_MAX]);
+bool password_warn_of_stray_text(const struct password *password,
+    const struct password_source *source, struct reason *warning);
 /* Returns a rough upper estimate of the password's strength, in bits. */
 unsigned int password_bits(const struct password *password);
 

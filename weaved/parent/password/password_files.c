@@ -48,8 +48,9 @@ static bool
 files_fail(
     const struct password_files *files, const char *suffix, struct reason *why)
 {
-	reason_set_detail(why, CAUSE_ROTATION, "%.300s/%.100s%s: %s",
-	    files->directory, files->base, suffix, strerror(errno));
+	reason_set(why, CAUSE_ROTATION,
+	    DETAIL("%.300s/%.100s%s: %s", files->directory, files->base, suffix,
+		strerror(errno)));
 	return false;
 }
 
@@ -130,8 +131,8 @@ files_lock(struct password_files *files, struct reason *why)
 		if (errno != EWOULDBLOCK)
 			return files_fail(files, "", why);
 		if (i == LOCK_TRIES) {
-			reason_set_detail(why, CAUSE_PASSWORD_LOCKED, "%.300s",
-			    files->directory);
+			reason_set(why, CAUSE_PASSWORD_LOCKED,
+			    DETAIL("%.300s", files->directory));
 			return false;
 		}
 		close(files->lock);
@@ -155,7 +156,7 @@ password_files_open(
 		password_files_close(files);
 		return false;
 	}
-	reason_set(why, CAUSE_ROTATION);
+	reason_set(why, CAUSE_ROTATION, "");
 	for (enum password_file i = 0; i < PASSWORD_FILES; i++) {
 		password_files_path(path, i, name, sizeof(name));
 		if (i != PASSWORD_NOW && access(name, F_OK) == -1 &&

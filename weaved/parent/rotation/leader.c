@@ -394,7 +394,7 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 		cause = check_new_password(rotation, step, password, len);
 	else if (lacks_rotation(rotation, step, goal))
 		cause = CAUSE_MESH_NOTHING;
-	reason_set(why, cause);
+	reason_set_cause(why, cause);
 	if (cause != CAUSE_NONE)
 		return false;
 	rotation_reconcile(rotation);
@@ -866,8 +866,8 @@ on_deadline(struct rotation *rotation, uint64_t now)
 		if (len > sizeof(text) - MISSING_ROOM_MIN)
 			break;
 	}
-	reason_set_detail(&why,
-	    force_helps ? CAUSE_MESH_FORCE : CAUSE_MESH_MISSING, "%s", text);
+	reason_set_detail(
+	    &why, force_helps ? CAUSE_MESH_FORCE : CAUSE_MESH_MISSING, text);
 	if (count > 0)
 		stop_leading(rotation, &why, "");
 	else if (rotation->phase != PHASE_ACTING && rotation->awaits_view)
@@ -922,7 +922,7 @@ stop_for(
 	struct reason why;
 
 	rotation->ops->describe(member->name, name);
-	reason_set_detail(&why, cause, "%s", name);
+	reason_set_detail(&why, cause, name);
 	stop_leading(rotation, &why, "");
 }
 

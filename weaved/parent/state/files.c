@@ -190,11 +190,11 @@ files_prepare_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 	if (files_check_ranges(conf, error))
 		return true;
 	if (ranges.malformed != 0) {
-		reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
-		    ranges.malformed, conf->set.host_ranges);
+		reason_set(&why, CAUSE_RANGES_MALFORMED,
+		    DETAIL("%u", ranges.malformed), conf->set.host_ranges);
 		finding_add(&ranges.unusable, &why);
 	}
-	reason_set_detail(&why, CAUSE_RANGES_UNREAD, "%s", error);
+	reason_set(&why, CAUSE_RANGES_UNREAD, error);
 	finding_set(&ranges.unusable, &why);
 	return false;
 }

@@ -66,11 +66,11 @@ check_conf(bool reloaded)
 	if (!poll_change(&file, path, reloaded))
 		return;
 	if ((conf = conf_load(source, error)) == NULL)
-		reason_set_detail(&why, CAUSE_CONF_BROKEN, "%s", path);
+		reason_set(&why, CAUSE_CONF_BROKEN, path);
 	else if ((key = conf_difference(parent.conf, conf, true)) != NULL)
-		reason_set_detail(&why, CAUSE_RESTART_DUE, "%s\t%s", key, path);
+		reason_set(&why, CAUSE_RESTART_DUE, key, path);
 	else if ((key = conf_difference(parent.conf, conf, false)) != NULL)
-		reason_set_detail(&why, CAUSE_RELOAD_DUE, "%s\t%s", key, path);
+		reason_set(&why, CAUSE_RELOAD_DUE, key, path);
 	conf_free(conf);
 	finding_set(&file.stale, &why);
 }
@@ -85,8 +85,7 @@ check_ranges(bool reloaded)
 	if (path[0] != '/' || !poll_change(&file, path, reloaded))
 		return;
 	if (files_ranges_differ())
-		reason_set_detail(
-		    &why, CAUSE_RELOAD_DUE, "host-ranges\t%s", path);
+		reason_set(&why, CAUSE_RELOAD_DUE, "host-ranges", path);
 	finding_set(&file.stale, &why);
 }
 
@@ -118,10 +117,10 @@ check_password(enum password_kind kind, bool reloaded)
 	    !poll_change(&files[kind], path, force))
 		return;
 	if ((password = password_read(path, error)) == NULL)
-		reason_set_detail(&why, CAUSE_CONF_BROKEN, "%.300s", path);
+		reason_set(&why, CAUSE_CONF_BROKEN, DETAIL("%.300s", path));
 	else if (!password_equal(password, keyring_slot(keyring, 0).password) &&
 	    !password_equal(password, keyring_slot(keyring, 1).password))
-		reason_set_detail(&why, CAUSE_PASSWORD_STALE, "%.300s", path);
+		reason_set(&why, CAUSE_PASSWORD_STALE, DETAIL("%.300s", path));
 	password_free(password);
 	finding_set(&files[kind].stale, &why);
 }
@@ -146,7 +145,7 @@ check_identity(struct identity *identity)
 	if (sodium_is_zero(identity->hash, sizeof(hash)))
 		memcpy(identity->hash, hash, sizeof(hash));
 	if (memcmp(identity->hash, hash, sizeof(hash)) != 0)
-		reason_set_detail(&why, CAUSE_IDENTITY_STALE, "%.300s", path);
+		reason_set(&why, CAUSE_IDENTITY_STALE, DETAIL("%.300s", path));
 	finding_set(&identity->file.stale, &why);
 }
 

@@ -144,6 +144,26 @@ TEST(host_faults_are_warnings)
 		free(print(view));
 }
 
+static void
+keep_parts(void *arg, const struct finding *finding)
+{
+	snprintf(arg, TEXT_CLEAN_MAX, "%s|%s", finding->text, finding->advice);
+}
+
+TEST(advice_comes_from_its_own_field_unless_the_daemon_is_old)
+{
+	char parts[TEXT_CLEAN_MAX];
+
+	begin();
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_NOT_ATTACHED, CTL_WARNING, "a; b; c");
+	ATF_CHECK_EQ(1, findings_list(&report, keep_parts, parts));
+	ATF_CHECK_STREQ("a|b; c", parts);
+	ADD(CTL_FINDING, ctl_finding, CAUSE_NOT_ATTACHED, 1, "a; b", "c");
+	ATF_CHECK_EQ(1, findings_list(&report, keep_parts, parts));
+	ATF_CHECK_STREQ("a; b|c", parts);
+	report_free(&report);
+}
+
 TEST(only_root_cause_is_reported)
 {
 	ADD(CTL_CAUSE, ctl_cause, CAUSE_PROCESS_DYING, CTL_WARNING, "a; b");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "regress/lib/causes.h"
 #include "regress/lib/fakes/ipams.h"
 #include "regress/lib/test.h"
 #include "weaved/engine/ipam/messages.h"
@@ -140,7 +141,7 @@ TEST(ring_needs_a_quorum)
 	ipams_start(&net, 0);
 	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "x"));
 	ATF_CHECK_EQ(CAUSE_IPAM_CONSENSUS, ipams_refusal(&net)->cause);
-	ATF_CHECK_STREQ("2\t1", ipams_refusal(&net)->detail);
+	ATF_CHECK_STREQ("2\t1", details_of(ipams_refusal(&net)));
 	ATF_CHECK_EQ(CTL_IPAM_ELECTING, ipams_status(&net, 0).state);
 	ipams_start(&net, 1);
 	ATF_CHECK(ipams_allocate(&net, 0, "x") != 0);
@@ -335,7 +336,7 @@ TEST(bad_subnet_or_id_is_refused)
 	ATF_REQUIRE(ipams_answer(&net, 0, 1) != NULL);
 	ATF_CHECK_EQ(CAUSE_IPAM_SUBNET, net.nodes[0].answers[1].refusal.cause);
 	ATF_CHECK_STREQ("10.33.0.0/24\t10.32.0.0/24\t30",
-	    net.nodes[0].answers[1].refusal.detail);
+	    details_of(&net.nodes[0].answers[1].refusal));
 	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "two words"));
 	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, ""));
 	ATF_CHECK_EQ(CAUSE_IPAM_ID, ipams_refusal(&net)->cause);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/causes.h"
 #include "regress/lib/fakes/ipams.h"
 #include "regress/lib/test.h"
 
@@ -96,8 +97,8 @@ TEST(warning_shows_no_internal_id_of_a_namespace)
 	ipams_plug(&net, 1, "port:lxc", ipams_pod(&net, 0, "netns:4026532"));
 	ipams_run(&net, 45000);
 	ipam_findings(net.nodes[0].ipam, keep_finding, &why, net.now);
-	ATF_CHECK_MSG(
-	    strstr(why.detail, "\ta namespace\t") != NULL, "%s", why.detail);
+	ATF_CHECK_MSG(strstr(details_of(&why), "\ta namespace\t") != NULL, "%s",
+	    details_of(&why));
 	ipams_free(&net);
 }
 

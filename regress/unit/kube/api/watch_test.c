@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "regress/lib/causes.h"
 #include "regress/lib/test.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/api/json_filter.h"
@@ -153,7 +154,7 @@ why_stuck(void)
 
 	reason_set(&stuck, CAUSE_NONE);
 	watcher_warn(it.watcher, &stuck, &ignored);
-	return stuck.detail + strlen("nodes\t");
+	return stuck.detail + sizeof("nodes");
 }
 
 /* After a restore of etcd, a watch from our version would stay silent. */
@@ -674,7 +675,7 @@ TEST(oversized_object_is_named_and_removed)
 		if (!nodes_has(it.nodes, "a")) {
 			ignored++;
 			ATF_CHECK_EQ(CAUSE_OBJECT_IGNORED, why.cause);
-			ATF_CHECK(strstr(why.detail, "\ta\t") != NULL);
+			ATF_CHECK(strstr(details_of(&why), "\ta\t") != NULL);
 		}
 		repeat(EVENT("MODIFIED", "7", "a"), 1);
 		ATF_CHECK(watcher_complete(it.watcher));

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "regress/lib/causes.h"
 #include "regress/lib/kube/enforcer_rig.h"
 #include "regress/lib/test.h"
 #include "weaved/kube/api/json_filter.h"
@@ -418,7 +419,7 @@ TEST(huge_policy_isolates_its_namespace)
 	ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 	ATF_CHECK_EQ(CTL_NETPOL_INCOMPLETE, rig_state());
 	enforcer_warn(rig.enforcer, &stuck, &ignored, &unknown);
-	ATF_CHECK(strstr(ignored.detail, "\tx/p\t") != NULL);
+	ATF_CHECK(strstr(details_of(&ignored), "\tx/p\t") != NULL);
 	if (rig.serial != 0)
 		rig_result(0);
 	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));

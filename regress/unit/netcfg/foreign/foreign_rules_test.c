@@ -2,6 +2,7 @@
  * Which chains of other programs get a warning or accept rules. The fakes hand
  * over chains and rules that are parsed already.
  */
+#include "regress/lib/causes.h"
 #include "regress/lib/fakes/call_log.h"
 #include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/netcfg/nft/nft.h"
@@ -189,7 +190,7 @@ TEST(only_chains_on_the_pods_path_with_safe_names_get_a_warning)
 		ATF_CHECK_EQ_MSG(
 		    cases[i].advice != NULL, warns(), "case %zu", i);
 		if (cases[i].advice != NULL)
-			CHECK_HAS(found[kind].detail, cases[i].advice);
+			CHECK_HAS(details_of(&found[kind]), cases[i].advice);
 	}
 }
 
@@ -204,7 +205,7 @@ TEST(first_chain_that_drops_by_policy_or_rule_is_named)
 	while (nchains < CHAINS_MAX)
 		add_chain(NFPROTO_INET, "later", "c", NF_INET_FORWARD);
 	ATF_CHECK_EQ(CAUSE_CHAIN_DROPS, scan(FOREIGN_DROP));
-	CHECK_HAS(found[FOREIGN_DROP].detail, "c of table inet t\t");
+	CHECK_HAS(details_of(&found[FOREIGN_DROP]), "c of table inet t\t");
 
 	chain = begin_with(NF_INET_FORWARD);
 	chain->rules[0] = (struct foreign_rule){.in = LINK_BRIDGE, ACCEPTS};
@@ -346,10 +347,11 @@ TEST(input_chain_that_drops_queries_of_docker_is_named)
 	ATF_CHECK_EQ(CAUSE_NONE, scan(FOREIGN_DNS));
 	needs.docker_dns = true;
 	ATF_CHECK_EQ(CAUSE_DNS_DROPS, scan(FOREIGN_DNS));
-	CHECK_HAS(found[FOREIGN_DNS].detail, "udp dport 53 accept");
+	CHECK_HAS(details_of(&found[FOREIGN_DNS]), "udp dport 53 accept");
 	add_chain(NFPROTO_INET, "t", "ufw-user-input", NO_HOOK);
 	scan(FOREIGN_DNS);
-	CHECK_HAS(found[FOREIGN_DNS].detail, "ufw allow in on docker_gwbridge");
+	CHECK_HAS(
+	    details_of(&found[FOREIGN_DNS]), "ufw allow in on docker_gwbridge");
 
 	for (int change = 0; change < 5; change++) {
 		*chain = dropping;

@@ -286,7 +286,7 @@ TEST(check_gives_its_port_up_beyond_1000_others)
 TEST(nothing_is_checked_without_a_bridge)
 {
 	begin();
-	reason_set_detail(&faults.part, CAUSE_RANGE_DIVERTED, "route");
+	reason_set(&faults.part, CAUSE_RANGE_DIVERTED, "route", "");
 	next_round();
 	ATF_CHECK_STREQ("route", finding_detail(CAUSE_RANGE_DIVERTED));
 	has_bridge = false;

@@ -7,6 +7,7 @@
 #include "common/net/netlink_message.h"
 #include "common/net/port_label.h"
 #include "common/net/route_lookup.h"
+#include "regress/lib/causes.h"
 #include "regress/lib/fakes/fake_links.h"
 #include "weaved/netcfg/health/routes.h"
 
@@ -111,11 +112,11 @@ TEST(first_pod_of_a_subnet_must_be_routed_to_the_bridge)
 	add_port("vethwepl4", BRIDGE, "10.32.0.7");
 	kernel.diverted = true;
 	ATF_CHECK_EQ(CAUSE_POD_ROUTE, check());
-	ATF_CHECK_STREQ("10.32.0.6\tvpn", faults.pod.detail);
+	ATF_CHECK_STREQ("10.32.0.6\tvpn", details_of(&faults.pod));
 	ATF_CHECK_EQ(CAUSE_NONE, faults.part.cause);
 	fail_one_call("label", EIO, 1);
 	check();
-	ATF_CHECK_STREQ("10.32.0.7\tvpn", faults.pod.detail);
+	ATF_CHECK_STREQ("10.32.0.7\tvpn", details_of(&faults.pod));
 	kernel.to_subnet = BRIDGE;
 	ATF_CHECK_EQ(CAUSE_NONE, check());
 }

@@ -41,7 +41,7 @@ FAKE(bool, nft_copy, uint8_t family, const char *table, bool owned,
     struct reason *failure)
 {
 	copies++;
-	reason_set(failure, copy_fails ? CAUSE_NO_MEMORY : CAUSE_NONE);
+	reason_set_cause(failure, copy_fails ? CAUSE_NO_MEMORY : CAUSE_NONE);
 	return !copy_fails;
 }
 

@@ -1,4 +1,5 @@
 /* When dropped packets of encryption-scope get a warning. */
+#include "regress/lib/causes.h"
 #include "regress/lib/fakes/call_log.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 
@@ -47,5 +48,5 @@ TEST(only_a_count_that_keeps_rising_is_reported)
 	}
 	counts[0].packets = counts[1].packets = counts[2].packets = 1;
 	ATF_CHECK_EQ(CAUSE_SCOPE_FIREWALL, check());
-	ATF_CHECK_STREQ("192.0.2.3\t80", why.detail);
+	ATF_CHECK_STREQ("192.0.2.3\t80", details_of(&why));
 }

@@ -36,15 +36,16 @@ SPY(rotation_receive, struct rotation *rotation, uint64_t peer, bool revoked,
 SPY_AS(bool, rotation_leading, leading, false, const struct rotation *rotation);
 SPY_AS(uint64_t, rotation_tick, UINT64_MAX, 0, struct rotation *rotation,
     uint64_t at);
-SPY_AS(bool, rotation_lead, true, (reason_set(why, CAUSE_MESH_LED), false),
+SPY_AS(bool, rotation_lead, true, (reason_set(why, CAUSE_MESH_LED, ""), false),
     struct rotation *rotation, enum ctl_rotate_action goal,
     const uint8_t *password, size_t len, bool force, uint64_t at,
     struct reason *why);
 SPY_AS(struct keyring *, passwords_keyring,
     kind == PASSWORD_COMMON ? OPAQUE : NULL, NULL, enum password_kind kind);
-SPY_AS(bool, passwords_change, true, (reason_set(why, CAUSE_UNCHANGED), false),
-    enum password_kind kind, enum ctl_rotate_action action,
-    const struct password *password, bool generated, struct reason *why);
+SPY_AS(bool, passwords_change, true,
+    (reason_set(why, CAUSE_UNCHANGED, ""), false), enum password_kind kind,
+    enum ctl_rotate_action action, const struct password *password,
+    bool generated, struct reason *why);
 SPY_OK(passwords_accepts, uint32_t serial);
 SPY(passwords_answer_row, uint32_t request, enum password_kind kind);
 SPY_AS(enum ctl_rotation_step, keyring_step, step, step,

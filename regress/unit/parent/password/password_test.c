@@ -159,7 +159,8 @@ TEST(stray_characters_are_named)
 		"the password begins with a byte-order mark and ends with a "
 		"carriage return,"},
 	};
-	char warning[PASSWORD_WARNING_MAX], error[CONF_ERROR_MAX];
+	char warning[CAUSE_TEXT_MAX], error[CONF_ERROR_MAX];
+	struct reason why;
 	struct password_source from = {.origin = PASSWORD_FILE};
 
 	ATF_REQUIRE(sodium_init() >= 0);
@@ -171,14 +172,15 @@ TEST(stray_characters_are_named)
 
 		strlcpy(from.path, path, sizeof(from.path));
 		ATF_REQUIRE_MSG(password != NULL, "%s", error);
-		ATF_REQUIRE(password_has_stray_text(password, &from, warning));
+		ATF_REQUIRE(password_warn_of_stray_text(password, &from, &why));
+		reason_text(&why, warning);
 		ATF_CHECK_MSG(strstr(warning, cases[i].named) != NULL,
 		    "\"%s\" lacks \"%s\"", warning, cases[i].named);
 		ATF_CHECK(strstr(warning, "s3cr3t") == NULL);
 		password_free(password);
 		ATF_REQUIRE_EQ(0, system(strstr(warning, "sed -i")));
 		ATF_REQUIRE((password = password_read(path, error)) != NULL);
-		ATF_CHECK(!password_has_stray_text(password, &from, warning));
+		ATF_CHECK(!password_warn_of_stray_text(password, &from, &why));
 		ATF_CHECK_EQ(6, password->len);
 		password_free(password);
 		free(path);
@@ -298,14 +300,16 @@ TEST(stray_text_is_named)
 	    {"s3cr3t\xc2\xa0", "a no-break space"},
 	};
 	const struct password_source from = {PASSWORD_FILE, "file"};
-	char warning[PASSWORD_WARNING_MAX];
+	char warning[CAUSE_TEXT_MAX];
+	struct reason why;
 
 	ATF_REQUIRE(sodium_init() >= 0);
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct password *password =
 		    password_of(cases[i][0], strlen(cases[i][0]));
 
-		ATF_REQUIRE(password_has_stray_text(password, &from, warning));
+		ATF_REQUIRE(password_warn_of_stray_text(password, &from, &why));
+		reason_text(&why, warning);
 		ATF_CHECK(strstr(warning, cases[i][1]) != NULL);
 		ATF_CHECK(strstr(warning, "s3cr3t") == NULL);
 		password_free(password);

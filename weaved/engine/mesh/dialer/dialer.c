@@ -575,7 +575,7 @@ attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
 	struct reason reason;
 
 	if (view->full && !(view->may_shed && attempt->targeted)) {
-		reason_set_detail(&reason, CAUSE_LIMIT, "%u", view->limit);
+		reason_set(&reason, CAUSE_LIMIT, DETAIL("%u", view->limit));
 		attempt->redial_pending = false;
 		if (attempt->targeted)
 			dialer->ops->full(dialer->arg, now);

@@ -67,7 +67,7 @@ show_unresolved(const struct dialer_target *target, dialer_emit emit, void *arg,
 
 	reason_set(&reason, CAUSE_NONE);
 	if (target->error[0] != '\0')
-		reason_set_detail(&reason, CAUSE_LOOKUP, "%s", target->error);
+		reason_set(&reason, CAUSE_LOOKUP, target->error);
 	strlcpy(row.address, target->text, sizeof(row.address));
 	row.state = target->error[0] != '\0' ? CTL_FAILED : CTL_CONNECTING;
 	row.retry_in = seconds_until(target->try_at, now);

@@ -225,7 +225,7 @@ recv_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
 	struct topology_update update;
 	struct nameset names;
 
-	reason_set(reason, CAUSE_BAD_TOPOLOGY);
+	reason_set(reason, CAUSE_BAD_TOPOLOGY, "");
 	if (!delta_merge(mesh->topology, conn->features.name, data, len,
 		&update, &neighbour_of(conn)->wants, reason->detail,
 		sizeof(reason->detail)))
@@ -319,7 +319,7 @@ bool
 gossip_delta(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason, uint64_t now)
 {
-	reason_set(reason, CAUSE_BAD_TOPOLOGY);
+	reason_set(reason, CAUSE_BAD_TOPOLOGY, "");
 	if (len == 0)
 		return false;
 	switch (body[0]) {

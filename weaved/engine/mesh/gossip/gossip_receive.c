@@ -134,7 +134,7 @@ receive_topology(struct mesh *mesh, const struct connection *conn,
 
 	if (!broadcast && topology_is_noop(mesh->topology, env->data, env->len))
 		return true;
-	reason_set(reason, CAUSE_BAD_TOPOLOGY);
+	reason_set(reason, CAUSE_BAD_TOPOLOGY, "");
 	if (!topology_merge(mesh->topology, conn->features.name, env->data,
 		env->len, &update, reason->detail, sizeof(reason->detail)))
 		return false;

@@ -376,7 +376,7 @@ path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 		row->via = PEERNAME_UNKNOWN;
 	if (row->kind != CTL_PATH_DIRECT && row->cause == CAUSE_NONE)
 		row->cause = why_not_direct(paths, conn, shortcut);
-	reason_set(&reason, (enum cause)row->cause);
+	reason_set_cause(&reason, (enum cause)row->cause);
 	strlcpy(row->why, reason_text(&reason, text), sizeof(row->why));
 	path_print_nickname(paths, peer, row->nickname, sizeof(row->nickname));
 	path_print_nickname(

@@ -434,7 +434,7 @@ give_up(
 	uint32_t suppressed;
 
 	end_path_eval(punch, now);
-	reason_set(&reason, why);
+	reason_set_cause(&reason, why);
 	if (conn->shortcut && (why != punch->missed || punch->misses == 0) &&
 	    log_limit_pass(&paths->log_punches, now, &suppressed))
 		log_info("%s: no direct path: %s", connection_format(conn, buf),

@@ -75,13 +75,13 @@ TEST(outsider_is_not_dialled_again)
 	unsigned dials[8] = {0};
 
 	fill(7);
-	addrbook_failed(&book, AT(1), 9, REASON(NAME_UNKNOWN), 0);
+	addrbook_failed(&book, AT(1), 9, REASON(NAME_UNKNOWN, ""), 0);
 	for (int i = 0; i < ADDRBOOK_REFUSALS_MAX; i++) {
 		addrbook_failed(
 		    &book, AT(3), PEERNAME_UNKNOWN, REASON(PASSWORD_THERE), 0);
 		addrbook_failed(&book, AT(5), 5, REASON(PASSWORD), 0);
 		addrbook_failed(
-		    &book, AT(7), PEERNAME_UNKNOWN, REASON(DIAL), 0);
+		    &book, AT(7), PEERNAME_UNKNOWN, REASON(DIAL, ""), 0);
 	}
 	run_hour(false, dials);
 	ATF_CHECK(dials[1] == 0 && dials[3] == 0);

@@ -372,7 +372,7 @@ TEST(replaced_connection_returns_to_preferred_uplink)
 	    (struct imsg_uplinks){{links[BACKUP].addr, links[USUAL].addr}});
 	run(40);
 	ATF_REQUIRE(both_use(BACKUP));
-	reason_set(&reason, CAUSE_DUPLICATE);
+	reason_set(&reason, CAUSE_DUPLICATE, "");
 	connection_end_reason(conn_of(1), &reason, net.now);
 	used[0] = used[1] = USUAL;
 	meshes_run(&net, 10000);
