@@ -42,9 +42,12 @@ static void write_sources(struct nft_batch *, const struct rules *);
 static void write_untracked(struct nft_batch *, const struct rules *);
 static struct nft_key address_key(const struct rules *, uint32_t, bool);
 static void write_local(struct nft_batch *, const struct rules *, bool);
+static void masquerade_own(struct nft_batch *, const struct ipnet *);
 static void masquerade_subnet(
     struct nft_batch *, const char *, const struct ipnet *);
 static void write_bridged(struct nft_batch *, const char *);
+static size_t list_subnets(
+    const struct rules *, struct ipnet[2 * CTL_EXPOSE_MAX]);
 static void write_masquerading(struct nft_batch *, const struct rules *);
 static bool masquerades(const struct rules *);
 
@@ -213,6 +216,25 @@ write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 	    ipv6 ? "ip6" : "ip", set);
 }
 
+/*
+ * Masquerades what this host itself sends to the subnet from another address,
+ * whatever the settings exempt. A pod on another host would otherwise answer
+ * through the underlay, in clear.
+ */
+static void
+masquerade_own(struct nft_batch *batch, const struct ipnet *subnet)
+{
+	const bool ipv6 = subnet->family == AF_INET6;
+	const char *ip = ipv6 ? "ip6" : "ip";
+	char net[IPNET_STRLEN];
+
+	ipnet_format(subnet, net);
+	nft_add_rule(batch, "postrouting",
+	    "%s daddr %s %s saddr != %s %sfib saddr type local "
+	    "masquerade fully-random",
+	    ip, net, ip, net, ipv6 ? "ip6 saddr != fe80::/10 " : "");
+}
+
 /* Writes the rules for one subnet; write_masquerading() gives the reasons. */
 static void
 masquerade_subnet(
@@ -257,6 +279,27 @@ write_bridged(struct nft_batch *batch, const char *bridge)
 }
 
 /*
+ * Fills "nets" with the subnets of the exposed addresses that want
+ * masquerading, in each family, and returns their number.
+ */
+static size_t
+list_subnets(const struct rules *rules, struct ipnet nets[2 * CTL_EXPOSE_MAX])
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < rules->nexposed; i++) {
+		const struct ctl_expose *exposed = &rules->exposed[i];
+
+		if (!exposed->no_masquerade)
+			n += ip6map_expand(&rules->ip6map, exposed->addr,
+			    exposed->len, nets + n);
+	}
+	for (size_t i = 0; i < n; i++)
+		ipnet_clear_host_bits(&nets[i]);
+	return n;
+}
+
+/*
  * Like Weave Net's chain, masquerades traffic between the subnet and other
  * addresses, in both directions. Two more kinds of traffic are exempt.
  * Multicast and broadcast keep their source, because they can be traffic from
@@ -273,11 +316,19 @@ static void
 write_masquerading(struct nft_batch *batch, const struct rules *rules)
 {
 	const struct ip6map *ip6map = &rules->ip6map;
+	struct ipnet nets[2 * CTL_EXPOSE_MAX];
+	const size_t n = list_subnets(rules, nets);
 	char outward[64], inward[64];
 
 	nft_add_hook(
 	    batch, "postrouting", "nat", NF_INET_POST_ROUTING, PRIORITY_SRCNAT);
 	write_bridged(batch, rules->bridge);
+	if (rules->local->on && !ip6map->only)
+		write_local(batch, rules, false);
+	if (rules->local->on && ip6map->prefix.family != 0)
+		write_local(batch, rules, true);
+	for (size_t i = 0; i < n; i++)
+		masquerade_own(batch, &nets[i]);
 	snprintf(outward, sizeof(outward), "oifname != \"%s\"", rules->bridge);
 	snprintf(inward, sizeof(inward),
 	    "oifname \"%s\" fib saddr type != local", rules->bridge);
@@ -290,25 +341,9 @@ write_masquerading(struct nft_batch *batch, const struct rules *rules)
 	write_exempt(batch, rules, "postrouting", "daddr",
 	    rules->to_nodes ? "" : outward);
 	write_exempt(batch, rules, "postrouting", "saddr", inward);
-	if (rules->local->on && !ip6map->only)
-		write_local(batch, rules, false);
-	if (rules->local->on && ip6map->prefix.family != 0)
-		write_local(batch, rules, true);
-	for (size_t i = 0; i < rules->nexposed; i++) {
-		const struct ctl_expose *exposed = &rules->exposed[i];
-		struct ipnet nets[2];
-		size_t n =
-		    ip6map_expand(ip6map, exposed->addr, exposed->len, nets);
-
-		if (exposed->no_masquerade)
-			continue;
-		for (size_t j = 0; j < n; j++) {
-			ipnet_clear_host_bits(&nets[j]);
-			if (nets[j].family == AF_INET || rules->masquerade6)
-				masquerade_subnet(
-				    batch, rules->bridge, &nets[j]);
-		}
-	}
+	for (size_t i = 0; i < n; i++)
+		if (nets[i].family == AF_INET || rules->masquerade6)
+			masquerade_subnet(batch, rules->bridge, &nets[i]);
 }
 
 bool

@@ -306,6 +306,9 @@ TEST(set_of_unknown_type_fails_the_transaction)
 	}
 }
 
+#define OWN(net)                            \
+	"ip daddr " net " ip saddr != " net \
+	" fib saddr type local masquerade fully-random\n"
 #define NET(net)                                                         \
 	"ip saddr " net " ip daddr 224.0.0.0/3 return\n"                 \
 	"ip saddr != " net " ip daddr " net " masquerade fully-random\n" \
@@ -336,7 +339,8 @@ TEST(only_chosen_addresses_are_masqueraded)
 	net_run(ours,
 	    "test \"$(nft list chain inet weaved-weave postrouting | "
 	    "grep -o 'ip .*')\n\" = '%s'",
-	    "ip daddr @local return\n" NET("10.32.0.0/12") NET("10.49.1.1"));
+	    "ip daddr @local return\n" OWN("10.32.0.0/12") OWN("10.49.1.1")
+		NET("10.32.0.0/12") NET("10.49.1.1"));
 	rules.exposed = &exposed[1];
 	rules.nexposed = 1;
 	ATF_REQUIRE(rules_apply(&rules, &why));
