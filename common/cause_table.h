@@ -1113,11 +1113,11 @@ FINDING(615, SCOPE_CLEARTEXT, WARNING, BY_NETCFG, NONE,
     "encryption-scope covers them",
     "check that weaved runs there, with the same encryption-exempt-ports")
 /* %s: ADDRESS | PORT */
-FINDING(616, SCOPE_FIREWALL, WARNING, BY_NETCFG, NONE,
-    "this host's firewall refuses connections from the node %s, or its pods, "
-    "to TCP port %s",
-    "they arrive by weaved's bridge, so if the firewall admits nodes by the "
-    "name of an interface, add the bridge")
+FINDING(616, SCOPE_FIREWALL, NOTE, BY_NETCFG, NONE,
+    "a rule of this host has stopped connections from the node %s, or its "
+    "pods, to TCP port %s",
+    "that is normal for a closed port, or a Service without endpoints; "
+    "otherwise check that the rules admit them from weaved's bridge")
 
 /* Plain hosts. */
 /* %s: PEER-ID | ADDRESS | */

@@ -1,10 +1,10 @@
 /*
- * Counts the packets of encryption-scope that are dropped, and warns about
- * them. Each kind of drop has a set whose elements expire:
+ * Counts the packets of encryption-scope that are dropped, and reports them.
+ * Each kind of drop has a set whose elements expire:
  *
  *   misrouted   the chain of this name drops packets to a node
  *   cleartext   the chain of this name drops packets from a node
- *   refused     the host's own firewall drops or rejects a node's SYN
+ *   refused     another program's input rule drops or rejects a node's SYN
  *
  * A few drops are normal while two nodes switch, or a route is restored; so
  * only a count that keeps rising is reported.
@@ -16,12 +16,15 @@
 
 #include "weaved/netcfg/scope/scope_internal.h"
 
-#define TIMEOUT "timeout 30s" /* a warning ends this long after the last drop */
+#define TIMEOUT "timeout 30s" /* a finding ends this long after the last drop */
 #define ELEMENTS_MAX 1024
 #define RISES_MIN 4 /* checks that must each find new drops */
-/* Our two input chains enclose those of all other programs. */
+/*
+ * Our two input chains enclose those of firewalls, but not IPVS, which takes
+ * the packets for its Services out of the hook.
+ */
 #define PRIORITY_FIRST (-1000)
-#define PRIORITY_LAST 1000
+#define PRIORITY_BEFORE_IPVS 97
 /* Of the flags SYN and ACK, only the first is set. */
 #define TCP_OPENS "meta l4proto tcp @th,104,8 & 0x12 == 0x02"
 
@@ -84,7 +87,8 @@ write_dropping_chain(
 /*
  * A firewall that admits nodes by their uplink's name refuses what comes by the
  * bridge. To notice that in any kind of firewall, the first input chain records
- * each SYN from the overlay, and the last one deletes that record again.
+ * each SYN from the overlay, and the last one deletes that record again. This
+ * tells neither whose rule it was nor why, so the finding is only a note.
  */
 static void
 write_firewall_watch(struct nft_batch *batch, const char *bridge)
@@ -95,8 +99,8 @@ write_firewall_watch(struct nft_batch *batch, const char *bridge)
 	    "iifname \"%s\" " TCP_OPENS " " SCOPE_LABELLED, bridge);
 	nft_add_hook(
 	    batch, "offered", "filter", NF_INET_LOCAL_IN, PRIORITY_FIRST);
-	nft_add_hook(
-	    batch, "admitted", "filter", NF_INET_LOCAL_IN, PRIORITY_LAST);
+	nft_add_hook(batch, "admitted", "filter", NF_INET_LOCAL_IN,
+	    PRIORITY_BEFORE_IPVS);
 	for (size_t i = 0; i < 2; i++) {
 		const char *set = kinds[REFUSED].sets[i];
 
