@@ -8,7 +8,16 @@
 #include "common/net/route_lookup.h"
 #include "weavectl/doctor/trace_internal.h"
 
+/* The search for the scope's route to an address. */
+struct search {
+	struct ipaddr to;
+	struct ipnet gateway; /* the bridge of the node that has the address */
+};
+
 static bool is_exempt(const struct ctl_scope *, uint16_t);
+static void note_gateway(void *, const struct netlink_route *);
+static bool blame_absent_node(
+    const struct trace *, const char *, struct doctor_check *);
 static void examine(
     struct trace *, uint32_t, const char *, struct doctor_check *);
 
@@ -21,11 +30,51 @@ is_exempt(const struct ctl_scope *scope, uint16_t port)
 	return false;
 }
 
+static void
+note_gateway(void *arg, const struct netlink_route *route)
+{
+	struct search *search = arg;
+
+	if (route->table == SCOPE_TABLE &&
+	    ipaddr_equal(ipnet_address(&route->dst), search->to))
+		search->gateway = route->gw;
+}
+
+/*
+ * Returns true, and reports a problem, if the scope sends the packets to a node
+ * that is not in the mesh. A Node can outlive its machine, and then takes the
+ * packets for the next machine with that address.
+ */
+static bool
+blame_absent_node(
+    const struct trace *trace, const char *whose, struct doctor_check *check)
+{
+	struct search search = {trace->at.addr};
+	const struct ctl_ipam_peer *owner = NULL;
+	char name[TEXT_CLEAN_MAX];
+
+	if (trace->report->rows[CTL_IPAM].count == 0)
+		return false;
+	netlink_list_routes(trace->netlink, note_gateway, &search);
+	trace_find_in_ring(trace->report, search.gateway, &owner);
+	if (owner == NULL || owner->reachable)
+		return false;
+	text_clean(owner->nickname, name);
+	doctor_set_result(check, DOCTOR_PROBLEM,
+	    "%s packets to %s are lost, because that is the address of the Node "
+	    "%s, which is not in the mesh",
+	    whose, trace->address, name);
+	doctor_advise(check,
+	    "start weaved there; if that node is gone, run: kubectl delete node %s",
+	    name);
+	return true;
+}
+
 /*
  * Writes the line "encryption" for the packets of pods or of this node, as
  * "whose" says. "needed" is the lowest enum encryption_scope that covers them.
  * The line starts as "not encrypted"; the first branches add why, and the last
- * two replace it. There is no line for an address of this host, or if the
+ * three replace it. There is no line for an address of this host, or if the
  * daemon reports no scope.
  */
 static void
@@ -51,6 +100,8 @@ examine(struct trace *trace, uint32_t needed, const char *whose,
 		    "nodes, and not of those that weavectl status names");
 	else if (is_exempt(scope, trace->at.port))
 		doctor_advise(check, "the port is in encryption-exempt-ports");
+	else if (blame_absent_node(trace, whose, check))
+		return;
 	else if (needed == SCOPE_NODE_TO_NODE &&
 	    report_warning(trace->report, CAUSE_SCOPE_NODES) != NULL)
 		doctor_set_result(check, DOCTOR_UNKNOWN,

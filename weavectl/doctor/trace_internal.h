@@ -37,6 +37,8 @@ struct trace {
 
 /* trace_target.c */
 const char *trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX]);
+bool trace_find_in_ring(const struct report *report, struct ipnet net,
+    const struct ctl_ipam_peer **owner);
 bool trace_resolve(struct trace *trace, const char *text, bool refuse_peers);
 
 /* trace.c */

@@ -134,6 +134,36 @@ match_name(struct trace *trace)
 }
 
 /*
+ * Returns true if the address is in IPAM's range. Sets *owner if IPAM knows the
+ * host that has the address.
+ */
+bool
+trace_find_in_ring(const struct report *report, struct ipnet net,
+    const struct ctl_ipam_peer **owner)
+{
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	const struct ctl_ring_entry *entry;
+	const struct ctl_ipam_peer *peer;
+
+	ip6_unmap(report_ip6map(report), &net);
+	if (ipam == NULL || net.family != AF_INET ||
+	    ipnet_ipv4(&net) - ipam->range_addr >= ipam->total)
+		return false;
+	REPORT_FOREACH(entry, report, CTL_RING_ENTRY) {
+		/* An entry of the ring may wrap around the end of the range. */
+		const uint32_t offset =
+		    (ipnet_ipv4(&net) - entry->token) % ipam->total;
+
+		if (offset >= entry->size)
+			continue;
+		REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
+			if (peer->peer == entry->peer)
+				*owner = peer;
+	}
+	return true;
+}
+
+/*
  * Finds the pod and the host that have the address, and this host's own address
  * in the pods' network.
  */
@@ -141,11 +171,8 @@ static void
 find_owner(struct trace *trace)
 {
 	const struct report *report = trace->report;
-	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
 	struct ipnet net = trace->net, bridge_addrs[POD_ADDRESSES_MAX];
 	char ignored[POD_ERROR_MAX];
-	const struct ctl_ring_entry *entry;
-	const struct ctl_ipam_peer *peer;
 	int n =
 	    pod_bridge_addresses(report->status.bridge, bridge_addrs, ignored);
 
@@ -157,22 +184,7 @@ find_owner(struct trace *trace)
 		if (bridge_addrs[n].family == net.family)
 			trace->gateway = ipnet_address(&bridge_addrs[n]);
 	}
-	ip6_unmap(report_ip6map(report), &net);
-	if (ipam == NULL || net.family != AF_INET ||
-	    ipnet_ipv4(&net) - ipam->range_addr >= ipam->total)
-		return;
-	trace->inside = true;
-	REPORT_FOREACH(entry, report, CTL_RING_ENTRY) {
-		/* An entry of the ring may wrap around the end of the range. */
-		const uint32_t offset =
-		    (ipnet_ipv4(&net) - entry->token) % ipam->total;
-
-		if (offset >= entry->size)
-			continue;
-		REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
-			if (peer->peer == entry->peer)
-				trace->owner = peer;
-	}
+	trace->inside |= trace_find_in_ring(report, net, &trace->owner);
 }
 
 /* Removes "/udp" or "/tcp" after the port in trace->name; sets trace->udp. */
