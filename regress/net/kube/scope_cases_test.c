@@ -411,7 +411,7 @@ TEST(exempt_port_works_while_the_lists_differ)
 	}
 }
 
-TEST(firewall_that_admits_by_uplink_warns)
+TEST(firewall_that_admits_by_uplink_gets_a_note)
 {
 	start_covered("pod-to-node");
 	net_run(b->ns,
@@ -426,9 +426,119 @@ TEST(firewall_that_admits_by_uplink_warns)
 	ATF_CHECK_MSG(
 	    says(b, "status", "10.77.0.2, or its pods, to TCP port 82"), "%s",
 	    printed);
+	ATF_CHECK(strstr(printed, "Warning: a rule") == NULL);
 	net_run(b->ns, "nft insert rule inet fw input iifname weave accept");
 	EXPECT(HIDDEN, pa->ns, b->address, 82, b->ns, 82);
 	NET_WAIT(!warns(b, CAUSE_SCOPE_FIREWALL));
+}
+
+/* Like IPVS, the chain takes the packets out of the hook for input. */
+TEST(packets_that_ipvs_takes_get_no_note)
+{
+	start_covered("pod-to-node");
+	net_run(b->ns,
+	    "nft 'table inet taken { chain ipvs { "
+	    "type filter hook input priority 99; tcp dport 82 drop; }; "
+	    "chain firewall { "
+	    "type filter hook input priority 0; tcp dport 83 drop; }; }'");
+	NET_WAIT(way_to(pa->ns, b->address, 82, b->ns, 82) == LOST &&
+	    way_to(pa->ns, b->address, 83, b->ns, 83) == LOST &&
+	    warns(b, CAUSE_SCOPE_FIREWALL));
+	net_run(b->ns, "nft flush chain inet taken firewall");
+	EXPECT(HIDDEN, pa->ns, b->address, 83, b->ns, 83);
+	NET_WAIT(!warns(b, CAUSE_SCOPE_FIREWALL));
+}
+
+/* The default firewall of NixOS has such a rule. */
+TEST(firewall_finds_reverse_path_by_the_mark)
+{
+	start_covered("pod-to-node");
+	for (struct host *host = a; host <= b; host++)
+		net_run(host->ns,
+		    "nft 'table inet fw { chain pre { "
+		    "type filter hook prerouting priority mangle; "
+		    "fib saddr . mark . iif oif missing drop; }; }'");
+	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
+	EXPECT(CLEAR, a->ns, b->address, 80, b->ns, 80);
+}
+
+/* Conntrack has missed its start, as that of a mount at boot. */
+TEST(forgotten_connection_of_a_nodes_client_needs_no_daemon)
+{
+	int ends[2], of_nfs[2];
+
+	start_covered("pod-to-node");
+	open_tcp(a->ns, 3260, ends);
+	source_port = 800;
+	open_tcp(a->ns, 2049, of_nfs);
+	flush_conntrack(a);
+	ROW(7, CLEAR, exchange(ends));
+	ROW(7, CLEAR, exchange(of_nfs));
+	host_stop(a);
+	ROW(7, CLEAR, exchange(ends));
+	ROW(7, CLEAR, exchange(of_nfs));
+}
+
+TEST(forgotten_server_at_a_clients_port_stays_covered)
+{
+	int ends[2];
+
+	start_covered("pod-to-node");
+	open_tcp(pa->ns, 50051, ends);
+	flush_conntrack(b);
+	ROW(6, HIDDEN, stream(ends[1], ends[0]));
+}
+
+TEST(doctor_names_the_node_that_is_gone)
+{
+	char command[64];
+
+	start_covered("pod-to-node");
+	host_stop(c);
+	snprintf(command, sizeof(command), "doctor %s %s:5432", pa->address,
+	    c->address);
+	NET_WAIT(says(a, command, "kubectl delete node host4"));
+	ATF_CHECK(says(a, "doctor 10.77.0.4:5432", "the Node host4"));
+	ATF_CHECK(!says(a, "doctor 10.77.0.3:5432", "the Node"));
+	kubeapi_node(it.api, "host4", NULL);
+	NET_WAIT(way_to(pa->ns, c->address, 5432, c->ns, 5432) == CLEAR);
+}
+
+/* The pod has a port that is exempt at nodes. */
+TEST(pod_answers_a_node_encrypted_without_masquerading)
+{
+	prepare("node-to-node");
+	set_all("no-masq-subnets", "10.0.0.0/8");
+	start();
+	await_covered();
+	net_run(a->ns,
+	    "nft add rule proxy services ip daddr 10.96.0.7 dnat to %s",
+	    pb->address);
+	EXPECT(HIDDEN, a->ns, "10.96.0.7", 2379, pb->ns, 2379);
+}
+
+/* Host b has lost its rules, and its daemon cannot list the nodes. */
+TEST(node_answers_pods_only_when_it_has_the_list)
+{
+	int ends[2];
+
+	start_covered("pod-to-node");
+	open_udp(pa->ns, 53, ends);
+	kubeapi_pause(it.api);
+	host_stop(b);
+	net_run(b->ns,
+	    "nft flush ruleset && sysctl -qw net.ipv4.conf.all.rp_filter=2");
+	host_start(b);
+	NET_WAIT(pod_pings(pa, pb, 56));
+	send(ends[0], TEXT, strlen(TEXT), 0);
+	/* This waits behind the datagram. */
+	NET_WAIT(pod_pings(pa, pb, 56));
+	ATF_CHECK(!is_ready(ends[1], POLLIN, 0));
+	EXPECT(HIDDEN, pb->ns, b->address, 80, b->ns, 80);
+	kubeapi_resume(it.api);
+	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
+	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
+	ROW(4, HIDDEN, datagram(ends[1], ends[0]));
 }
 
 static void

@@ -24,7 +24,8 @@
  * list that cannot be written as a difference. The states are:
  *
  *    off                 remove_all() has removed everything
- *    on, no list         the kernel keeps what an earlier process has written
+ *    on, no list         the kernel keeps what an earlier process has written;
+ *                        after a boot, wait_for_list() writes a table
  *    on, not "written"   the kernel refused the table; write_all() is retried
  *    on, "written"       a new list needs only write_changes()
  *
@@ -97,7 +98,10 @@ static void set_up_links(void);
 static void set_up_rules(void);
 static bool add_route(const struct policy_node *, bool);
 static void add_routes(void);
-static void commit(struct nft_batch *);
+static void begin_table(struct nft_batch *);
+static bool commit(struct nft_batch *);
+static bool has_table(void);
+static void wait_for_list(void);
 static void write_all(void);
 static int merge_order(
     const struct scope_list *, size_t, const struct scope_list *, size_t);
@@ -254,17 +258,49 @@ add_routes(void)
 		add_route(&scope.list.nodes[i], true);
 }
 
+/* Begins a transaction that replaces the table. */
 static void
+begin_table(struct nft_batch *batch)
+{
+	nft_begin(batch, NFPROTO_INET, scope.table);
+	if (scope.owned)
+		nft_replace_owned_table(batch);
+	else
+		nft_replace_table(batch);
+}
+
+static bool
 commit(struct nft_batch *batch)
 {
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
 
 	reason_set(&scope.table_error, CAUSE_NONE);
-	scope.written = nft_commit(batch, &why);
-	if (!scope.written)
-		set_failure(&scope.table_error, "load its firewall rules",
-		    reason_text(&why, text));
+	if (nft_commit(batch, &why))
+		return true;
+	set_failure(&scope.table_error, "load its firewall rules",
+	    reason_text(&why, text));
+	return false;
+}
+
+static bool
+has_table(void)
+{
+	return nft_has_set(NFPROTO_INET, scope.table, "exempt");
+}
+
+/* Fails closed until kube has sent a list, unless an earlier table does so. */
+static void
+wait_for_list(void)
+{
+	struct nft_batch batch;
+
+	set_up_links();
+	if (has_table())
+		return;
+	begin_table(&batch);
+	scope_table_write_waiting(&batch, &scope.conf.set);
+	commit(&batch);
 }
 
 /* Adds routes before the table needs them, and deletes them afterwards. */
@@ -276,13 +312,9 @@ write_all(void)
 	set_up_links();
 	set_up_rules();
 	add_routes();
-	nft_begin(&batch, NFPROTO_INET, scope.table);
-	if (scope.owned)
-		nft_replace_owned_table(&batch);
-	else
-		nft_replace_table(&batch);
+	begin_table(&batch);
 	scope_table_write(&batch, &scope.conf.set, &scope.list);
-	commit(&batch);
+	scope.written = commit(&batch);
 	if (scope.written)
 		scope_routes_sweep(links_netlink(), &scope.list);
 }
@@ -346,7 +378,7 @@ write_changes(const struct scope_list *old)
 		}
 	}
 	if (changed)
-		commit(&batch);
+		scope.written = commit(&batch);
 	else
 		nft_cancel(&batch);
 }
@@ -447,7 +479,7 @@ remove_all(void)
 	event_del(scope.timer);
 	if (!scope.conf.set.kubernetes)
 		return;
-	found = nft_has_set(NFPROTO_INET, scope.table, "exempt");
+	found = has_table();
 	if (found) {
 		nft_begin(&batch, NFPROTO_INET, scope.table);
 		nft_remove_table(&batch);
@@ -477,7 +509,7 @@ apply(void)
 		if (scope.has_list)
 			write_all();
 		else
-			set_up_links();
+			wait_for_list();
 	} else
 		remove_all();
 	update_status(true);
@@ -581,9 +613,12 @@ scope_table(void)
 void
 scope_restore(void)
 {
-	if (!scope.on || !scope.has_list || (scope.owned && scope.written))
+	if (!scope.on || (scope.owned && scope.written))
 		return;
-	write_all();
+	if (scope.has_list)
+		write_all();
+	else
+		wait_for_list();
 	update_status(false);
 }
 

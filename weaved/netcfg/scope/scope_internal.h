@@ -28,6 +28,9 @@ struct scope_list {
 /* table.c: these only add to the transaction. */
 void scope_table_write(struct nft_batch *batch, const struct settings *set,
     const struct scope_list *list);
+/* Writes the table for the time before the first list. */
+void scope_table_write_waiting(
+    struct nft_batch *batch, const struct settings *set);
 void scope_table_add(struct nft_batch *batch, const struct settings *set,
     const struct policy_node *node);
 void scope_table_delete(struct nft_batch *batch, const struct settings *set,

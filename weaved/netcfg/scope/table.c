@@ -12,6 +12,8 @@
  *    5 reply to a node             saw the start           clear     overlay
  *    6 reply to a pod, TCP or UDP  has forgotten it        overlay   overlay
  *    7 node: TCP                   has forgotten it        overlay   overlay
+ *      but from a client's port    has forgotten it        clear     overlay
+ *      to one that no pod gets
  *    8 node: anything              untracked or invalid    overlay   overlay
  *    9 request to an exempt port   any                     clear     clear
  *   10 reply from an exempt port   any                     clear     clear
@@ -29,8 +31,8 @@
  * has the exempt ports that one of these hosts does not exempt, as during an
  * update that changes the list.
  *
- *    prerouting   "arrive"    before DNAT: note what came by the overlay, and
- *                             drop what should have
+ *    prerouting   "arrive"    before DNAT and mangle: note what came by the
+ *                             overlay, and drop what should have
  *                 "forward"   on to "select"
  *    input        "offered", "admitted"   watch the firewall; see drops.c
  *    output       "output"    on to "select"
@@ -75,13 +77,16 @@
 #define TEST_PORT 6785 /* the port of "kubectl weave test" */
 /* Source ports for SNAT. As in masquerading, a privileged one stays so. */
 #define PRIVILEGED_PORTS ((struct ports){600, 1023})
-#define OTHER_PORTS ((struct ports){1024, UINT16_MAX})
+#define OTHER_PORTS ((struct ports){10251, UINT16_MAX})
+/* By default, neither the kernel nor NFS gives these ports to a client. */
+#define SERVER_PORTS "{ 1-599, 1024-32767 }"
 
 /* UDP has no start that conntrack could miss, so we remember its flows. */
 #define UDP_TIMEOUT "timeout 10m"
 #define UDP_FLOWS_MAX 65536
 
-#define PRIORITY_BEFORE_DNAT (-140)
+/* After conntrack, and before firewalls check the reverse path by the mark. */
+#define PRIORITY_BEFORE_MANGLE (-160)
 #define PRIORITY_GUARD 98
 #define PRIORITY_BEFORE_SNAT 99
 #define PRIORITY_LAST 1000
@@ -295,7 +300,7 @@ static void
 write_hooks(struct nft_batch *batch, const struct settings *set)
 {
 	nft_add_hook(batch, "arrive", "filter", NF_INET_PRE_ROUTING,
-	    PRIORITY_BEFORE_DNAT);
+	    PRIORITY_BEFORE_MANGLE);
 	nft_add_hook(
 	    batch, "forward", "filter", NF_INET_PRE_ROUTING, PRIORITY_LAST);
 	nft_add_hook(
@@ -357,10 +362,11 @@ write_replies(struct nft_batch *batch, const struct side *side)
 	nft_add_rule(batch, chain,
 	    "ct original %s daddr %s " SCOPE_LABELLED " goto cover", ip,
 	    side->own);
-	nft_add_rule(batch, chain, "ct original proto-dst @exempt return");
-	nft_add_rule(batch, chain, "meta l4proto tcp th dport @exempt return");
+	/* Only the ports of nodes are exempt. */
 	nft_add_rule(
 	    batch, chain, "ct original %s daddr %s goto cover", ip, side->pods);
+	nft_add_rule(batch, chain, "ct original proto-dst @exempt return");
+	nft_add_rule(batch, chain, "meta l4proto tcp th dport @exempt return");
 	/* The other node expects only our listed address from its bridge. */
 	nft_add_rule(
 	    batch, chain, "ct original %s daddr != %s return", ip, side->own);
@@ -446,7 +452,18 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	 */
 	nft_add_rule(batch, chain, "%s saddr != %s return", ip, side->own);
 	nft_add_rule(batch, chain, UNKNOWN " goto cover");
-	nft_add_rule(batch, chain, "ct state new " TCP_LATER " goto cover");
+	/*
+	 * Conntrack has missed the start of this connection. It stays outside
+	 * only if both ports show that this node is the client, as of a file
+	 * system that was mounted before conntrack began. The destination alone
+	 * does not show that, because earlier versions give pods lower ports.
+	 */
+	nft_add_rule(batch, chain,
+	    "ct state new " TCP_LATER " th dport { %u-%u, %u-%u } goto cover",
+	    PRIVILEGED_PORTS.first, PRIVILEGED_PORTS.last, OTHER_PORTS.first,
+	    OTHER_PORTS.last);
+	nft_add_rule(batch, chain,
+	    "ct state new " TCP_LATER " th sport " SERVER_PORTS " goto cover");
 
 	nft_add_rule(batch, "output", "%s daddr @%s goto %s", ip, side->nodes,
 	    side->select);
@@ -618,6 +635,38 @@ scope_table_write(struct nft_batch *batch, const struct settings *set,
 			add_element(batch, "hosts", &list->nodes[i]);
 	for (size_t i = 0; i < list->n; i++)
 		add_disputed(batch, set, &list->nodes[i]);
+}
+
+/*
+ * Other nodes already send through the overlay when a node has booted, but that
+ * node cannot route its answers there without the list. So this drops what they
+ * send to its addresses. Pods that are not masqueraded look like this node's
+ * own, so their connections pass, but must not leave by an uplink.
+ */
+void
+scope_table_write_waiting(struct nft_batch *batch, const struct settings *set)
+{
+	struct ipnet pods[2];
+	const size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
+	    set->ipalloc_range.len, pods);
+	char net[IPNET_STRLEN], to_node[128];
+
+	write_common(batch, set);
+	nft_add_rule(batch, "arrive", "iifname != \"%s\" return", set->bridge);
+	nft_add_rule(batch, "arrive", "ip6 saddr fe80::/10 return");
+	for (size_t i = 0; i < n; i++) {
+		const char *ip = pods[i].family == AF_INET6 ? "ip6" : "ip";
+
+		ipnet_clear_host_bits(&pods[i]);
+		snprintf(to_node, sizeof(to_node),
+		    "%s daddr != %s fib daddr type local", ip,
+		    ipnet_format(&pods[i], net));
+		nft_add_rule(batch, "arrive", "%s saddr != %s %s drop", ip, net,
+		    to_node);
+		nft_add_rule(batch, "arrive",
+		    "ct state new %s ct label set " SCOPE_LABEL, to_node);
+	}
+	nft_add_rule(batch, "guard", SCOPE_LABELLED " drop");
 }
 
 void

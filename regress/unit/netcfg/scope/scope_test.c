@@ -12,7 +12,7 @@
 static struct netlink_link bridge = {.index = 5}, tap = {.index = 6};
 static struct policy_nodes part;
 static event_callback_fn repair;
-static bool ready, can_own, refuses_table, has_table, kubernetes = true;
+static bool ready, can_own, refuses_table, has_table = true, kubernetes = true;
 static unsigned commits, filters, sweeps;
 static int filter_error;
 static unsigned unroutable; /* the last byte of that node's address */
@@ -274,6 +274,13 @@ TEST(table_of_earlier_process_stays_until_a_list_comes)
 	ATF_CHECK_EQ(0, commits);
 }
 
+TEST(missing_table_is_written_before_a_list_but_is_not_ready)
+{
+	has_table = false;
+	configure();
+	ATF_CHECK(commits == 1 && !ready);
+}
+
 TEST(table_that_others_can_change_is_restored)
 {
 	begin(1);
@@ -342,6 +349,7 @@ TEST(new_list_changes_only_the_nodes_that_differ)
 TEST(routes_and_filter_go_only_after_the_table)
 {
 	configure();
+	has_table = false;
 	scope_erase();
 	CHECK_CALLS("rules; rules");
 	ATF_CHECK(commits == 0 && sweeps == 0);
@@ -360,7 +368,6 @@ TEST(routes_and_filter_go_only_after_the_table)
 /* They may belong to another daemon on this host. */
 TEST(nothing_is_removed_outside_kubernetes)
 {
-	has_table = true;
 	kubernetes = false;
 	configure();
 	scope_erase();
