@@ -392,6 +392,27 @@ has_port(const struct ports *ports, uint16_t port)
 	    ntohs(ports->destination) == port || ntohs(ports->ping_id) == port;
 }
 
+/* The bridge floods copies of the probe's ARP request, each with its own id. */
+static bool
+is_flooded_request(const struct nftrace *trace, const struct trace_event *event)
+{
+	const uint32_t from = htonl(ipaddr_ipv4(trace->from));
+	const uint32_t to = htonl(ipaddr_ipv4(trace->to));
+	const struct ether_arp *arp = (const void *)&event->ip;
+
+	return event->rule.family == NFPROTO_BRIDGE &&
+	    memcmp(arp->arp_spa, &from, sizeof(from)) == 0 &&
+	    memcmp(arp->arp_tpa, &to, sizeof(to)) == 0;
+}
+
+/* weaved's own forward chains drop only copies that no pod needs. */
+static bool
+drops_needless_copies(const struct nftrace_rule *rule)
+{
+	return strncmp(rule->table, "weaved-", strlen("weaved-")) == 0 &&
+	    strcmp(rule->chain, "forward") == 0;
+}
+
 /*
  * Handles a trace event, and notes which rule has dropped or accepted the
  * probe. The kernel sends a packet's headers only with its first event in a
@@ -404,7 +425,9 @@ take_event(struct nftrace *trace, const struct nlmsghdr *hdr)
 	const bool in_our_table = strcmp(event.rule.table, trace->table) == 0;
 	const bool rule_matched = event.rule.handle != 0;
 
-	if ((in_our_table && rule_matched) ||
+	if (is_flooded_request(trace, &event))
+		trace->id = drops_needless_copies(&event.rule) ? 0 : event.id;
+	else if ((in_our_table && rule_matched) ||
 	    has_port(&event.ports, trace->port))
 		trace->id = event.id;
 	if (event.id != trace->id)

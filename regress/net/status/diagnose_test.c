@@ -42,6 +42,8 @@ static const struct fault {
 	RULE("netdev", "ingress device eth0", "meta length > 900 drop"),
 	"doctor web cache", 1, "but none of 1376 bytes",
 	"'meta length > 900 drop' in chain c of table netdev t"},
+    {"flooded_arp_is_traced", HOST, RULE("bridge", "forward", "policy drop"),
+	"doctor web cache", 1, "the policy in chain c of table bridge t"},
     {"dropped_arp_is_traced", HOST,
 	RULE("bridge", "prerouting", "ether type arp drop"), "doctor web cache",
 	1, "'ether type arp drop' in chain c of table bridge t"},
