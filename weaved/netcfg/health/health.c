@@ -385,6 +385,20 @@ firewall_explains_loss(void)
 		!forwarding_is_proven());
 }
 
+/*
+ * Returns true if the probe keeps its borrowed address on the way to
+ * health-target. The network may then route the answer to another host, which
+ * does not know that address, so a lost probe proves nothing.
+ */
+static bool
+target_sees_pod_address(void)
+{
+	const struct settings *set = &health.conf.set;
+
+	return ipnet_any_contains(
+	    set->no_masq, set->nno_masq, set->health_target.addr);
+}
+
 /* Describes the first lasting failure, because others may follow from it. */
 static void
 describe_probe_failure(struct reason *why)
@@ -407,25 +421,34 @@ describe_probe_failure(struct reason *why)
 	else if (keeps_failing(PROBE_DNS))
 		reason_set(
 		    why, CAUSE_HEALTH_DNS, endpoint_format(set->dns, text));
-	else if (keeps_failing(PROBE_TARGET))
+	else if (keeps_failing(PROBE_TARGET) && !target_sees_pod_address())
 		reason_set(why, CAUSE_HEALTH_TARGET,
 		    endpoint_format(set->health_target, text), text);
 	else if (set->health_check && proc_now() < health.dns_outage_until)
 		reason_set(why, CAUSE_DNS_UPSTREAM);
 }
 
-/* Warns of lost probes only if no route or firewall rule explains them. */
+/*
+ * Warns of lost probes only if no route or firewall rule explains them. Once
+ * that is repaired, the probes that it has cost no longer count.
+ */
 static void
 report_failure(void)
 {
 	static struct finding_slot slot;
+	static bool was_explained;
 	struct reason why = health.routes.pod;
+	const bool explained =
+	    why.cause != CAUSE_NONE || firewall_explains_loss();
 	char name[IF_NAMESIZE];
 
+	if (was_explained && !explained)
+		memset(health.failures, 0, sizeof(health.failures));
+	was_explained = explained;
 	if (health.port_failures >= WARN_AFTER)
 		reason_set(&why, CAUSE_HEALTH_PORT, port_name(name),
 		    strerror(health.port_error));
-	else if (why.cause == CAUSE_NONE && !firewall_explains_loss())
+	else if (!explained)
 		describe_probe_failure(&why);
 	finding_set(&slot, &why);
 }
@@ -449,6 +472,9 @@ report_unused_target(void)
 	else if (health.missed_rounds >= WARN_AFTER)
 		because = "the health check needs a bridge port and two free "
 			  "addresses of this host";
+	else if (keeps_failing(PROBE_TARGET) && target_sees_pod_address())
+		because =
+		    "it is in no-masq-subnets, and its answers do not reach this host";
 	if (set->health_target.port != 0 && because != NULL)
 		reason_set(&why, CAUSE_HEALTH_TARGET_UNUSED,
 		    endpoint_format(set->health_target, text), because);

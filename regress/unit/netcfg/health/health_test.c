@@ -215,7 +215,38 @@ TEST(firewall_explains_loss_only_until_forwarding_is_proven)
 	ATF_CHECK_STREQ("", finding_detail(CAUSE_HEALTH_DNS));
 	finish_rounds(1, BIT(PROBE_DNS), 0);
 	ATF_CHECK(!scan_warns());
+	finish_rounds(3, BIT(PROBE_DNS), 0);
 	ATF_CHECK_STREQ("10.32.0.1:53", finding_detail(CAUSE_HEALTH_DNS));
+}
+
+TEST(probes_that_a_repaired_firewall_has_cost_raise_no_warning)
+{
+	struct reason found[FOREIGN_KINDS] = {
+	    [FOREIGN_INPUT] = {CAUSE_INPUT_DROPS}};
+
+	begin();
+	health_overrule(found);
+	next_round();
+	finish_rounds(3, BIT(PROBE_DNS), 0);
+	found[FOREIGN_INPUT].cause = CAUSE_NONE;
+	health_overrule(found);
+	/* This round had begun before the repair. */
+	finish_rounds(1, BIT(PROBE_DNS), 0);
+	ATF_CHECK_STREQ("", finding_detail(CAUSE_HEALTH_DNS));
+}
+
+TEST(silent_target_that_is_not_masqueraded_is_only_a_note)
+{
+	ATF_REQUIRE(ipnet_parse(
+	    "192.0.2.0/24", &settings.no_masq[settings.nno_masq++]));
+	begin();
+	next_round();
+	finish_rounds(3, BIT(PROBE_TARGET), 0);
+	ATF_CHECK_STREQ("", finding_detail(CAUSE_HEALTH_TARGET));
+	ATF_CHECK_MATCH(
+	    "no-masq-subnets", finding_detail(CAUSE_HEALTH_TARGET_UNUSED));
+	finish_rounds(1, 0, 0);
+	ATF_CHECK_STREQ("", finding_detail(CAUSE_HEALTH_TARGET_UNUSED));
 }
 
 TEST(probes_do_not_prove_that_a_gateway_forwards_ipv6)
