@@ -577,12 +577,13 @@ FINDING(401, NOT_BRIDGED, WARNING, BY_PARENT, NONE,
 /* %s: BRIDGE | BRIDGE */
 FINDING(402, FIREWALLD, WARNING, BY_NETCFG, NONE,
     "firewalld rejects forwarded packets, including those of pods on %s",
+    "to allow all connections from pods, also to every port of this host, "
     "run: firewall-cmd --permanent --zone=trusted --add-interface=%s && "
     "firewall-cmd --reload")
-/* %s: CHAIN | BRIDGE | RULES */
+/* %s: CHAIN | BRIDGE | what pods need | run and save a command of nft */
 FINDING(403, CHAIN_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops forwarded packets, including those of pods on %s",
-    "add this to your saved firewall rules, and run: nft '%s'")
+    "to allow %s, %s")
 /* %s: COMMAND */
 FINDING(404, WEAVE_FILTER, WARNING, BY_NETCFG, NONE,
     "old rules of Weave Net remain and may drop packets for pods",
@@ -600,10 +601,13 @@ FINDING(407, WEAK_WEAVE, WARNING, BY_PARENT, NONE,
 FINDING(408, WEAK_MIXED, WARNING, BY_PARENT, NONE,
     "the password is weak: anyone who can connect to a Weave Net router of "
     "the mesh can guess it offline", "choose a longer one")
-/* %s: CHAIN | BRIDGE | RULES */
+/*
+ * %s: CHAIN | BRIDGE | the name server, or in Kubernetes all ports of this node
+ * | run a command of ufw, or run and save one of nft
+ */
 FINDING(409, INPUT_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops packets that pods on %s send to this host",
-    "add this to your saved firewall rules, and run: nft '%s'")
+    "to let all pods reach %s, %s")
 /* %s: RANGE | OTHER-RANGE | HOST */
 FINDING(410, OTHER_RANGE, WARNING, BY_ENGINE, NONE,
     "ipalloc-range is %s here, but %s on %s: these hosts cannot share "
@@ -670,10 +674,13 @@ FINDING(428, GUARD_FAILED, WARNING, BY_NETCFG, NONE,
     "the guard is not in force: %s",
     "it needs Linux 5.5 with nftables for bridges, and weaved tries again; "
     "\"guard: no\" turns it off")
-/* %s: CHAIN | BRIDGE | COMMAND */
+/*
+ * %s: CHAIN | BRIDGE | what pods need | run a command of ufw, or run and save
+ * one of iptables
+ */
 FINDING(429, IPTABLES_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops forwarded packets, including those of pods on %s",
-    "add this to your saved firewall rules, and run: %s")
+    "to allow %s, %s")
 /* %s: CAUSE */
 FINDING(430, POLICIES_PARTLY, WARNING, BY_NETCFG, NONE,
     "broadcasts, multicasts, frames with a VLAN tag and further addresses of "
@@ -682,10 +689,10 @@ FINDING(430, POLICIES_PARTLY, WARNING, BY_NETCFG, NONE,
     "(CONFIG_NF_TABLES_BRIDGE), and it tries again")
 REFUSAL(433, ENDPOINT_FAILED, "cannot make or remove the veth %s: %s")
 REFUSAL(434, NOT_DOCKERS, "the address or interface is not one of Docker's")
-/* %s: PORT | MTU | NUMBER */
+/* %s: pod NAME (port PORT) | NUMBER | SETTING */
 FINDING(435, MTU_MIXED, WARNING, BY_NETCFG, NONE,
-    "port %s has the MTU %s, so it loses the larger packets of others, which "
-    "have up to %s", "replace the pods whose MTU differs from the setting mtu")
+    "%s has the MTU %s, but the setting mtu gives %s, so large packets between "
+    "pods are lost", "replace it, and any other pod whose MTU differs")
 FINDING(436, NO_FORWARDING6, WARNING, BY_PARENT, NONE,
     "IPv6 forwarding is off, so pods cannot reach other networks by IPv6",
     "if routers advertise this host's routes, first set the sysctl "
@@ -1131,9 +1138,10 @@ FINDING(641, IPAM_RESTORED, WARNING, BY_ENGINE, IPAM,
     "and only its peers know which addresses it has given away since",
     "connect it by weavectl peer add ADDRESS or, if all other hosts are gone "
     "for good, run: weavectl peer remove --unreachable-for 1s")
-/* %s: CHAIN | the rule that admits port 53 */
+/* %s: CHAIN | run a command of ufw, or run and save one of nft */
 FINDING(642, DNS_DROPS, WARNING, BY_NETCFG, NONE,
-    "chain %s drops the DNS queries of Docker's containers", "%s")
+    "chain %s drops the DNS queries of Docker's containers",
+    "to open the port of the name server, which answers only containers, %s")
 REFUSAL(643, EXPOSE_NAME_SERVER,
     "this host would lose its name server %s, which is in that subnet; use "
     "another range or, if the server is a pod, add it to resolv.conf "
@@ -1143,7 +1151,7 @@ REFUSAL(643, EXPOSE_NAME_SERVER,
 /* %s: PROTOCOL */
 FINDING(660, HEALTH_BRIDGE, WARNING, BY_NETCFG, NONE,
     "the health check fails: %s packets of pods do not get through this "
-    "host's bridge", "weavectl test shows where they are dropped")
+    "host's bridge", "weavectl test usually shows where they are dropped")
 /* %s: ADDRESS */
 FINDING(661, HEALTH_SOURCE, WARNING, BY_NETCFG, NONE,
     "the health check fails: NAT changes the source address of packets between "
@@ -1156,7 +1164,7 @@ FINDING(662, HEALTH_GATEWAY, WARNING, BY_NETCFG, NONE,
 /* %s: ADDRESS */
 FINDING(663, HEALTH_DNS, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods get no answer from the name server at %s",
-    "weavectl test shows where the packets are dropped")
+    "weavectl test usually shows where the packets are dropped")
 /* %s: TARGET | TARGET */
 FINDING(664, HEALTH_TARGET, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods cannot connect to health-target %s",

@@ -312,15 +312,38 @@ choose_mtu(void)
 		links.conf.mtu = IP6_MTU_MIN;
 }
 
+/* Names the port's pod as far as its label knows it. */
+static const char *
+name_port(const struct netlink_link *port, char buf[CAUSE_TEXT_MAX])
+{
+	char addr[IPNET_STRLEN];
+	struct port_label label;
+
+	if (link_cache_label(port->index, &label) == -1 ||
+	    (label.name[0] == '\0' && label.naddresses == 0))
+		return reason_format_detail(
+		    buf, "the pod at port %s", port->name);
+	return reason_format_detail(buf, "pod %s%s%s (port %s)",
+	    label.namespace, label.namespace[0] == '\0' ? "" : "/",
+	    label.name[0] != '\0'
+		? label.name
+		: ipnet_format_address(&label.addresses[0], addr),
+	    port->name);
+}
+
 uint32_t
 links_mtu(struct reason *warning)
 {
-	const struct netlink_link *port = &links.ports.smallest;
+	const struct netlink_link *smallest = &links.ports.smallest;
+	/* If the smallest MTU is that of the setting, the largest is not. */
+	const struct netlink_link *wrong =
+	    smallest->mtu != links.conf.mtu ? smallest : &links.ports.largest;
+	char name[CAUSE_TEXT_MAX];
 
 	reason_set(warning, CAUSE_NONE);
-	if (port->mtu != 0 && port->mtu < bridge_mtu())
-		reason_set(warning, CAUSE_MTU_MIXED, port->name,
-		    DETAIL("%u", port->mtu), DETAIL("%u", bridge_mtu()));
+	if (smallest->mtu != 0 && smallest->mtu < bridge_mtu())
+		reason_set(warning, CAUSE_MTU_MIXED, name_port(wrong, name),
+		    DETAIL("%u", wrong->mtu), DETAIL("%u", links.conf.mtu));
 	return links.conf.mtu;
 }
 
@@ -530,6 +553,8 @@ scan_port(void *arg, const struct netlink_link *link)
 		if (current->smallest.mtu == 0 ||
 		    link->mtu < current->smallest.mtu)
 			current->smallest = *link;
+		if (link->mtu > current->largest.mtu)
+			current->largest = *link;
 	}
 	if (link->mtu == POD_MTU_WEAVE && pod_is_port(link))
 		current->has_weave_mtu = true;

@@ -15,7 +15,7 @@ struct ports {
 	struct bridge_port *list; /* the ports, and the bridge itself */
 	size_t n;
 	uint32_t mtu; /* largest MTU of a pod's port, at most MTU_MAX */
-	struct netlink_link smallest; /* port with the smallest MTU, if any */
+	struct netlink_link smallest, largest; /* ports by their MTU, if any */
 	bool has_weave_mtu; /* the MTU of some pod is POD_MTU_WEAVE */
 };
 

@@ -165,8 +165,8 @@ TEST(rules_of_weave_net_are_reported_and_reset)
 	    "-m comment --comment weave -j RETURN");
 	NET_WAIT(host_ctl(host, output, sizeof(output), "status") == 0 &&
 	    strstr(output, cause_words(CAUSE_WEAVE_FILTER)) != NULL);
-	ATF_CHECK_MSG(strstr(output, "iptables -t filter -S | sed") != NULL,
-	    "%s", output);
+	ATF_CHECK_MSG(
+	    strstr(output, "iptables -S | sed") != NULL, "%s", output);
 	ATF_CHECK_MSG(strstr(output, "| xargs -rL1 iptables -t nat") != NULL,
 	    "%s", output);
 	/* If somebody removes the rules, the daemon notices by itself. */

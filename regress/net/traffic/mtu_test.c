@@ -305,7 +305,9 @@ TEST(fragments_arrive_after_lower_mtu)
 	NET_WAIT(doctor_notes(pair.b, "but 1300 on"));
 	new = cni_pod(pair.a, "new");
 	ATF_CHECK(has_mtu(new->ns, "eth0", 1300));
-	NET_WAIT(host_doctor_says(pair.a, "has the MTU 1300"));
+	/* The warning names an old pod, and not the one that is right. */
+	NET_WAIT(host_doctor_says(pair.a, "has the MTU 1376, but the setting"));
+	ATF_CHECK(!host_doctor_says(pair.a, new->address));
 	NET_WAIT(pod_pings(pair.x, near, 3000));
 	NET_WAIT(pod_pings(pair.x, pair.y, 3000));
 	NET_WAIT(pod_pings(pair.y, new, 3000));

@@ -6,6 +6,7 @@
 #include "common/net/pod.h"
 #include "regress/lib/causes.h"
 #include "regress/lib/fakes/fake_links.h"
+#include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/links.h"
 
 #define MTU 1376
@@ -25,6 +26,11 @@ FAKE(int, link_cache_list, void (*found)(void *, const struct netlink_link *),
     void *arg)
 {
 	return netlink_list_links(NULL, found, arg);
+}
+
+FAKE(int, link_cache_label, int index, struct port_label *label)
+{
+	return -1;
 }
 
 FAKE(int, netlink_make_bridge, struct netlink *netlink, const char *name,
@@ -352,7 +358,7 @@ TEST(mtus_follow_the_pods_ports_only)
 	add_pod("new", MTU);
 	links_repair();
 	links_mtu(&why);
-	ATF_CHECK_STREQ("small\t1300\t1500", details_of(&why));
+	ATF_CHECK_STREQ("the pod at port small\t1300\t1376", details_of(&why));
 	forget_calls();
 	delete_link(old->index);
 	links_repair();

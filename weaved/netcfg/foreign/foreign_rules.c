@@ -13,16 +13,16 @@
  * A walk cannot evaluate tests of addresses. It assumes that pods pass them,
  * unless listing.blocked is set; see walk_rule().
  */
-#include <stdio.h>
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/netcfg/foreign/foreign_advice.h"
 #include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
 /* Maximum number of forward and input chains to check. A host has a few. */
 #define HOOKS_MAX 64
-/* The DNS queries of containers in the driver's networks arrive here. */
+/* The DNS queries of containers that are only in the mesh arrive here. */
 #define DOCKER_BRIDGE "docker_gwbridge"
 
 struct hooks {
@@ -82,7 +82,6 @@ static bool scan_chain(
     struct scan *, const char *, uint8_t, const char *, const char *);
 static void add_accept_rules(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
-static const char *family_name(const struct foreign_chain *);
 static bool needs_input(
     const struct foreign_needs *, const struct foreign_chain *, unsigned);
 static bool detect_firewalld(
@@ -95,17 +94,15 @@ static bool may_match_between_pods(
     const struct listing *, const struct foreign_rule *);
 static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
-static void check_docker_dns(const struct foreign_chain *, struct reason *);
+static bool drops_dns_from(const struct foreign_chain *, const char *);
+static void check_docker_dns(const struct foreign_needs *,
+    const struct foreign_chain *, struct reason *);
 static void note_if_uncertain(const struct foreign_needs *,
     const struct foreign_chain *, struct reason *);
 static bool must_remove(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
 static void visit_weave_chain(const struct nlmsghdr *, void *);
 static bool remove_from_table(uint8_t, const char *, const char *, bool);
-static void suggest_nft(
-    const struct foreign_chain *, const char *, struct reason *);
-static void suggest_iptables(const struct foreign_needs *,
-    const struct foreign_chain *, unsigned, const char *, struct reason *);
 
 /* Returns true if the name has no character that a shell or nft interprets. */
 static bool
@@ -283,18 +280,31 @@ foreign_rules_accept(const struct foreign_needs *needs)
 		add_accept_rules(needs, NFPROTO_IPV6);
 }
 
-/* Returns the iptables(8) that makes chains with these names, or NULL. */
+/*
+ * Returns the program with which the operator should change the chain: ufw, a
+ * variant of iptables(8) for its forward chains, or NULL for nft(8).
+ */
 static const char *
 program_for(const struct foreign_chain *chain)
 {
-	const char *name = chain->hook == NF_INET_FORWARD ? "FORWARD" : "INPUT";
+	const bool forward = chain->hook == NF_INET_FORWARD;
+	const bool ipv4 = chain->family == NFPROTO_IPV4;
+	struct hooks none = {&(struct foreign_needs){0}};
 
-	if (chain->family == NFPROTO_INET || strcmp(chain->name, name) != 0 ||
+	if (chain->family == NFPROTO_INET ||
+	    strcmp(chain->name, forward ? "FORWARD" : "INPUT") != 0)
+		return NULL;
+	/* Only the existence of this chain matters: it shows that ufw runs. */
+	if (nft_get_chain(chain->family, chain->table,
+		ipv4 ? FOREIGN_UFW_CHAIN : "ufw6-user-input", collect_hook,
+		&none))
+		return FOREIGN_UFW;
+	if (!forward ||
 	    (strcmp(chain->table, "filter") != 0 &&
 		strcmp(chain->table, "mangle") != 0 &&
 		strcmp(chain->table, "security") != 0))
 		return NULL;
-	return chain->family == NFPROTO_IPV4 ? "iptables-nft" : "ip6tables-nft";
+	return ipv4 ? "iptables-nft" : "ip6tables-nft";
 }
 
 /*
@@ -309,58 +319,6 @@ needs_input(const struct foreign_needs *needs,
 	return needs->inbound ||
 	    (lost_probes(needs, NF_INET_LOCAL_IN) &&
 		chain->family != NFPROTO_IPV6 && (passes & PASSES_DNS) == 0);
-}
-
-/* Returns the word of nft(8) for the family of the chain's table. */
-static const char *
-family_name(const struct foreign_chain *chain)
-{
-	if (chain->family == NFPROTO_INET)
-		return "inet";
-	return chain->family == NFPROTO_IPV4 ? "ip" : "ip6";
-}
-
-/* Sets the warning, with nft(8) commands that accept the pods' packets. */
-static void
-suggest_nft(const struct foreign_chain *chain, const char *bridge,
-    struct reason *warning)
-{
-	const char *family = family_name(chain);
-	char where[160], insert[160];
-
-	snprintf(where, sizeof(where), "%.64s of table %s %.64s", chain->name,
-	    family, chain->table);
-	snprintf(insert, sizeof(insert), "insert rule %s %.64s %.64s", family,
-	    chain->table, chain->name);
-	if (chain->hook != NF_INET_FORWARD)
-		reason_set(warning, CAUSE_INPUT_DROPS, where, bridge,
-		    DETAIL("%s iifname \"%s\" accept", insert, bridge));
-	else
-		reason_set(warning, CAUSE_CHAIN_DROPS, where, bridge,
-		    DETAIL(
-			"%s iifname \"%s\" accept; %s oifname \"%s\" ct state established,related accept; %s oifname \"%s\" ct status dnat accept",
-			insert, bridge, insert, bridge, insert, bridge));
-}
-
-/* Like suggest_nft(), with commands for "program", a variant of iptables(8). */
-static void
-suggest_iptables(const struct foreign_needs *needs,
-    const struct foreign_chain *chain, unsigned passes, const char *program,
-    struct reason *warning)
-{
-	/* An appended rule would come after a rule that drops. */
-	const char *add = (passes & PASSES_DROPS_OTHERS) ? "-I" : "-A";
-	const char *bridge = needs->bridge;
-
-	reason_set(warning, CAUSE_IPTABLES_DROPS,
-	    DETAIL("%s of %s", chain->name, program), bridge,
-	    DETAIL(
-		"%s -t %s %s FORWARD -i %s -j ACCEPT && %s -t %s %s FORWARD -o %s %s-j ACCEPT",
-		program, chain->table, add, bridge, program, chain->table, add,
-		bridge,
-		needs->inbound
-		    ? ""
-		    : "-m conntrack --ctstate ESTABLISHED,RELATED,DNAT "));
 }
 
 /*
@@ -388,10 +346,10 @@ foreign_rules_warn(const struct foreign_needs *needs,
 		return;
 	if (warning->cause != CAUSE_NONE || !has_safe_names(chain))
 		return;
-	if (program == NULL)
-		suggest_nft(chain, needs->bridge, warning);
+	if (forward)
+		foreign_advise_forward(needs, chain, passes, program, warning);
 	else
-		suggest_iptables(needs, chain, passes, program, warning);
+		foreign_advise_input(needs, chain, program, warning);
 }
 
 /*
@@ -431,31 +389,26 @@ detect_firewalld(
 	return false;
 }
 
-/* Warns of rules that still jump to Weave Net's chains. */
+/*
+ * Warns of rules that still jump to Weave Net's chains. The commands delete
+ * what must_remove() would: these jumps, and Weave Net's final log and drop.
+ */
 static void
 detect_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 {
-	static const struct {
-		enum foreign_kind which;
-		enum cause cause;
-		const char *table, *chain;
-	} chains[] = {
-	    {FOREIGN_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "FORWARD"},
-	    {FOREIGN_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "INPUT"},
-	    {FOREIGN_WEAVE_NAT, CAUSE_WEAVE_NAT, "nat", "POSTROUTING"},
-	};
-	struct scan has;
+	struct scan forward, input, nat;
 
-	for (size_t i = 0; i < sizeof(chains) / sizeof(chains[0]); i++) {
-		scan_chain(&has, bridge, NFPROTO_IPV4, chains[i].table,
-		    chains[i].chain);
-		if (has.to_weave)
-			reason_set_detail(&found[chains[i].which],
-			    chains[i].cause,
-			    DETAIL(
-				"iptables -t %s -S | sed -n '/-[io] weave \\|-j WEAVE/{s/\\\\//g;s/^-A/-D/p}' | xargs -rL1 iptables -t %s",
-				chains[i].table, chains[i].table));
-	}
+	scan_chain(&forward, bridge, NFPROTO_IPV4, "filter", "FORWARD");
+	scan_chain(&input, bridge, NFPROTO_IPV4, "filter", "INPUT");
+	scan_chain(&nat, bridge, NFPROTO_IPV4, "nat", "POSTROUTING");
+	if (forward.to_weave || input.to_weave)
+		reason_set(&found[FOREIGN_WEAVE_FILTER], CAUSE_WEAVE_FILTER,
+		    "iptables -S | sed -nE '/-j WEAVE(-|$)|^-A FORWARD -o weave "
+		    "(-j DROP|.*-j NFLOG)/{s/\\\\//g;s/^-A/-D/p}' | xargs -rL1 iptables");
+	if (nat.to_weave)
+		reason_set(&found[FOREIGN_WEAVE_NAT], CAUSE_WEAVE_NAT,
+		    "iptables -t nat -S | sed -nE '/-j WEAVE(-|$)/s/^-A/-D/p' | "
+		    "xargs -rL1 iptables -t nat");
 }
 
 /*
@@ -538,34 +491,28 @@ list_chain(const void *table, const char *chain, struct foreign_walk *walk)
 	    chain, walk_rule, &listing);
 }
 
+static bool
+drops_dns_from(const struct foreign_chain *chain, const char *bridge)
+{
+	const struct listing listing = {chain, bridge, true};
+	const unsigned passes = foreign_walk(list_chain, &listing, chain->name);
+
+	return drops_others(chain, passes) &&
+	    (passes & (PASSES_OUTWARD | PASSES_DNS)) == 0;
+}
+
 /* Warns if this input chain drops the queries of Docker's containers. */
 static void
-check_docker_dns(const struct foreign_chain *chain, struct reason *warning)
+check_docker_dns(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, struct reason *warning)
 {
-	const struct listing listing = {chain, DOCKER_BRIDGE, true};
-	const unsigned passes = foreign_walk(list_chain, &listing, chain->name);
-	const char *family = family_name(chain);
-	const char *table = chain->table, *name = chain->name;
-	struct hooks none = {&(struct foreign_needs){0}};
-	char rule[200];
-
-	if (!drops_others(chain, passes) ||
-	    (passes & (PASSES_OUTWARD | PASSES_DNS)) || !has_safe_names(chain))
+	if (!has_safe_names(chain))
 		return;
-	snprintf(rule, sizeof(rule),
-	    "insert rule %s %.64s %.64s iifname \"" DOCKER_BRIDGE "\"", family,
-	    table, name);
-	/* Only the existence of this chain matters: it shows that ufw runs. */
-	if (nft_get_chain(
-		chain->family, table, "ufw-user-input", collect_hook, &none))
-		reason_set(warning, CAUSE_DNS_DROPS, "INPUT of ufw",
-		    "run: ufw allow in on " DOCKER_BRIDGE " to any port 53");
-	else
-		reason_set(warning, CAUSE_DNS_DROPS,
-		    DETAIL("%.64s of table %s %.64s", name, family, table),
-		    DETAIL(
-			"add this to your saved firewall rules, and run: nft '%s udp dport 53 accept; %s tcp dport 53 accept'",
-			rule, rule));
+	if (drops_dns_from(chain, DOCKER_BRIDGE) ||
+	    (needs->docker_network[0] != '\0' &&
+		drops_dns_from(chain, needs->docker_network)))
+		foreign_advise_docker_dns(
+		    needs, chain, program_for(chain), warning);
 }
 
 /*
@@ -589,10 +536,6 @@ note_if_uncertain(const struct foreign_needs *needs,
 		    DETAIL("%.64s", chain->table));
 }
 
-/*
- * For the chain INPUT, the warning suggests an nft(8) command even if
- * iptables-nft manages the chain, because that can read the resulting rule.
- */
 void
 foreign_rules_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
@@ -614,8 +557,7 @@ foreign_rules_scan(
 			continue;
 		foreign_rules_warn(needs, chain,
 		    foreign_walk(list_chain, &listing, chain->name),
-		    chain->hook == NF_INET_FORWARD ? program_for(chain) : NULL,
-		    found);
+		    program_for(chain), found);
 		if (!needs->checked &&
 		    found[FOREIGN_DROP].cause == CAUSE_NONE &&
 		    found[FOREIGN_INPUT].cause == CAUSE_NONE)
@@ -623,7 +565,7 @@ foreign_rules_scan(
 			    needs, chain, &found[FOREIGN_MAY_DROP]);
 		if (needs->docker_dns && chain->hook == NF_INET_LOCAL_IN &&
 		    chain->family != NFPROTO_IPV6)
-			check_docker_dns(chain, &found[FOREIGN_DNS]);
+			check_docker_dns(needs, chain, &found[FOREIGN_DNS]);
 	}
 	detect_weave(needs->bridge, found);
 }

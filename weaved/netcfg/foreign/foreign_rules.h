@@ -10,6 +10,9 @@
 #include "weaved/netcfg/foreign/foreign_walk.h"
 #include "weaved/weaved.h"
 
+#define FOREIGN_UFW "ufw"
+#define FOREIGN_UFW_CHAIN "ufw-user-input" /* exists while ufw is enabled */
+
 /* What must be able to pass the host's firewall. */
 struct foreign_needs {
 	const char *bridge;
@@ -19,7 +22,13 @@ struct foreign_needs {
 	 * other networks can connect to pods, as the services of a cluster do
 	 */
 	bool inbound;
-	bool docker_dns; /* Docker's containers query this host's name server */
+	struct endpoint dns; /* this host's name server */
+	bool docker_dns; /* Docker's containers query it */
+	/*
+	 * the bridge of one of Docker's own networks, or ""; a container that
+	 * is also in such a network sends its queries through that bridge
+	 */
+	char docker_network[sizeof("br-0123456789ab")];
 	bool ipv6; /* pods have IPv6 addresses */
 	bool checked; /* the health check runs */
 	/* a bit for each netfilter hook at which its probes are lost */
@@ -59,8 +68,8 @@ bool foreign_rules_remove_weave(const char *bridge, bool all);
 
 /*
  * Describes a chain that drops what is needed, by its policy or by a rule, with
- * the command that fixes it. "passes" is from foreign_walk(). "program" is the
- * iptables(8) that manages the chain, or NULL for nft(8).
+ * the command that fixes it. "passes" is from foreign_walk(). "program"
+ * manages the chain: FOREIGN_UFW, a variant of iptables(8), or NULL for nft(8).
  */
 void foreign_rules_warn(const struct foreign_needs *needs,
     const struct foreign_chain *chain, unsigned passes, const char *program,

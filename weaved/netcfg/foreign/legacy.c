@@ -595,6 +595,19 @@ list_chain(const void *arg, const char *chain, struct foreign_walk *walk)
 	}
 }
 
+static bool
+has_chain(const struct table *table, const char *wanted)
+{
+	for (size_t i = 0; i < table->nrules; i++) {
+		const char *name =
+		    chain_begun_by(entry_at(table, table->rules[i].offset));
+
+		if (name != NULL && strcmp(name, wanted) == 0)
+			return true;
+	}
+	return false;
+}
+
 bool
 legacy_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
@@ -609,7 +622,9 @@ legacy_scan(
 		chain.drops = drops_by_default(&table, NF_INET_FORWARD);
 		foreign_rules_warn(needs, &chain,
 		    foreign_walk(list_chain, &table, chain.name),
-		    "iptables-legacy", found);
+		    has_chain(&table, FOREIGN_UFW_CHAIN) ? FOREIGN_UFW
+							 : "iptables-legacy",
+		    found);
 	}
 	free(table.rules);
 	free(table.entries);

@@ -162,7 +162,7 @@ TEST(only_chains_on_the_pods_path_with_safe_names_get_a_warning)
 		const char *advice; /* NULL for no warning */
 	} cases[] = {
 	    {NFPROTO_INET, "t", "c", NF_INET_FORWARD, false,
-		"insert rule inet t c oifname"},
+		"add rule inet t c oifname"},
 	    {NFPROTO_IPV4, "t", "c", NF_INET_LOCAL_IN, false,
 		"insert rule ip t c iifname"},
 	    {NFPROTO_IPV6, "t", "c", NF_INET_FORWARD, true, "rule ip6 t c"},
@@ -346,12 +346,12 @@ TEST(input_chain_that_drops_queries_of_docker_is_named)
 	needs.ipv6 = true;
 	ATF_CHECK_EQ(CAUSE_NONE, scan(FOREIGN_DNS));
 	needs.docker_dns = true;
+	needs.dns = (struct endpoint){ipaddr_from_ipv4(0), 53};
 	ATF_CHECK_EQ(CAUSE_DNS_DROPS, scan(FOREIGN_DNS));
-	CHECK_HAS(details_of(&found[FOREIGN_DNS]), "udp dport 53 accept");
-	add_chain(NFPROTO_INET, "t", "ufw-user-input", NO_HOOK);
-	scan(FOREIGN_DNS);
-	CHECK_HAS(
-	    details_of(&found[FOREIGN_DNS]), "ufw allow in on docker_gwbridge");
+	CHECK_HAS(details_of(&found[FOREIGN_DNS]), "t c udp dport 53 accept");
+	chain->rules[0] =
+	    (struct foreign_rule){.in = LINK_BRIDGE, .dns = true, ACCEPTS};
+	ATF_CHECK_EQ(CAUSE_NONE, scan(FOREIGN_DNS));
 
 	for (int change = 0; change < 5; change++) {
 		*chain = dropping;
