@@ -61,6 +61,17 @@ datagram(int from, int to)
 	return read_wire();
 }
 
+/* Sends TEXT between the hosts a and b, in a datagram that need not arrive. */
+static enum way
+way_of_datagram(int from)
+{
+	read_wire();
+	ATF_REQUIRE(send(from, TEXT, strlen(TEXT), 0) > 0);
+	/* This waits behind the datagram, and behind any answer to it. */
+	NET_WAIT(pod_pings(pa, pb, 56));
+	return read_wire();
+}
+
 /* Makes a UDP client, and a server at this port of host b. */
 static void
 open_udp(int client, int port, int ends[2])
@@ -489,12 +500,28 @@ TEST(forgotten_server_at_a_clients_port_stays_covered)
 	ROW(6, HIDDEN, stream(ends[1], ends[0]));
 }
 
+/* Without its NAT entry, the server sends from its own port. */
+TEST(forgotten_udp_server_behind_a_nodeport_stays_covered)
+{
+	int ends[2];
+
+	start_covered("pod-to-node");
+	net_run(b->ns,
+	    "nft add rule proxy services udp dport 30053 dnat to %s:53",
+	    b->address);
+	open_udp(pa->ns, 53, ends);
+	connect_to(ends[0], b->address, 30053);
+	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
+	flush_conntrack(b);
+	ROW(6, HIDDEN, way_of_datagram(ends[1]));
+}
+
 TEST(doctor_names_the_node_that_is_gone)
 {
 	char command[64];
 
 	start_covered("pod-to-node");
-	host_stop(c);
+	host_kill(c, SIGKILL);
 	snprintf(command, sizeof(command), "doctor %s %s:5432", pa->address,
 	    c->address);
 	NET_WAIT(says(a, command, "kubectl delete node host4"));
@@ -517,28 +544,70 @@ TEST(pod_answers_a_node_encrypted_without_masquerading)
 	EXPECT(HIDDEN, a->ns, "10.96.0.7", 2379, pb->ns, 2379);
 }
 
-/* Host b has lost its rules, and its daemon cannot list the nodes. */
+/* As after a boot, host b lacks the table, and cannot list the nodes. */
+static void
+restart_without_list(void)
+{
+	kubeapi_pause(it.api);
+	host_stop(b);
+	net_run(b->ns,
+	    "nft delete table inet weaved-weave-encryption-scope && "
+	    "sysctl -qw net.ipv4.conf.all.rp_filter=2");
+	host_start(b);
+	NET_WAIT(pod_pings(pa, pb, 56));
+}
+
 TEST(node_answers_pods_only_when_it_has_the_list)
 {
 	int ends[2];
 
 	start_covered("pod-to-node");
 	open_udp(pa->ns, 53, ends);
-	kubeapi_pause(it.api);
-	host_stop(b);
-	net_run(b->ns,
-	    "nft flush ruleset && sysctl -qw net.ipv4.conf.all.rp_filter=2");
-	host_start(b);
-	NET_WAIT(pod_pings(pa, pb, 56));
-	send(ends[0], TEXT, strlen(TEXT), 0);
-	/* This waits behind the datagram. */
-	NET_WAIT(pod_pings(pa, pb, 56));
+	restart_without_list();
+	ATF_CHECK_EQ(HIDDEN, way_of_datagram(ends[0]));
 	ATF_CHECK(!is_ready(ends[1], POLLIN, 0));
 	EXPECT(HIDDEN, pb->ns, b->address, 80, b->ns, 80);
 	kubeapi_resume(it.api);
 	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
 	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
 	ROW(4, HIDDEN, datagram(ends[1], ends[0]));
+}
+
+/*
+ * A node answers from its own address what a NodePort has sent on from the
+ * bridge's. After a boot, that port is closed.
+ */
+TEST(node_without_list_quotes_no_datagram_for_its_bridge)
+{
+	int fd;
+
+	start_covered("pod-to-node");
+	EXPECT(HIDDEN, b->ns, pc->address, 80, pc->ns, 80);
+	net_run(a->ns,
+	    "nft 'table ip raw { chain out { "
+	    "type filter hook output priority raw; udp dport 9 notrack; }; }'");
+	fd = traffic_socket(it.net, a->ns, AF_INET, SOCK_DGRAM, 0);
+	bind_to(fd, a->address, 0);
+	connect_to(fd, seen, 9);
+	restart_without_list();
+	ATF_CHECK_EQ(HIDDEN, way_of_datagram(fd));
+}
+
+TEST(node_without_list_forwards_nothing_of_unmasqueraded_pods)
+{
+	int ends[2];
+
+	prepare("pod-to-node");
+	set_all("no-masq-subnets", "10.77.0.0/24");
+	start();
+	await_covered();
+	net_run(b->ns,
+	    "nft add rule proxy services udp dport 30002 dnat to %s:53",
+	    c->address);
+	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
+	open_udp(pa->ns, 30002, ends);
+	restart_without_list();
+	ATF_CHECK_EQ(HIDDEN, way_of_datagram(ends[0]));
 }
 
 static void

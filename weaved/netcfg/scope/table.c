@@ -33,7 +33,7 @@
  *
  *    prerouting   "arrive"    before DNAT and mangle: note what came by the
  *                             overlay, and drop what should have
- *                 "forward"   on to "select"
+ *                 "forward"   after DNAT: remember UDP, and on to "select"
  *    input        "offered", "admitted"   watch the firewall; see drops.c
  *    output       "output"    on to "select"
  *                 "select"    mark the packet, or remove the mark; replies go
@@ -41,7 +41,7 @@
  *    postrouting  "guard"     drop what "select" covers, unless it leaves by
  *                             the bridge
  *                 "source"    before the masquerading of kube-proxy and ours
- *                 "leave"     fit TCP to the overlay, and remember UDP
+ *                 "leave"     fit TCP to the overlay, and refresh UDP flows
  *
  * VPNs and routers set, restore and overwrite the marks of packets and
  * connections. So "select" runs after their chains and reads no packet's mark,
@@ -485,10 +485,12 @@ write_from_node(struct nft_batch *batch, const struct settings *set,
 	    batch, "arrive", "%s saddr @%s goto %s", ip, side->nodes, chain);
 	snprintf(by_overlay, sizeof(by_overlay), "iifname \"%s\" %s daddr %s",
 	    set->bridge, ip, side->own);
-	nft_add_rule(batch, chain,
-	    "%s meta l4proto udp ct direction original %s saddr != @%s "
+	/* After DNAT, because a forgotten server sends from its own port. */
+	nft_add_rule(batch, "forward",
+	    "%s meta l4proto udp ct direction original %s saddr @%s "
+	    "%s saddr != @%s "
 	    "update @%s { %s saddr . th sport . th dport " UDP_TIMEOUT " }",
-	    by_overlay, ip, side->hosts, side->udp_flows, ip);
+	    by_overlay, ip, side->nodes, ip, side->hosts, side->udp_flows, ip);
 	nft_add_rule(batch, chain,
 	    "%s ct state new,established ct mark set ct mark | " MARK,
 	    by_overlay);
@@ -649,22 +651,21 @@ scope_table_write_waiting(struct nft_batch *batch, const struct settings *set)
 	struct ipnet pods[2];
 	const size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
 	    set->ipalloc_range.len, pods);
-	char net[IPNET_STRLEN], to_node[128];
+	char net[IPNET_STRLEN];
 
 	write_common(batch, set);
 	nft_add_rule(batch, "arrive", "iifname != \"%s\" return", set->bridge);
+	nft_add_rule(batch, "arrive", "fib daddr type != local return");
 	nft_add_rule(batch, "arrive", "ip6 saddr fe80::/10 return");
 	for (size_t i = 0; i < n; i++) {
 		const char *ip = pods[i].family == AF_INET6 ? "ip6" : "ip";
 
 		ipnet_clear_host_bits(&pods[i]);
-		snprintf(to_node, sizeof(to_node),
-		    "%s daddr != %s fib daddr type local", ip,
-		    ipnet_format(&pods[i], net));
-		nft_add_rule(batch, "arrive", "%s saddr != %s %s drop", ip, net,
-		    to_node);
+		ipnet_format(&pods[i], net);
+		nft_add_rule(batch, "arrive", "%s saddr != %s drop", ip, net);
 		nft_add_rule(batch, "arrive",
-		    "ct state new %s ct label set " SCOPE_LABEL, to_node);
+		    "%s daddr != %s ct state new ct label set " SCOPE_LABEL, ip,
+		    net);
 	}
 	nft_add_rule(batch, "guard", SCOPE_LABELLED " drop");
 }
