@@ -9,8 +9,8 @@
 # SOAK_SECONDS (600) is the duration of cases that run for a fixed time,
 # SOAK_OPERATIONS (100000) the number of operations of the others, SOAK_HOSTS
 # (200) the number of hosts of "large-star" and "large-full". "faults",
-# "networks" and "chaos" print a SOAK_SEED, which repeats their events. WEAVER
-# names the program of the original Weave router.
+# "networks", "scope" and "chaos" print a SOAK_SEED, which repeats their events.
+# WEAVER names the program of the original Weave router.
 set -u
 
 build=$(realpath "$1") || exit 2
@@ -36,6 +36,7 @@ churn	net/soak/soak_test	churn_leaks_no_resources	five nodes under random kills 
 faults	net/soak/faults_soak_test	no_fault_goes_unnoticed	faults of hosts and networks that pods must not notice
 networks	net/mesh/networks_test	random_networks_get_best_paths	paths die and return in a random network of NATs and firewalls
 private	net/security/private_network_test	random_outages_leak_no_cleartext	no cleartext leaves a private network that fails while hosts reboot
+scope	net/kube/scope_search_test	random_events_leak_only_the_listed_cleartext	no cleartext leaves nodes with random settings, flows and faults
 verdicts	net/status/verdicts_test	verdicts_match_real_traffic	weavectl test and doctor agree with real traffic after 100 random faults
 healthy		net/status/healthy_test	healthy_hosts_raise_no_alarm	the status has no lasting warning on 200 random healthy hosts
 stalled-connected	net/security/attack_test	stalled_silent_callers_keep_no_peer_out	2000 connections that say nothing

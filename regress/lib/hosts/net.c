@@ -43,6 +43,7 @@ static int net_remove(const char *, const struct stat *, int, struct FTW *);
 static int net_shell(int, const char *);
 static void set_up(const char *);
 static int netfilter_socket(pid_t);
+static void plug_in(struct host *);
 
 void
 net_took(const char *what, uint64_t took, uint64_t limit)
@@ -393,6 +394,22 @@ net_write_file(const char *path, const char *text)
 	close(fd);
 }
 
+/* Gives the host a new namespace with a link to the underlay. */
+static void
+plug_in(struct host *host)
+{
+	struct net *net = host->net;
+
+	host->ns = net_namespace(net);
+	net_run(host->ns,
+	    "ip link add u0 type veth peer name %s netns %s && "
+	    "ip address add %s/24 dev u0 && ip link set u0 up && "
+	    "ethtool -K u0 tso off gso off tx-udp-segmentation off "
+	    ">/dev/null",
+	    host->port, net_path(net->underlay), host->address);
+	net_run(net->underlay, "ip link set %s master under up", host->port);
+}
+
 struct host *
 net_host(struct net *net)
 {
@@ -415,16 +432,19 @@ net_host(struct net *net)
 	snprintf(host->log, sizeof(host->log), "%s/%d/log", net->directory,
 	    host->number);
 	ATF_REQUIRE(mkdir(host->directory, 0755) == 0);
-	host->ns = net_namespace(net);
-	net_run(host->ns,
-	    "ip link add u0 type veth peer name %s netns %s && "
-	    "ip address add %s/24 dev u0 && ip link set u0 up && "
-	    "ethtool -K u0 tso off gso off tx-udp-segmentation off "
-	    ">/dev/null",
-	    host->port, net_path(net->underlay), host->address);
-	net_run(net->underlay, "ip link set %s master under up", host->port);
+	plug_in(host);
 	host_defaults(host);
 	return host;
+}
+
+void
+host_reboot(struct host *host)
+{
+	if (host->pid != 0)
+		host_kill(host, SIGKILL);
+	net_run(host->net->underlay, "ip link delete %s", host->port);
+	close(host->ns);
+	plug_in(host);
 }
 
 void

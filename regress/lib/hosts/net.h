@@ -187,6 +187,11 @@ void net_write_file(const char *path, const char *text);
 
 /* Adds the next host, number N, to the underlay, with address 10.77.0.N. */
 struct host *net_host(struct net *net);
+/*
+ * Kills the daemon, and gives the host a new namespace with only its uplink.
+ * The host's files stay.
+ */
+void host_reboot(struct host *host);
 /* Drops all packets between these two hosts until net_heal(). */
 void net_cut(struct host *a, struct host *b);
 /* Drops only the UDP packets from one host to the other until net_heal(). */
