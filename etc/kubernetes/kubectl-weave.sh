@@ -95,10 +95,12 @@ def scoped: any(scope.Setting // "pod-to-pod" | . != "pod-to-pod");
 # A node with a wider scope than another one names that node in a finding.
 def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) | sentence) //
 	(scope | select(.InForce != .Setting) | "\(.Setting) is not in force");
-def rollback: $cluster[0].rollback // ("helm rollback \(.release) REVISION -n kube-system, with the last " +
-	"good revision of helm history, or without Helm: kubectl -n kube-system rollout undo daemonset weave-net");
+# Helm does not undo a change that kubectl has made.
+def rollback: "if helm began it, by helm rollback \(.release) REVISION -n \($cluster[0].helm_namespace), " +
+	"with the last good revision of helm history; otherwise by kubectl -n kube-system rollout undo daemonset weave-net";
 def pods_network: select(.status) |
-	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready; " +
+	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready" +
+		(.stuck_because | if . then " (\(.))" else "" end) + "; " +
 		"the old one still runs; see kubectl -n kube-system describe pod \(.stuck); " +
 		"after a minute it is stuck, so roll it back: \(rollback)"),
 	($cluster[0].stalled // empty | "the update makes no progress: " + .),
@@ -321,15 +323,30 @@ if $json then . else .[] |
 '
 
 jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is a problem.
-# Variables: cluster json kubelets tiers
+# Variables: cluster json kubelets secret tiers
 
 def wrong_password: .CauseNumber | IN(1, 24, 25, 26); # see common/cause_table.h
+def refused: any(.connections[]?; wrong_password and peer_node);
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
+# Without the findings that say only that peers are missing.
+def told_despite_password: .doctor.Checks |= [.[]? | select(.Number | IN(475, 476, 483, 553, 581, 640, 740) | not)] |
+    told("problem");
+def uses_secret: .status.Router.PasswordSource // "" | contains("WEAVE_PASSWORD");
+def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.differs[]?))) |
+    if $secret.gone then "the Secret \($secret.name) is gone or has no password, so the next pod of weaved " +
+	"cannot start; restore it, or give all nodes a new password: kubectl weave password rotate"
+    elif $all_differ then "the Secret \($secret.name) has another password than the nodes, so a restart cuts " +
+	"a node off; restore it, or give all nodes a new password: kubectl weave password rotate"
+    else "weaved was started with another password than the Secret \($secret.name) has; " +
+	"run: kubectl weave password finish" end;
 def notes: told("note"), (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
-(findings(beside(told("problem")),
-    (select(any(.connections[]?; wrong_password and peer_node)) |
+any(refused) as $split |
+all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |
+(findings(beside(if $split then told_despite_password else told("problem") end),
+    secret_problem($all_differ),
+    (select(refused and ($secret.differs // []) == []) |
 	"nodes have different passwords; run: kubectl weave password finish"),
     (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
 	"the ClusterNetworkPolicies are not in force; weaved needs the chart of " +
@@ -486,6 +503,11 @@ def by_node: map({(.spec.nodeName // .spec.affinity.nodeAffinity
     .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {};
 def serves: .metadata.deletionTimestamp == null and
     any(.status.containerStatuses[]?; .name == "weave" and .ready);
+# The last line of a failed container'\''s log, or what keeps the pod from starting.
+def obstacle: [(.status.containerStatuses[]? | select(.ready | not) |
+	((.state, .lastState).terminated.message // empty | split("\n") | map(select(. != "")) | last // empty),
+	(.state.waiting | .message // .reason // empty)),
+    (.status.conditions[]? | select(.type == "PodScheduled").message // empty)][0];
 (.[1].items | sort_by(.metadata.creationTimestamp) | by_node) as $newest |
 (.[1].items | sort_by(serves, .metadata.creationTimestamp) | by_node) as $pods |
 .[0].items | map(select(.status.nodeInfo.operatingSystem != "windows" and
@@ -510,6 +532,7 @@ def serves: .metadata.deletionTimestamp == null and
 	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
 		$c.state.waiting | .message // empty][0] // ""),
 	    stuck: ($newest[$node].metadata.name | if . == $pod.metadata.name then null else . end),
+	    stuck_because: ($newest[$node] | obstacle),
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
 	    ready: ($c.ready == true),
@@ -1053,7 +1076,8 @@ def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .v
 ([.[1].items[] | time] | max // 0) as $progress |
 ([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
 ($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
-.[0] | .edit = $edit | .rollback = $set.metadata.annotations["weaved/rollback"] |
+.[0] | .edit = $edit |
+.helm_namespace = ($set.metadata.annotations["meta.helm.sh/release-namespace"] // "kube-system") |
 .check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
     (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |
 .stalled = (if $set == null or $set.spec.updateStrategy.type == "OnDelete" or
@@ -1377,7 +1401,17 @@ kubelet_registers() {	# name spec
 	fi
 }
 
+# Prints the Secret's name, whether it has a password, and the nodes that were
+# started with another one. Fails if there is no such Secret to read, as for a
+# user who may not read Secrets.
+compare_secret() {
+	find_secret && read_secret && survey || return
+	query '{name: $name, gone: ($has == ""), differs: map(select(.answers and .stale).node)}' \
+	    --arg name "$secret" --arg has "${wanted:+yes}"
+}
+
 doctor_cluster() {
+	secret_state=$(compare_secret 2>/dev/null) || secret_state=null
 	kubelets='{"other": false, "range": false}'
 	! holds 'any(.items[].spec.containers[].command[]?; . == "host-ranges=kubernetes")' "$work/pods.json" ||
 	    kubelets="{\"other\": $(kubelet_registers weaved-other '{}'),
@@ -1386,7 +1420,7 @@ doctor_cluster() {
 	# Most clusters do not have this kind.
 	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
 	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson kubelets "$kubelets" \
-	    --argjson json "$json"
+	    --argjson secret "$secret_state" --argjson json "$json"
 }
 
 # Adds the lines that a function of jq/doctor_way.jq makes of the standard input.
@@ -1509,7 +1543,7 @@ probe_server() {	# node address
 	! holds -s 'map(select(.Check == "policy")) | last.Isolated == false' "$work/lines" ||
 	    way='steps_to_open_pod($error)'
 	on_node "$1" "$way" doctor "$2" || holds -s 'last.Advice // "" |
-	    test("the packet has left this host|; run weavectl doctor |^no policy isolates")' "$work/lines"
+	    test("the packet has left this host|run weavectl doctor .* on |^no policy isolates")' "$work/lines"
 }
 
 # Tries a port of a pod with hostNetwork from the client's node. With only that
@@ -1870,7 +1904,7 @@ find_secret() {
 # Sets "stored" to the Secret, and "wanted" to the hash of its password's base64.
 # Both are empty if there is none.
 read_secret() {
-	stored=$(kube -n kube-system get secret "$secret" --ignore-not-found -o json)
+	stored=$(kube -n kube-system get secret "$secret" --ignore-not-found -o json) || return
 	wanted=$(of_secret '.data[$key] // ""')
 	[ -z "$wanted" ] || wanted=$(printf %s "$wanted" | sha256)
 }

@@ -201,6 +201,8 @@ spec:
         - name: weave
           image: "weaved:0.7.0"
           imagePullPolicy: IfNotPresent
+          # "kubectl weave status" shows why a new pod has failed.
+          terminationMessagePolicy: FallbackToLogsOnError
           command:
             - /usr/sbin/weaved
             - -d

@@ -652,8 +652,8 @@ step_habits() {
 	    fail "the upgrade has forgotten the range"
 	! "${bare[@]}" --reset-then-reuse-values --set settings.mtu=many || fail "the check has passed"
 	eventually 30 prints 'the check refused the last upgrade: weaved: ' kubectl weave status
-	prints 'helm rollback weaved 1 ' "${bare[@]}" --reset-then-reuse-values --set podLabels.new=x ||
-	    fail "the notes do not name the last revision that worked"
+	prints 'helm rollback weaved REVISION -n kube-system' "${bare[@]}" --reset-then-reuse-values --set podLabels.new=x ||
+	    fail "the notes do not say how to roll back"
 	kubectl delete node broken >/dev/null
 	rolled_out
 	helm test weaved --timeout 2m | grep 'Phase: *Succeeded'

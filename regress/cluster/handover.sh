@@ -63,8 +63,8 @@ stays_stuck() {		# old pods
 	sleep 30 # twice the time that a pod needs to become ready
 	has_pods 4 || fail "the update went on"
 	[ -z "$(comm -13 <(weaved_pods) <(echo "$1"))" ] || fail "an old pod was deleted"
-	complains 'the update waits.* helm rollback weaved [0-9]+ -n kube-system' status
-	helm rollback weaved "$(grep -oPm 1 'helm rollback weaved \K[0-9]+' "$work/last")"
+	complains 'the update waits.* helm rollback weaved REVISION -n kube-system' status
+	helm rollback weaved "$(helm history weaved -o json | jq '.[-2].revision')"
 	rolled_out
 	eventually 60 has_pods 3
 	[ "$(weaved_pods)" = "$1" ] || fail "going back replaced the old pods"

@@ -380,21 +380,15 @@ chosen_options_outlive_an_adoption_body() {
 	says null 'variable("WEAVED_DEFAULTS")'
 }
 
-advised_rollback_strands_no_scope_body() {
+scope_does_not_begin_with_the_upgrade_from_0_5_body() {
 	find_helm
-	advice='.DaemonSet.metadata.annotations["weaved/rollback"]'
-	installed='.installed = true | .daemonSet = $out[0].DaemonSet | .rollback = "older" | .previous = "last"'
+	installed='.installed = true | .daemonSet = $out[0].DaemonSet'
 	render
 	in_cluster "$installed"' | .daemonSet.metadata.labels["app.kubernetes.io/version"] = "0.5.0"'
 	refuses 'First upgrade without' --is-upgrade --set encryptionScope=pod-to-node --kube-version 1.34.0
 	render --is-upgrade
-	says older "$advice"
 	in_cluster "$installed"
 	render --is-upgrade --set encryptionScope=pod-to-node
-	says last "$advice"
-	in_cluster "$installed"
-	render --is-upgrade --set encryptionScope=node-to-node
-	says older "$advice"
 }
 
 only_helm_itself_gets_the_uninstall_hook_body() {
@@ -440,7 +434,7 @@ upgrade_refuses_to_forget_values_body() {
 		render --set "$earlier"
 		in_cluster '.installed = true | .daemonSet = $out[0].DaemonSet'
 		name=${reset%%=*}
-		refuses "would reset .*$name [(].*--reset-then-reuse-values" --is-upgrade --set image=new \
+		refuses "would reset .*$name [(].*again by --set.*--reset-then-reuse-values" --is-upgrade --set image=new \
 		    --kube-version 1.34.0
 		render --is-upgrade --set "$earlier"
 		render --is-upgrade --set-json "$reset"

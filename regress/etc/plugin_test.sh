@@ -37,6 +37,9 @@ cluster() {
 	*exec*weave-cni*) for script; do :; done
 		sh -c "cd $pod.cni$(printf %s "${script#*net.d}" | sed "s,/host/opt/cni/bin,../$pod.bin,")" ;;
 	*'create -f -') cat >>created ;;
+	*'get secret pw'*) cat pw.secret ;;
+	*'get daemonset weave-net -o json') cat daemonset.json 2>/dev/null ;;
+	*'rotate-key status'*) echo '[] []'; base64 <"$pod.password" | tr -d '\n' | sha256sum | sed 's/ .*/"/; s/^/"/' ;;
 	*'get secret login'*) cat login.json ;;
 	*weave-test-*'get '*) echo '{"items": []}' ;;
 	*'-o json -- '*) for word; do kind=${name:-} name=$word; done
@@ -274,8 +277,55 @@ stuck_update_is_no_node_down_body() {
 	    .status.containerStatuses[0] += {ready: false, state: {waiting: {}}}]'
 	weave_says 1 '^warning: a: the update waits, because the new pod new .*helm rollback weaved ' status
 	atf_check -o match:'^a  *warning' cat out
-	daemon_set '.metadata.annotations["weaved/rollback"] = "helm rollback x 7 -n y"'
-	weave_says 1 'roll it back: helm rollback x 7 -n y$' status
+	# The revision that 0.7.0 has stored may be far too old.
+	daemon_set '.metadata.annotations = {"weaved/rollback": "helm rollback x 7", "meta.helm.sh/release-namespace": "y"}'
+	weave_says 1 'if helm began it, by helm rollback weaved REVISION -n y, .* otherwise .* rollout undo' status
+	change pods.json '.items[-1].status.containerStatuses[0].state.waiting = {reason: "ErrImageNeverPull"}'
+	weave_says 1 'new is not ready [(]ErrImageNeverPull[)]; ' status
+	change pods.json '.items[-1].status.containerStatuses[0].lastState.terminated.message = "a\nweaved: mtu: many\n"'
+	weave_says 1 'new is not ready [(]weaved: mtu: many[)]; ' status
+}
+
+# The nodes have the password of the Secret in their variable, and in NODE.password.
+cluster_with_secret() {
+	cluster
+	jq -n '{spec: {template: {spec: {containers: [{name: "weave", env: [{name: "WEAVE_PASSWORD",
+	    valueFrom: {secretKeyRef: {name: "pw", key: "k"}}}]}]}}}}' >daemonset.json
+	jq -n '{data: {k: "right" | @base64}}' >pw.secret
+	for node in a b c; do
+		printf right >$node.password
+		change $node.status '.Router.PasswordSource = "WEAVE_PASSWORD"'
+	done
+}
+
+doctor_compares_the_secret_with_the_nodes_body() {
+	cluster_with_secret
+	weave_says 0 '^ok  *no problem' doctor
+	change pw.secret '.data.k = ("changeme" | @base64)'
+	weave_says 1 '^problem  a, b, c: the Secret pw has another password than the nodes.* rotate$' doctor
+	: >pw.secret
+	weave_says 1 '^problem  a, b, c: the Secret pw is gone' doctor
+	rm pw.secret # the user may not read it
+	weave_says 0 '^ok  *no problem' doctor
+	: >pw.secret
+	for node in a b c; do
+		change $node.status '.Router.PasswordSource = ""'
+	done
+	weave_says 0 '^ok  *no problem' doctor
+}
+
+one_wrong_password_is_one_problem_body() {
+	cluster_with_secret
+	printf wrong >c.password
+	for node in a b c; do
+		change $node.connections '.[0] += {State: "failed", CauseNumber: 1}'
+		change $node.doctor '.Checks = [475, 483, 553 | {Number: ., Result: "problem", Text: "of \(.)", Advice: ""}]'
+	done
+	weave_says 1 '^problem  c: weaved was started with another password .* finish$' doctor
+	atf_check -o inline:'1\n' grep -c ^problem out
+	rm pw.secret
+	weave_says 1 '^problem  a, b, c: nodes have different passwords' doctor
+	atf_check -o inline:'1\n' grep -c ^problem out
 }
 
 daemon_set() {		# program of jq that changes a DaemonSet whose update has ended

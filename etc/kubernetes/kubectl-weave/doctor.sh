@@ -16,7 +16,17 @@ kubelet_registers() {	# name spec
 	fi
 }
 
+# Prints the Secret's name, whether it has a password, and the nodes that were
+# started with another one. Fails if there is no such Secret to read, as for a
+# user who may not read Secrets.
+compare_secret() {
+	find_secret && read_secret && survey || return
+	query '{name: $name, gone: ($has == ""), differs: map(select(.answers and .stale).node)}' \
+	    --arg name "$secret" --arg has "${wanted:+yes}"
+}
+
 doctor_cluster() {
+	secret_state=$(compare_secret 2>/dev/null) || secret_state=null
 	kubelets='{"other": false, "range": false}'
 	! holds 'any(.items[].spec.containers[].command[]?; . == "host-ranges=kubernetes")' "$work/pods.json" ||
 	    kubelets="{\"other\": $(kubelet_registers weaved-other '{}'),
@@ -25,7 +35,7 @@ doctor_cluster() {
 	# Most clusters do not have this kind.
 	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
 	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson kubelets "$kubelets" \
-	    --argjson json "$json"
+	    --argjson secret "$secret_state" --argjson json "$json"
 }
 
 # Adds the lines that a function of jq/doctor_way.jq makes of the standard input.
@@ -148,7 +158,7 @@ probe_server() {	# node address
 	! holds -s 'map(select(.Check == "policy")) | last.Isolated == false' "$work/lines" ||
 	    way='steps_to_open_pod($error)'
 	on_node "$1" "$way" doctor "$2" || holds -s 'last.Advice // "" |
-	    test("the packet has left this host|; run weavectl doctor |^no policy isolates")' "$work/lines"
+	    test("the packet has left this host|run weavectl doctor .* on |^no policy isolates")' "$work/lines"
 }
 
 # Tries a port of a pod with hostNetwork from the client's node. With only that

@@ -29,7 +29,7 @@ find_secret() {
 # Sets "stored" to the Secret, and "wanted" to the hash of its password's base64.
 # Both are empty if there is none.
 read_secret() {
-	stored=$(kube -n kube-system get secret "$secret" --ignore-not-found -o json)
+	stored=$(kube -n kube-system get secret "$secret" --ignore-not-found -o json) || return
 	wanted=$(of_secret '.data[$key] // ""')
 	[ -z "$wanted" ] || wanted=$(printf %s "$wanted" | sha256)
 }

@@ -6,8 +6,6 @@ no cluster, and then "service" is empty.
   dns        the addresses of the Service "kube-dns", as subnets
   installed  whether the DaemonSet exists
   daemonSet  its labels, annotations, UID and pod template
-  rollback   the command that returns to the last revision that ran on all nodes
-  previous   the same for the last revision that was deployed
   httpProbe  whether another program than Helm owns its readiness probe by HTTP
   nodes      at a first installation, with hostRanges or with "listNodes" in the
              argument, the number of nodes
@@ -71,21 +69,6 @@ no cluster, and then "service" is empty.
 {{- end }}
 {{- end }}
 {{- if $anyReady }}{{ $down = concat $down $unready }}{{ end }}
-{{- /* A revision that is still rolling out may be a bad one; then its own advice stands. */}}
-{{- $rollback := "" }}
-{{- if or (ne (dig "status" "updatedNumberScheduled" 0 $daemonSet | int) (dig "status" "desiredNumberScheduled" 0 $daemonSet | int))
-  (ne (dig "status" "observedGeneration" 0 $daemonSet | int) (dig "metadata" "generation" 0 $daemonSet | int)) }}
-{{- $rollback = dig "metadata" "annotations" "weaved/rollback" "" $daemonSet }}
-{{- end }}
-{{- $previous := "" }}
-{{- range untilStep (sub .Release.Revision 1 | int) (sub .Release.Revision 30 | max 0 | int) -1 }}
-{{- if not $previous }}
-{{- $stored := lookup "v1" "Secret" $.Release.Namespace (printf "sh.helm.release.v1.%s.v%d" $.Release.Name .) }}
-{{- if eq (dig "metadata" "labels" "status" "" $stored) "deployed" }}
-{{- $previous = printf "helm rollback %s %d -n %s" $.Release.Name . $.Release.Namespace }}
-{{- end }}
-{{- end }}
-{{- end }}
 {{- $service := lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "" }}
 {{- $dns := list }}
 {{- range lookup "v1" "Service" "kube-system" "kube-dns" | dig "spec" "clusterIPs" list }}
@@ -100,7 +83,7 @@ no cluster, and then "service" is empty.
 {{- end }}
 {{- $first := and (ne $service "") (empty $running) }}
 {{- dict "dns" $dns "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
-  "service" $service "rollback" ($rollback | default $previous) "previous" $previous "apiPort" $apiPort
+  "service" $service "apiPort" $apiPort
   "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
   "snooping" (or $first (toJson $running | contains "multicast-snooping=yes"))
   "podToNode" (or $first (toJson $running | contains "encryption-scope=pod-to-node"))

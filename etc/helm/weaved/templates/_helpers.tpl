@@ -40,17 +40,6 @@
 {{ get (include "weaved.settings" . | fromJson) "encryption-scope" | default "pod-to-pod" }}
 {{- end }}
 
-{{/* Not empty if this revision is the first with a scope above pod-to-pod. */}}
-{{- define "weaved.startsScope" -}}
-{{- if and (ne (include "weaved.scope" .) "pod-to-pod")
-  (not (regexMatch "encryption-scope=[a-z]*-to-node" ((include "weaved.cluster" . | fromJson).daemonSet | toJson))) }}yes{{ end }}
-{{- end }}
-
-{{/* The advised rollback. A version before 0.6 would leave a scope's rules behind. */}}
-{{- define "weaved.rollback" -}}
-{{ get (include "weaved.cluster" . | fromJson) (include "weaved.startsScope" . | empty | ternary "rollback" "previous") }}
-{{- end }}
-
 {{/* Options and variables that the daemon shares with the check before an upgrade. */}}
 {{- define "weaved.options" -}}
 {{- $settings := include "weaved.settings" . | fromJson }}

@@ -83,7 +83,7 @@ reads the earlier values from the installed DaemonSet, which works for all relea
 {{- if not (has $name $.Values.given) }}{{ $lost = append $lost (printf "%s (%s)" $name $value) }}{{ end }}
 {{- end }}
 {{- with $lost }}
-{{- fail (print "this upgrade would reset " (join ", " .) ", because Helm forgets earlier values. To keep them, add --reset-then-reuse-values. To give one up on purpose, set it to its default, as in values.yaml and weaved.conf(5)") }}
+{{- fail (print "this upgrade would reset " (join ", " .) ", because it is given no such value. To keep them, give them again by --set, or add --reset-then-reuse-values, which has only the values of the last successful revision. To give one up on purpose, set it to its default, as in values.yaml and weaved.conf(5)") }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -33,10 +33,9 @@ metadata:
   namespace: kube-system
   labels:
     {{- include "weaved.labels" . | nindent 4 }}
-  {{- /* "kubectl weave" reads the first two. */}}
+  {{- /* "kubectl weave" reads the first. */}}
   {{- $own := dict }}
   {{- if .Values.encryption }}{{ $_ := set $own "weaved/password-secret" (print $password.secret "/" .Values.password.key) }}{{ end }}
-  {{- with include "weaved.rollback" . }}{{ $_ := set $own "weaved/rollback" . }}{{ end }}
   {{- if and .Values.hostRanges (ne (join "," .Values.staticPodLabels) "component,tier") }}
   {{- $_ := set $own "weaved/static-pod-labels" (join "," .Values.staticPodLabels) }}
   {{- end }}
@@ -105,6 +104,8 @@ spec:
         - name: weave
           image: {{ include "weaved.image" . }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
+          # "kubectl weave status" shows why a new pod has failed.
+          terminationMessagePolicy: FallbackToLogsOnError
           command:
             - /usr/sbin/weaved
             - -d

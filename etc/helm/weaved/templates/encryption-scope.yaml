@@ -3,7 +3,8 @@
 {{- $settings := include "weaved.settings" . | fromJson }}
 {{- $scope := include "weaved.scope" . }}
 {{- $now := include "weaved.cluster" . | fromJson }}
-{{- if and (include "weaved.startsScope" .) $now.previous $now.installed
+{{- if and (ne $scope "pod-to-pod") .Release.IsUpgrade $now.installed
+  (not (regexMatch "encryption-scope=[a-z]*-to-node" (toJson $now.daemonSet)))
   (semverCompare "<0.6.0-0" (dig "daemonSet" "metadata" "labels" "app.kubernetes.io/version" "0.0.0" $now)) }}
 {{- fail "a rollback to a version before 0.6 would leave the rules of encryptionScope on the nodes. First upgrade without that value, and wait for the rollout; then set it" }}
 {{- end }}

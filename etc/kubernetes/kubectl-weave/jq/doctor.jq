@@ -1,13 +1,28 @@
 # Prints the problems and the notes. The exit status is 1 if there is a problem.
-# Variables: cluster json kubelets tiers
+# Variables: cluster json kubelets secret tiers
 
 def wrong_password: .CauseNumber | IN(1, 24, 25, 26); # see common/cause_table.h
+def refused: any(.connections[]?; wrong_password and peer_node);
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
+# Without the findings that say only that peers are missing.
+def told_despite_password: .doctor.Checks |= [.[]? | select(.Number | IN(475, 476, 483, 553, 581, 640, 740) | not)] |
+    told("problem");
+def uses_secret: .status.Router.PasswordSource // "" | contains("WEAVE_PASSWORD");
+def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.differs[]?))) |
+    if $secret.gone then "the Secret \($secret.name) is gone or has no password, so the next pod of weaved " +
+	"cannot start; restore it, or give all nodes a new password: kubectl weave password rotate"
+    elif $all_differ then "the Secret \($secret.name) has another password than the nodes, so a restart cuts " +
+	"a node off; restore it, or give all nodes a new password: kubectl weave password rotate"
+    else "weaved was started with another password than the Secret \($secret.name) has; " +
+	"run: kubectl weave password finish" end;
 def notes: told("note"), (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
-(findings(beside(told("problem")),
-    (select(any(.connections[]?; wrong_password and peer_node)) |
+any(refused) as $split |
+all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |
+(findings(beside(if $split then told_despite_password else told("problem") end),
+    secret_problem($all_differ),
+    (select(refused and ($secret.differs // []) == []) |
 	"nodes have different passwords; run: kubectl weave password finish"),
     (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
 	"the ClusterNetworkPolicies are not in force; weaved needs the chart of " +

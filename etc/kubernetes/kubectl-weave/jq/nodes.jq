@@ -7,6 +7,11 @@ def by_node: map({(.spec.nodeName // .spec.affinity.nodeAffinity
     .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {};
 def serves: .metadata.deletionTimestamp == null and
     any(.status.containerStatuses[]?; .name == "weave" and .ready);
+# The last line of a failed container's log, or what keeps the pod from starting.
+def obstacle: [(.status.containerStatuses[]? | select(.ready | not) |
+	((.state, .lastState).terminated.message // empty | split("\n") | map(select(. != "")) | last // empty),
+	(.state.waiting | .message // .reason // empty)),
+    (.status.conditions[]? | select(.type == "PodScheduled").message // empty)][0];
 (.[1].items | sort_by(.metadata.creationTimestamp) | by_node) as $newest |
 (.[1].items | sort_by(serves, .metadata.creationTimestamp) | by_node) as $pods |
 .[0].items | map(select(.status.nodeInfo.operatingSystem != "windows" and
@@ -31,6 +36,7 @@ def serves: .metadata.deletionTimestamp == null and
 	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
 		$c.state.waiting | .message // empty][0] // ""),
 	    stuck: ($newest[$node].metadata.name | if . == $pod.metadata.name then null else . end),
+	    stuck_because: ($newest[$node] | obstacle),
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
 	    ready: ($c.ready == true),

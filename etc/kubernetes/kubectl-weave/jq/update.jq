@@ -14,7 +14,8 @@ def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .v
 ([.[1].items[] | time] | max // 0) as $progress |
 ([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
 ($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
-.[0] | .edit = $edit | .rollback = $set.metadata.annotations["weaved/rollback"] |
+.[0] | .edit = $edit |
+.helm_namespace = ($set.metadata.annotations["meta.helm.sh/release-namespace"] // "kube-system") |
 .check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
     (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |
 .stalled = (if $set == null or $set.spec.updateStrategy.type == "OnDelete" or

@@ -51,10 +51,12 @@ def scoped: any(scope.Setting // "pod-to-pod" | . != "pod-to-pod");
 # A node with a wider scope than another one names that node in a finding.
 def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) | sentence) //
 	(scope | select(.InForce != .Setting) | "\(.Setting) is not in force");
-def rollback: $cluster[0].rollback // ("helm rollback \(.release) REVISION -n kube-system, with the last " +
-	"good revision of helm history, or without Helm: kubectl -n kube-system rollout undo daemonset weave-net");
+# Helm does not undo a change that kubectl has made.
+def rollback: "if helm began it, by helm rollback \(.release) REVISION -n \($cluster[0].helm_namespace), " +
+	"with the last good revision of helm history; otherwise by kubectl -n kube-system rollout undo daemonset weave-net";
 def pods_network: select(.status) |
-	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready; " +
+	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready" +
+		(.stuck_because | if . then " (\(.))" else "" end) + "; " +
 		"the old one still runs; see kubectl -n kube-system describe pod \(.stuck); " +
 		"after a minute it is stuck, so roll it back: \(rollback)"),
 	($cluster[0].stalled // empty | "the update makes no progress: " + .),
