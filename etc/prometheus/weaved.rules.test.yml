@@ -35,22 +35,45 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="weaved",instance="a"}', values: '0x90'}
-      - {series: 'weaved_targets{job="weaved",instance="b"}', values: '2x90'}
-      - {series: 'weave_connections{job="weaved",instance="b",state="failed"}', values: '1x90'}
-      - {series: 'weave_ipam_unreachable_percentage{job="weaved",instance="b"}', values: '25x90'}
-      - {series: 'weaved_warning{job="weaved",instance="b"}', values: '1x90'}
       - {series: 'weaved_findings{job="weaved",instance="b",number="475",severity="warning"}', values: '1x90'}
       - {series: 'weaved_findings{job="weaved",instance="b",number="483",severity="warning"}', values: '1x90'}
+      - {series: 'weaved_findings{job="weaved",instance="b",number="553",severity="warning"}', values: '1x90'}
       - {series: 'weaved_findings{job="weaved",instance="b",number="601",severity="note"}', values: '1x90'}
-      - {series: 'weaved_warning{job="weaved",instance="c"}', values: '1x90'}
       - {series: 'weaved_findings{job="weaved",instance="c",number="475",severity="warning"}', values: '1x90'}
       - {series: 'weaved_findings{job="weaved",instance="c",number="480",severity="warning"}', values: '1x90'}
     promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, instance, number) (ALERTS{alertstate="firing"})
         eval_time: 80m
         exp_samples:
           - {labels: '{alertname="WeavedDown",instance="a"}', value: 1}
-          - {labels: '{alertname="WeavedWarning",instance="c"}', value: 1}
+          - {labels: '{alertname="WeavedWarning",instance="c",number="480"}', value: 1}
+  - name: nodes that leave one after the other raise no alert, but one that stays missing does
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weaved",instance="a"}', values: '1x60'}
+      - {series: 'up{job="weaved",instance="b"}', values: '1x4 stale'}
+      - {series: 'up{job="weaved",instance="c"}', values: '1x7 stale'}
+      - {series: 'up{job="weaved",instance="d"}', values: '1x10 stale'}
+      - {series: 'weaved_findings{job="weaved",instance="a",number="475",severity="warning"}', values: '_x5 1x55'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 14m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="WeavedWarning"}', value: 1}
+  - name: a split into equal halves raises an alert while another node is off
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weaved",instance="c"}', values: '0x60'}
+      - {series: 'weaved_known_peers{job="weaved",instance="a"}', values: '1x60'}
+      - {series: 'weaved_known_peers{job="weaved",instance="b"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="WeavedDown"}', value: 1}
+          - {labels: '{alertname="WeavedPartialMesh"}', value: 1}
   - name: WeavedNotReady
     interval: 1m
     input_series:
@@ -66,23 +89,6 @@ tests:
             exp_annotations:
               summary: "a is not ready"
               description: "It has no peer, a process fails, or policies are not in force. /readyz and weavectl doctor say why."
-  - name: WeavedPeerDown
-    interval: 1m
-    input_series:
-      - {series: 'weaved_targets{instance="a"}', values: '2x60'}
-      - {series: 'weave_connections{instance="a",state="failed"}', values: '1x60'}
-      - {series: 'weaved_targets{instance="b"}', values: '2x60'}
-      - {series: 'weave_connections{instance="b",state="established"}', values: '1x60'}
-    alert_rule_test:
-      - eval_time: 0m
-        alertname: WeavedPeerDown
-      - eval_time: 30m
-        alertname: WeavedPeerDown
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: "a cannot connect to a peer"
-              description: "weavectl peer connections and weavectl doctor PEER say why."
   - name: WeavedPartialMesh
     interval: 1m
     input_series:
@@ -97,42 +103,10 @@ tests:
       - eval_time: 30m
         alertname: WeavedPartialMesh
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
+          - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "a knows fewer peers than others do"
-              description: "The mesh is split, or this host is just joining."
-  - name: WeavedConnectionsFlap
-    interval: 1m
-    input_series:
-      - {series: 'weave_connection_terminations_total{instance="a"}', values: '0+2x60'}
-      - {series: 'weave_connection_terminations_total{instance="b"}', values: '0+0x60'}
-    alert_rule_test:
-      - eval_time: 0m
-        alertname: WeavedConnectionsFlap
-      - eval_time: 30m
-        alertname: WeavedConnectionsFlap
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: "Connections of a come and go"
-              description: "30 connections ended in a quarter of an hour."
-  - name: WeavedConnectionLimit
-    interval: 1m
-    input_series:
-      - {series: 'weaved_connection_limit{instance="a"}', values: '10x60'}
-      - {series: 'weave_connections{instance="a",state="established"}', values: '9x60'}
-      - {series: 'weaved_connection_limit{instance="b"}', values: '10x60'}
-      - {series: 'weave_connections{instance="b",state="established"}', values: '8x60'}
-    alert_rule_test:
-      - eval_time: 0m
-        alertname: WeavedConnectionLimit
-      - eval_time: 30m
-        alertname: WeavedConnectionLimit
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: "a is close to its connection limit"
-              description: "In a mesh of more hosts than connection-limit allows connections, other hosts relay a part of the traffic."
+              summary: "The mesh is split, and its smallest part has 2 of the hosts"
+              description: "weavectl doctor on a host with the lowest weaved_known_peers says why."
   - name: WeavedWrongPassword
     interval: 1m
     input_series:
@@ -229,28 +203,11 @@ tests:
             exp_annotations:
               summary: "a drops 20 packets a second: no_route"
               description: "Pods see loss."
-  - name: WeavedLaneAtLimit
-    interval: 1m
-    input_series:
-      - {series: 'weaved_lane_busy_seconds_total{instance="a",lane="0"}', values: '0+1x60'}
-      - {series: 'weaved_lane_busy_seconds_total{instance="a",lane="1"}', values: '0+54x60'}
-      - {series: 'weaved_lane_busy_seconds_total{instance="b",lane="0"}', values: '0+48x60'}
-      - {series: 'weaved_lane_busy_seconds_total{instance="b",lane="1"}', values: '0+48x60'}
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: WeavedLaneAtLimit
-      - eval_time: 30m
-        alertname: WeavedLaneAtLimit
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: "A lane of a is at its limit"
-              description: "It limits the throughput of pods. weavectl doctor says what helps."
   - name: WeavedProcessRestarts
     interval: 1m
     input_series:
       - {series: 'weaved_process_restarts_total{instance="a",process="engine"}', values: '0+1x60'}
-      - {series: 'weaved_process_restarts_total{instance="a",process="http"}', values: '1x60'}
+      - {series: 'weaved_process_restarts_total{instance="a",process="http"}', values: '5x10 6x10 7x40'}
     alert_rule_test:
       - eval_time: 0m
         alertname: WeavedProcessRestarts
@@ -294,18 +251,18 @@ tests:
   - name: WeavedWarning
     interval: 1m
     input_series:
-      - {series: 'weaved_warning{instance="a"}', values: '1x60'}
-      - {series: 'weaved_warning{instance="b"}', values: '0x60'}
+      - {series: 'weaved_findings{instance="a",number="485",severity="warning",subject="lanes"}', values: '1x60'}
+      - {series: 'weaved_findings{instance="b",number="486",severity="note",subject="lanes"}', values: '1x60'}
     alert_rule_test:
       - eval_time: 0m
         alertname: WeavedWarning
       - eval_time: 30m
         alertname: WeavedWarning
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
+          - exp_labels: {severity: warning, instance: a, number: "485", subject: lanes}
             exp_annotations:
-              summary: "weaved on a has a warning"
-              description: "weavectl status shows it."
+              summary: "weaved on a has the warning 485 (lanes)"
+              description: "weavectl status shows it, and what to do. docs/findings.md lists all numbers."
   - name: WeavedAddressesShort
     interval: 1m
     input_series:
@@ -321,70 +278,6 @@ tests:
             exp_annotations:
               summary: "a has no addresses for new pods (waiting)"
               description: "weavectl ip owners shows who has them; weavectl peer remove takes those of dead peers."
-  - name: WeavedAddressesUsedUp
-    interval: 1m
-    input_series:
-      - {series: 'weave_max_ips{instance="a"}', values: '100x60'}
-      - {series: 'weave_ips{instance="a"}', values: '48x60'}
-      - {series: 'weaved_ipam_owned_ips{instance="a"}', values: '50x60'}
-      - {series: 'weave_max_ips{instance="b"}', values: '0x60'}
-      - {series: 'weave_ips{instance="b"}', values: '0x60'}
-      - {series: 'weaved_ipam_owned_ips{instance="b"}', values: '0x60'}
-    alert_rule_test:
-      - eval_time: 0m
-        alertname: WeavedAddressesUsedUp
-      - eval_time: 30m
-        alertname: WeavedAddressesUsedUp
-        exp_alerts:
-          - exp_labels: {severity: info, instance: a}
-            exp_annotations:
-              summary: "a has given out nearly all addresses that it owns"
-              description: "It asks its peers for more addresses."
-  - name: WeavedAddressesUnreachable
-    interval: 1m
-    input_series:
-      - {series: 'weave_ipam_unreachable_percentage{instance="a"}', values: '25x90'}
-      - {series: 'weave_ipam_unreachable_percentage{instance="b"}', values: '0x90'}
-    alert_rule_test:
-      - eval_time: 0m
-        alertname: WeavedAddressesUnreachable
-      - eval_time: 80m
-        alertname: WeavedAddressesUnreachable
-        exp_alerts:
-          - exp_labels: {severity: warning}
-            exp_annotations:
-              summary: "25 percent of the addresses belong to peers that are gone"
-              description: "If they will not come back, run weavectl peer remove PEER on one host."
-  - name: WeavedAllocationsWait
-    interval: 1m
-    input_series:
-      - {series: 'weave_ipam_pending_allocates{instance="a"}', values: '1x60'}
-      - {series: 'weave_ipam_pending_claims{instance="a"}', values: '0x60'}
-      - {series: 'weave_ipam_pending_allocates{instance="b"}', values: '0x60'}
-      - {series: 'weave_ipam_pending_claims{instance="b"}', values: '0x60'}
-    alert_rule_test:
-      - eval_time: 0m
-        alertname: WeavedAllocationsWait
-      - eval_time: 30m
-        alertname: WeavedAllocationsWait
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: "Pods on a wait for addresses"
-              description: "weavectl status says why."
-  - name: WeavedAddressConflict
-    interval: 1m
-    input_series:
-      - {series: 'weaved_ipam_conflicts{instance="a"}', values: '1x60'}
-      - {series: 'weaved_ipam_conflicts{instance="b"}', values: '0x60'}
-    alert_rule_test:
-      - eval_time: 30m
-        alertname: WeavedAddressConflict
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: "Peers contradict each other about addresses"
-              description: "weavectl ip owners on a says who."
   - name: WeavedAddressesUnsaved
     interval: 1m
     input_series:
@@ -431,21 +324,6 @@ tests:
             exp_annotations:
               summary: "A pod on a poses as another or as a router"
               description: "weavectl pod guard says which. If the pod is meant to do that, exempt it from the guard."
-  - name: WeavedPodFloods
-    interval: 1m
-    input_series:
-      - {series: 'weaved_guard_refused_frames_total{instance="a",reason="broadcast"}', values: '0+1x60'}
-      - {series: 'weaved_guard_refused_frames_total{instance="b",reason="broadcast"}', values: '5x60'}
-    alert_rule_test:
-      - eval_time: 0m
-        alertname: WeavedPodFloods
-      - eval_time: 30m
-        alertname: WeavedPodFloods
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a, reason: broadcast}
-            exp_annotations:
-              summary: "A pod on a sends more broadcasts than it may"
-              description: "weavectl pod guard says which. The settings guard-broadcasts and guard-multicast are its budgets."
   - name: WeavedPoliciesNotEnforced
     interval: 1m
     input_series:
@@ -461,21 +339,6 @@ tests:
             exp_annotations:
               summary: "Network policies are not in force on a"
               description: "weavectl policy says why."
-  - name: WeavedPoliciesOutdated
-    interval: 1m
-    input_series:
-      - {series: 'weaved_policies_outdated_timestamp_seconds{instance="a"}', values: '1700000000x60'}
-      - {series: 'weaved_policies_outdated_timestamp_seconds{instance="b"}', values: '0x60'}
-    alert_rule_test:
-      - eval_time: 0m
-        alertname: WeavedPoliciesOutdated
-      - eval_time: 30m
-        alertname: WeavedPoliciesOutdated
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: "Network policies may be outdated on a"
-              description: "It cannot read changes from the API server. weavectl policy says since when."
   - name: WeavedUpdateStalled
     interval: 1m
     input_series:
@@ -497,23 +360,18 @@ tests:
       - {series: 'weaved_ready{instance="b",pod="only"}', values: '1x60'}
       - {series: 'weaved_ready{instance="a",pod="old"}', values: '1x60'}
       - {series: 'weaved_ready{instance="a",pod="new"}', values: '1x60'}
-      - {series: 'weaved_connection_limit{instance="a",pod="old"}', values: '100x60'}
-      - {series: 'weaved_connection_limit{instance="a",pod="new"}', values: '100x60'}
-      - {series: 'weave_connections{state="established",instance="a",pod="old"}', values: '60x60'}
-      - {series: 'weave_connections{state="established",instance="a",pod="new"}', values: '60x60'}
-      - {series: 'weave_ips{instance="a",pod="old"}', values: '1x60'}
-      - {series: 'weave_ips{instance="a",pod="new"}', values: '1x60'}
-      - {series: 'weaved_ipam_owned_ips{instance="a",pod="old"}', values: '9x60'}
-      - {series: 'weaved_ipam_owned_ips{instance="a",pod="new"}', values: '9x60'}
+      - {series: 'weaved_known_peers{instance="a",pod="old"}', values: '2x60'}
+      - {series: 'weaved_known_peers{instance="a",pod="new"}', values: '2x60'}
+      - {series: 'weaved_known_peers{instance="b",pod="only"}', values: '2x60'}
     alert_rule_test:
       - eval_time: 2m
         alertname: WeavedUpdateStuck
       - eval_time: 30m
-        alertname: WeavedConnectionLimit
+        alertname: WeavedPartialMesh
       - eval_time: 30m
         alertname: WeavedUpdateStuck
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "An update of weaved is stuck at a"
-              description: "A node that reboots or is cut off now loses its working pod. kubectl weave status says why, and gives the command that rolls back to the last revision that worked."
+              description: "A node that reboots or is cut off now loses its working pod. kubectl weave status says why, and how to roll back."

@@ -83,6 +83,10 @@ cat <<END
 ## Alerts
 
 \`$rules\` has the expressions. An alert fires when its expression has held for the time in the third column.
+\`WeavedWarning\` passes on each [warning](findings.md) of a daemon, with its number as a label. The others are for what is critical, or what no daemon sees.
+
+An update, a reboot of less than 5 minutes, a scale-down and a single restart of a process fire none. While a node is down, and for 5 minutes after one was taken
+away, the warnings about absent peers do not count; \`WeavedPartialMesh\` still notices a split. It expects that each scrape job has only one mesh.
 
 | alert | severity | after | meaning |
 |---|---|---|---|

@@ -11,10 +11,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
 
 #define METRICS "127.0.0.1:6782"
@@ -22,17 +24,19 @@
 #define DASHBOARD "etc/grafana/weaved.json"
 #define RULES "etc/prometheus/weaved.rules.yml"
 #define HOSTS 3
+#define NODES 12
 #define EXPR_MAX 1024
 
 static char *source_read(const char *);
 static size_t names_check(const char *, const struct web *);
 static char *metrics_save(struct host *);
-static pid_t prometheus_start(struct host *, struct host *[HOSTS]);
+static pid_t prometheus_start(struct host *);
+static json_t *prometheus_get(struct host *, const char *, const char *);
 static json_t *prometheus_query(struct host *, const char *);
 static double prometheus_number(struct host *, const char *);
 static void expr_set(char *, const char *, const char *);
-static void expr_check(struct host *, const char *);
-static size_t panels_check(struct host *, json_t *);
+static void expr_check(struct host *, const char *, time_t);
+static size_t panels_check(struct host *, time_t);
 
 static char *
 source_read(const char *name)
@@ -139,11 +143,28 @@ TEST_WITH(promtool_accepts_metrics_and_rules, "require.progs", "promtool")
 }
 
 /*
+ * Tells the Prometheus of "host" to scrape these hosts. Each is a target once
+ * for each word of "pods".
+ */
+static void
+set_targets(struct host *host, struct host *hosts[], size_t n, const char *pods)
+{
+	char addresses[1024] = "";
+
+	for (size_t i = 0; i < n; i++)
+		strlcat(addresses, DETAIL("'%s:6782',", hosts[i]->address),
+		    sizeof(addresses));
+	net_run(host->ns,
+	    "cd %s && for pod in %s; do echo \"- {targets: [%s], labels: {pod: $pod}}\"; done >new && mv new targets.yml",
+	    host->directory, pods, addresses);
+}
+
+/*
  * Starts Prometheus on a host. The kernel kills it when the test ends, even if
  * the test crashes.
  */
 static pid_t
-prometheus_start(struct host *host, struct host *hosts[HOSTS])
+prometheus_start(struct host *host)
 {
 	char config[4096], file[256], data[256], log[256];
 	const char *top = getenv("WEAVED_SRCDIR");
@@ -161,10 +182,8 @@ prometheus_start(struct host *host, struct host *hosts[HOSTS])
 	    "rule_files: [%s/%s]\n"
 	    "scrape_configs:\n"
 	    "  - job_name: weaved\n"
-	    "    static_configs:\n"
-	    "      - targets: ['%s:6782', '%s:6782', '%s:6782']\n",
-	    top, RULES, hosts[0]->address, hosts[1]->address,
-	    hosts[2]->address);
+	    "    file_sd_configs: [{files: [targets.yml]}]\n",
+	    top, RULES);
 	net_write_file(strchr(file, '=') + 1, config);
 	if ((pid = fork()) != 0) {
 		ATF_REQUIRE(pid > 0);
@@ -181,13 +200,16 @@ prometheus_start(struct host *host, struct host *hosts[HOSTS])
 	_exit(127);
 }
 
-/* Returns the list of results, or NULL if the query failed. */
+/*
+ * Returns the list of results, or NULL if the query failed. "path" ends where
+ * the expression begins.
+ */
 static json_t *
-prometheus_query(struct host *host, const char *expr)
+prometheus_get(struct host *host, const char *path, const char *expr)
 {
 	static char request[EXPR_MAX * 3 + 256];
 	char *to = request +
-	    snprintf(request, sizeof(request), "GET /api/v1/query?query=");
+	    snprintf(request, sizeof(request), "GET /api/v1/%s", path);
 	json_t *answer, *result;
 
 	for (; *expr != '\0'; expr++)
@@ -199,6 +221,12 @@ prometheus_query(struct host *host, const char *expr)
 	json_incref(result);
 	json_decref(answer);
 	return result;
+}
+
+static json_t *
+prometheus_query(struct host *host, const char *expr)
+{
+	return prometheus_get(host, "query?query=", expr);
 }
 
 /* Returns the value of a query with a single result, or -1 if there is none. */
@@ -228,44 +256,56 @@ expr_set(char *expr, const char *variable, const char *value)
 }
 
 /*
- * Checks an expression of the dashboard. It must return something, unless it is
- * a comparison: Prometheus returns nothing for a comparison that is false.
+ * Checks an expression of the dashboard at each second since "since". It must
+ * return something, unless it is a comparison: Prometheus returns nothing for a
+ * comparison that is false.
  */
 static void
-expr_check(struct host *host, const char *text)
+expr_check(struct host *host, const char *text, time_t since)
 {
+	const bool compares =
+	    strstr(text, " > ") != NULL || strstr(text, " == ") != NULL;
 	char expr[EXPR_MAX];
 	json_t *result;
 
-	ATF_REQUIRE(strlcpy(expr, text, sizeof(expr)) < sizeof(expr) / 2);
+	/* The count keeps the answer short. */
+	ATF_REQUIRE(
+	    snprintf(expr, sizeof(expr), "count(%s)", text) < EXPR_MAX / 2);
 	expr_set(expr, "$__rate_interval", "1m");
 	expr_set(expr, "$job", ".*");
 	expr_set(expr, "$instance", ".*");
-	result = prometheus_query(host, expr);
+	result = prometheus_get(host,
+	    DETAIL("query_range?start=%lld&end=%lld&step=1&query=",
+		(long long)since, (long long)time(NULL)),
+	    expr);
+
 	ATF_CHECK_MSG(result != NULL, "refused: %s", expr);
-	if (strstr(expr, " > ") == NULL && strstr(expr, " == ") == NULL)
-		ATF_CHECK_MSG(
-		    json_array_size(result) > 0, "nothing for %s", expr);
+	ATF_CHECK_MSG(
+	    compares || json_array_size(result) > 0, "nothing for %s", expr);
 	json_decref(result);
 }
 
+/* Checks all expressions of the dashboard, and returns their number. */
 static size_t
-panels_check(struct host *host, json_t *panels)
+panels_check(struct host *host, time_t since)
 {
+	char *text = source_read(DASHBOARD);
+	json_t *dashboard = json_loads(text, 0, NULL), *panel, *target;
 	size_t i, j, count = 0;
-	json_t *panel, *target;
 
-	json_array_foreach(panels, i, panel) {
+	json_array_foreach(json_object_get(dashboard, "panels"), i, panel) {
 		json_array_foreach(
 		    json_object_get(panel, "targets"), j, target) {
 			const char *expr =
 			    json_string_value(json_object_get(target, "expr"));
 
 			ATF_REQUIRE(expr != NULL);
-			expr_check(host, expr);
+			expr_check(host, expr, since);
 			count++;
 		}
 	}
+	json_decref(dashboard);
+	free(text);
 	return count;
 }
 
@@ -273,8 +313,7 @@ TEST_WITH(prometheus_scrapes_and_alerts, "require.progs", "prometheus")
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *hosts[HOSTS];
-	char *text;
-	json_t *dashboard;
+	const time_t since = time(NULL);
 	pid_t pid;
 
 	for (size_t i = 0; i < HOSTS; i++) {
@@ -285,7 +324,8 @@ TEST_WITH(prometheus_scrapes_and_alerts, "require.progs", "prometheus")
 		host_start(hosts[i]);
 	}
 	NET_WAIT(net_full_mesh(net));
-	pid = prometheus_start(hosts[0], hosts);
+	set_targets(hosts[0], hosts, HOSTS, "only");
+	pid = prometheus_start(hosts[0]);
 	NET_WAIT(
 	    prometheus_number(hosts[0], "sum(up{job=\"weaved\"})") == HOSTS);
 	NET_WAIT(prometheus_number(hosts[0], "sum(weaved_ready)") == HOSTS);
@@ -297,17 +337,113 @@ TEST_WITH(prometheus_scrapes_and_alerts, "require.progs", "prometheus")
 		"sum(scrape_samples_post_metric_relabeling)"));
 	/* Wait for more than the two samples that rate() needs. */
 	NET_WAIT(prometheus_number(
-		     hosts[0], "min(count_over_time(weaved_ready[1m]))") >= 3);
-	text = source_read(DASHBOARD);
-	ATF_REQUIRE((dashboard = json_loads(text, 0, NULL)) != NULL);
-	ATF_CHECK(
-	    panels_check(hosts[0], json_object_get(dashboard, "panels")) > 50);
+		     hosts[0], "min(count_over_time(weaved_ready[1m]))") >= 4);
+	ATF_CHECK(panels_check(hosts[0], since) > 50);
 	host_kill(hosts[2], SIGKILL);
 	NET_WAIT(prometheus_number(
 		     hosts[0], "count(ALERTS{alertname=\"WeavedDown\"})") == 1);
 	kill(pid, SIGKILL);
 	waitpid(pid, NULL, 0);
-	json_decref(dashboard);
-	free(text);
 	net_check(net);
+}
+
+/*
+ * Waits until Prometheus has this many targets, their daemons know "nodes"
+ * peers, and neither a warning nor the condition of an alert is left. That is
+ * sooner than any pending alert fires.
+ */
+static void
+await_calm(struct host *monitor, int targets, int nodes)
+{
+	const char *calm = DETAIL(
+	    "count(up) == %d and count(weaved_known_peers == %d) == %d and "
+	    "sum(weaved_warning) == 0 unless on () ALERTS",
+	    targets, nodes, targets);
+
+	NET_WAIT_LONG(100, prometheus_number(monitor, calm) == targets);
+}
+
+/* Cuts the first half of the nodes off from the second. */
+static void
+split(struct host *nodes[], size_t n)
+{
+	for (size_t i = 0; i < n / 2; i++)
+		for (size_t j = n / 2; j < n; j++)
+			net_cut(nodes[i], nodes[j]);
+}
+
+/* weaved.rules.test.yml shows that a pending alert fires in the end. */
+TEST_WITH(only_a_split_alerts_in_a_clusters_life, "require.progs", "prometheus")
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *monitor = net_host(net), *nodes[NODES];
+	struct kubeapi *api = kubeapi_new(monitor);
+	const time_t since = time(NULL);
+	pid_t pid;
+
+	for (size_t i = 0; i < NODES; i++) {
+		nodes[i] = net_host(net);
+		kubeapi_option(api, nodes[i]);
+		kubeapi_node(
+		    api, DETAIL("host%d", nodes[i]->number), nodes[i]->address);
+		host_option(nodes[i], "metrics", ":6782");
+		host_option(nodes[i], "ipalloc-range", "10.32.0.0/12");
+		host_option(nodes[i], "expect-npc", "yes");
+		net_run(nodes[i]->ns,
+		    "sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.ipv4.ip_forward=1");
+	}
+	for (size_t i = 0; i < NODES; i++)
+		host_start(nodes[i]);
+	for (size_t i = 0; i < NODES; i++)
+		NET_WAIT(host_ctl(nodes[i], (char[256]){0}, 256,
+			     "ip allocate pod") == 0);
+	set_targets(monitor, nodes, NODES, "old");
+	pid = prometheus_start(monitor);
+	await_calm(monitor, NODES, NODES);
+
+	/* An update, during which a node has two pods. */
+	set_targets(monitor, nodes, NODES, "old new");
+	NET_WAIT(prometheus_number(monitor, "sum(up)") == 2 * NODES);
+	for (size_t i = 0; i < NODES; i++) {
+		host_stop(nodes[i]);
+		host_start(nodes[i]);
+	}
+	set_targets(monitor, nodes, NODES, "new");
+	await_calm(monitor, NODES, NODES);
+
+	/* A reboot. */
+	host_kill(nodes[0], SIGKILL);
+	NET_WAIT(
+	    prometheus_number(monitor, "max(weaved_known_peers)") == NODES - 1);
+	net_run(nodes[0]->ns, "ip link delete weave && nft flush ruleset");
+	host_start(nodes[0]);
+	await_calm(monitor, NODES, NODES);
+
+	/* One restart of a process. */
+	kill(host_process(nodes[1], "engine"), SIGKILL);
+	NET_WAIT(prometheus_number(
+		     monitor, "sum(weaved_process_restarts_total)") == 1);
+	await_calm(monitor, NODES, NODES);
+
+	/* A scale-down. */
+	host_kill(nodes[NODES - 1], SIGKILL);
+	kubeapi_node(api, DETAIL("host%d", nodes[NODES - 1]->number), NULL);
+	set_targets(monitor, nodes, NODES - 1, "new");
+	await_calm(monitor, NODES - 1, NODES - 1);
+	ATF_CHECK_EQ(0,
+	    prometheus_number(monitor,
+		"count(max_over_time(ALERTS{alertstate='firing'}[1h])) or vector(0)"));
+
+	/* A split into equal halves, while another node is down. */
+	host_kill(nodes[NODES - 2], SIGKILL);
+	split(nodes, NODES - 2);
+	NET_WAIT_LONG(120,
+	    prometheus_number(monitor,
+		DETAIL(
+		    "count(ALERTS{alertname='WeavedPartialMesh'}) and "
+		    "min(weaved_known_peers) == %d and max(weaved_known_peers) == %d",
+		    NODES / 2 - 1, NODES / 2 - 1)) == 1);
+	ATF_CHECK(panels_check(monitor, since) > 50);
+	kill(pid, SIGKILL);
+	waitpid(pid, NULL, 0);
 }

@@ -1,7 +1,8 @@
 # Alerts for operators of weaved. Check them with promtool check rules;
-# weaved.rules.test.yml tests them. During an update a node is two targets, which
-# differ in the label "pod"; sums and joins must count it once. A node that is off
-# raises WeavedDown, and not the alerts by which the other nodes would miss it.
+# weaved.rules.test.yml tests them. WeavedWarning passes on what the daemons find.
+# Add another alert only for what they cannot see, or what must be critical.
+# During an update a node is two targets, which differ in the label "pod"; sums
+# and joins must count it once.
 groups:
   - name: weaved
     rules:
@@ -28,7 +29,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "An update of weaved is stuck at {{ $labels.instance }}"
-          description: "A node that reboots or is cut off now loses its working pod. kubectl weave status says why, and gives the command that rolls back to the last revision that worked."
+          description: "A node that reboots or is cut off now loses its working pod. kubectl weave status says why, and how to roll back."
 
       - alert: WeavedUpdateStalled
         expr: >-
@@ -40,39 +41,16 @@ groups:
           summary: "An update of weaved makes no progress"
           description: "Not every node has the current pod. kubectl weave status says why. This alert needs kube-state-metrics."
 
-      - alert: WeavedPeerDown
-        expr: >-
-          weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0
-          unless on (job) up{job=~".*weave.*"} == 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} cannot connect to a peer"
-          description: "weavectl peer connections and weavectl doctor PEER say why."
-
       - alert: WeavedPartialMesh
-        expr: weaved_known_peers < on (job) group_left () max by (job) (weaved_known_peers)
+        # A daemon knows fewer peers than answer Prometheus, or than another one knows.
+        expr: >-
+          min by (job) (weaved_known_peers) < count by (job) (max by (job, instance) (weaved_known_peers))
+          or min by (job) (weaved_known_peers) < max by (job) (weaved_known_peers)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} knows fewer peers than others do"
-          description: "The mesh is split, or this host is just joining."
-
-      - alert: WeavedConnectionsFlap
-        expr: rate(weave_connection_terminations_total[15m]) * 900 > 10
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Connections of {{ $labels.instance }} come and go"
-          description: "{{ $value | humanize }} connections ended in a quarter of an hour."
-
-      - alert: WeavedConnectionLimit
-        expr: max without (pod) (weaved_connection_limit) > 0 and on (instance) sum by (instance) (max without (pod) (weave_connections{state="established"})) >= on (instance) 0.9 * max without (pod) (weaved_connection_limit)
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} is close to its connection limit"
-          description: "In a mesh of more hosts than connection-limit allows connections, other hosts relay a part of the traffic."
+          summary: "The mesh is split, and its smallest part has {{ $value }} of the hosts"
+          description: "weavectl doctor on a host with the lowest weaved_known_peers says why."
 
       - alert: WeavedWrongPassword
         expr: increase(weaved_handshake_failures_total{cause="password"}[10m]) > 0
@@ -121,16 +99,9 @@ groups:
           summary: "{{ $labels.instance }} drops {{ $value | humanize }} packets a second: {{ $labels.reason }}"
           description: "Pods see loss."
 
-      - alert: WeavedLaneAtLimit
-        expr: max by (instance) (rate(weaved_lane_busy_seconds_total[5m])) >= 0.85
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "A lane of {{ $labels.instance }} is at its limit"
-          description: "It limits the throughput of pods. weavectl doctor says what helps."
-
       - alert: WeavedProcessRestarts
-        expr: increase(weaved_process_restarts_total[1h]) > 2
+        # increase() extrapolates, so it would take two restarts for more.
+        expr: weaved_process_restarts_total - min_over_time(weaved_process_restarts_total[1h]) >= 3
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.process }} process on {{ $labels.instance }} keeps dying"
@@ -153,16 +124,17 @@ groups:
           description: "weaved should need far less; report this as a bug."
 
       - alert: WeavedWarning
-        # 475, 476, 483 and 640 are about a peer that is absent.
+        # The listed numbers are about an absent peer. They do not count while a
+        # node is down or has just been taken away: WeavedDown covers that.
         expr: >-
-          weaved_warning == 1 unless on (job, instance)
-          (weaved_findings{number=~"475|476|483|640"} and on (job) up{job=~".*weave.*"} == 0
-          unless on (job, instance) weaved_findings{severity="warning",number!~"475|476|483|640"})
+          max by (job, instance, number, subject) (weaved_findings{severity="warning"})
+          unless on (job, number) (weaved_findings{number=~"475|476|483|553|640"} and on (job)
+          (max_over_time(up{job=~".*weave.*"}[5m]) unless on (job, instance) up == 1))
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "weaved on {{ $labels.instance }} has a warning"
-          description: "weavectl status shows it."
+          summary: "weaved on {{ $labels.instance }} has the warning {{ $labels.number }} ({{ $labels.subject }})"
+          description: "weavectl status shows it, and what to do. docs/findings.md lists all numbers."
 
       - alert: WeavedAddressesShort
         expr: weaved_ipam_state{state=~"waiting|unreachable"} == 1
@@ -171,37 +143,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no addresses for new pods ({{ $labels.state }})"
           description: "weavectl ip owners shows who has them; weavectl peer remove takes those of dead peers."
-
-      - alert: WeavedAddressesUsedUp
-        expr: max without (pod) (weave_max_ips) > 0 and on (instance) max without (pod) (weave_ips) > on (instance) 0.9 * max without (pod) (weaved_ipam_owned_ips) and on (instance) max without (pod) (weaved_ipam_owned_ips) > 0
-        for: 15m
-        labels: {severity: info}
-        annotations:
-          summary: "{{ $labels.instance }} has given out nearly all addresses that it owns"
-          description: "It asks its peers for more addresses."
-
-      - alert: WeavedAddressesUnreachable
-        expr: max by (job) (weave_ipam_unreachable_percentage) > 0 unless on (job) up{job=~".*weave.*"} == 0
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $value | humanize }} percent of the addresses belong to peers that are gone"
-          description: "If they will not come back, run weavectl peer remove PEER on one host."
-
-      - alert: WeavedAllocationsWait
-        expr: weave_ipam_pending_allocates + weave_ipam_pending_claims > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Pods on {{ $labels.instance }} wait for addresses"
-          description: "weavectl status says why."
-
-      - alert: WeavedAddressConflict
-        expr: weaved_ipam_conflicts > 0
-        labels: {severity: warning}
-        annotations:
-          summary: "Peers contradict each other about addresses"
-          description: "weavectl ip owners on {{ $labels.instance }} says who."
 
       - alert: WeavedAddressesUnsaved
         expr: weaved_ipam_unsaved == 1
@@ -226,14 +167,6 @@ groups:
           summary: "A pod on {{ $labels.instance }} poses as another or as a router"
           description: "weavectl pod guard says which. If the pod is meant to do that, exempt it from the guard."
 
-      - alert: WeavedPodFloods
-        expr: rate(weaved_guard_refused_frames_total{reason="broadcast"}[5m]) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "A pod on {{ $labels.instance }} sends more broadcasts than it may"
-          description: "weavectl pod guard says which. The settings guard-broadcasts and guard-multicast are its budgets."
-
       - alert: WeavedPoliciesNotEnforced
         expr: weaved_policies_enforced == 0
         for: 5m
@@ -241,11 +174,3 @@ groups:
         annotations:
           summary: "Network policies are not in force on {{ $labels.instance }}"
           description: "weavectl policy says why."
-
-      - alert: WeavedPoliciesOutdated
-        expr: weaved_policies_outdated_timestamp_seconds > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Network policies may be outdated on {{ $labels.instance }}"
-          description: "It cannot read changes from the API server. weavectl policy says since when."
