@@ -1093,16 +1093,17 @@ FINDING(601, WEAK_PASSWORD, NOTE, BY_PARENT, NONE,
 /* %s: SCOPE | NODES */
 FINDING(610, SCOPE_NODES, WARNING, BY_KUBE, NONE,
     "%s traffic with these nodes is not encrypted: %s",
-    "run the same version of weaved with the same encryption-scope there, and "
-    "check that each node has its own InternalIP")
+    "that is normal while weaved starts there; if it lasts, run the same "
+    "version of weaved with the same encryption-scope there, and check that each node has its own InternalIP")
 /* %s: STEP | ERROR */
 FINDING(611, SCOPE_FAILED, WARNING, BY_NETCFG, NONE,
     "encryption-scope does not work, because weaved cannot %s: %s",
     "check the kernel's options, and the node's InternalIP")
 /* %s: SCOPE */
 FINDING(612, SCOPE_UNPUBLISHED, WARNING, BY_KUBE, NONE,
-    "%s traffic of this node is not encrypted, because its Node does not have "
-    "the annotation weaved/encryption-scope yet", "if this lasts, see the log")
+    "%s encryption begins only when this node's Node has the annotation "
+    "weaved/encryption-scope",
+    "that takes a moment after a start; if it lasts, see the log")
 /* %s: ADDRESS | ROUTE */
 FINDING(613, SCOPE_DIVERTED, WARNING, BY_NETCFG, NONE,
     "encrypted traffic to the node %s is dropped, because it gets %s instead "

@@ -233,6 +233,9 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 		    doctor_is_resolved(pod->netlink, pings.to))
 			doctor_set_result(&check, DOCTOR_UNKNOWN,
 			    "%s answers ARP, but no ping", name);
+		if (check.verdict == DOCTOR_OK)
+			doctor_advise(&check,
+			    "the way to other networks is not tested; for that, run weavectl doctor ADDRESS:PORT");
 	}
 	selftest_report(pod->test, &check);
 }

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <linux/rtnetlink.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/ctl_policy.h"
 #include "common/net/acd.h"
@@ -365,6 +366,13 @@ host_is_outside_subnet(const struct trace *trace)
 		trace->pod.addresses, trace->pod.naddresses, trace->gateway);
 }
 
+static void
+advise_naming_a_pod(struct doctor_check *check)
+{
+	doctor_advise(check, "%s: weavectl doctor POD TARGET",
+	    geteuid() == 0 ? "name a pod of this host first" : "run as root");
+}
+
 /*
  * Probes the pod from this host. trace->probe.tried_ports is false if the host
  * has no route to the pod by the bridge, so that only ARP could be tried. A pod
@@ -397,7 +405,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	} else if (reply == POD_NOT_ASKED) {
 		doctor_set_result(
 		    check, DOCTOR_UNKNOWN, "this host cannot ask the pod");
-		doctor_advise(check, "run as root: weavectl doctor POD TARGET");
+		advise_naming_a_pod(check);
 	} else if (reply == POD_ANSWERS && here &&
 	    host_is_outside_subnet(trace)) {
 		doctor_set_result(check, DOCTOR_UNKNOWN,
@@ -520,7 +528,7 @@ step_masquerade(struct trace *trace, struct doctor_check *check)
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s answers the gateway's address, but no pod has tried",
 		    trace->address);
-		doctor_advise(check, "run as root: weavectl doctor POD TARGET");
+		advise_naming_a_pod(check);
 		return;
 	}
 	doctor_set_result(check, DOCTOR_PROBLEM,
