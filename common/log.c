@@ -12,7 +12,7 @@ static log_sink sink = log_stderr;
 static void *sink_arg;
 static const char *log_origin;
 static enum log_level threshold = LOGLEVEL_INFO;
-static uint64_t lines;
+static _Atomic uint64_t lines;
 
 static const char *const level_names[] = {
     [LOGLEVEL_DEBUG] = "debug",

@@ -1,5 +1,6 @@
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,6 +41,9 @@ static struct {
 	unsigned long long dropped; /* since the last line that says so */
 } logging;
 
+/* The thread that changes the password's files logs, too. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
 static void write_line(struct writer_job *);
 static void free_line(struct writer_job *);
 static bool await_room(void);
@@ -47,6 +51,19 @@ static void put_line(enum log_level, const char *);
 static void report_dropped(void);
 static void take_line(void *, enum log_level, const char *);
 static void flush(void);
+
+/* Avoids stdio, because exit(3) flushes its streams, and would block, too. */
+static void
+write_stderr(const char *text)
+{
+	size_t len = strlen(text);
+	ssize_t n;
+
+	while (len > 0 && (n = write(STDERR_FILENO, text, len)) > 0) {
+		text += n;
+		len -= (size_t)n;
+	}
+}
 
 static void
 write_line(struct writer_job *job)
@@ -58,13 +75,18 @@ write_line(struct writer_job *job)
 	    [LOGLEVEL_ERROR] = LOG_ERR,
 	};
 	const struct line *line = (struct line *)job;
+	char text[sizeof(line->date) + sizeof(line->text) + 16];
 
-	if (line->to & TO_STDERR)
-		dprintf(STDERR_FILENO, "%s %s %s\n", line->date,
+	if (line->to & TO_STDERR) {
+		snprintf(text, sizeof(text), "%s %s %s\n", line->date,
 		    log_level_name(line->level), line->text);
-	if (line->to & TO_JOURNAL)
-		dprintf(STDERR_FILENO, "<%d>%s\n", priorities[line->level],
-		    line->text);
+		write_stderr(text);
+	}
+	if (line->to & TO_JOURNAL) {
+		snprintf(text, sizeof(text), "<%d>%s\n",
+		    priorities[line->level], line->text);
+		write_stderr(text);
+	}
 	if (line->to & TO_SYSLOG)
 		syslog(priorities[line->level], "%s", line->text);
 }
@@ -138,11 +160,13 @@ take_line(void *arg, enum log_level level, const char *text)
 {
 	const int error = errno;
 
+	pthread_mutex_lock(&lock);
 	if (await_room()) {
 		report_dropped();
 		put_line(level, text);
 	} else
 		logging.dropped++;
+	pthread_mutex_unlock(&lock);
 	errno = error;
 }
 
