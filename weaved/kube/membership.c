@@ -20,6 +20,7 @@
 
 #include "common/addr.h"
 #include "common/log.h"
+#include "weaved/kube/api/outage.h"
 #include "weaved/kube/legacy_config.h"
 #include "weaved/kube/membership.h"
 
@@ -183,7 +184,8 @@ retry_later(struct membership *membership, const char *error, uint64_t now)
 	from = MAX(now + half, membership->not_before);
 	wait_until(
 	    membership, from + membership->ops->random(membership->arg, half));
-	if (log_limit_pass(&membership->limit, now, &suppressed))
+	if (log_limit_pass(&membership->limit, now, &suppressed) &&
+	    !outage_is_on())
 		log_warn("cannot update the cluster's list of peers: %s; "
 			 "trying again in %u s",
 		    error, (unsigned)(howmany(membership->due - now, 1000)));

@@ -18,6 +18,7 @@
 #include <time.h>
 
 #include "common/log.h"
+#include "weaved/kube/api/outage.h"
 #include "common/output/text.h"
 #include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/host_ranges.h"
@@ -248,7 +249,7 @@ patch_done(void *arg, unsigned status, unsigned wait, const char *error)
 		log_info(
 		    "node %s: the condition NetworkUnavailable is now False",
 		    own_node.name);
-	} else
+	} else if (!outage_is_on())
 		log_warn(
 		    "node %s: cannot set the condition NetworkUnavailable: %s",
 		    own_node.name, error);

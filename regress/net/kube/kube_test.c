@@ -225,6 +225,26 @@ TEST(rotated_token_is_used_and_kept_secret)
 		host_process(host, "engine"), "third-token", 11));
 }
 
+TEST(absent_server_is_logged_once)
+{
+	struct kube_net it = kube_net_new(1);
+	struct host *host = &it.net->hosts[1];
+
+	kubeapi_node(it.api, "other", "10.77.0.80");
+	net_run(it.net->hosts[0].ns,
+	    "nft 'add table ip away; add chain ip away in "
+	    "{ type filter hook input priority 0; }; "
+	    "add rule ip away in tcp flags syn counter reject with tcp reset'");
+	host_start(host);
+	NET_WAIT(
+	    net_try(it.net->hosts[0].ns,
+		"nft list table ip away | grep -q 'packets [0-9][0-9]'") == 0);
+	net_run(it.net->hosts[0].ns, "nft delete table ip away");
+	NET_WAIT(kube_has_target(host, "10.77.0.80"));
+	ATF_CHECK_EQ(1, kube_count_log(host, "cannot read the "));
+	ATF_CHECK_EQ(1, kube_count_log(host, "the API server answers again"));
+}
+
 /*
  * A busy server says when it allows the next try, and the daemon waits that
  * long. Otherwise its first retry would come within a second.

@@ -21,12 +21,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/clock.h"
 #include "common/ctl.h"
 #include "version.h"
 #include "weaved/privsep/dispatch.h"
 #include "weaved/kube/api/answer.h"
 #include "weaved/kube/api/api.h"
 #include "weaved/kube/api/curl_library.h"
+#include "weaved/kube/api/outage.h"
 
 #define CONNECT_SECONDS 10
 /* keepalives, which detect a dead server, begin after this idle time, s */
@@ -364,6 +366,8 @@ call_finish(struct api_call *call, CURLcode result)
 		if (wait < 0 || wait > API_WAIT_MAX)
 			wait = wait < 0 ? 0 : API_WAIT_MAX;
 	}
+	if (ops != NULL)
+		outage_note((unsigned)status, error, clock_ms(CLOCK_MONOTONIC));
 	if (ops != NULL && (status == HTTP_UNAUTHORIZED || status == 0))
 		call->api->stale();
 	call_free(call);
@@ -407,6 +411,7 @@ write_cb(char *data, size_t size, size_t n, void *arg)
 		return answer_add(&call->error_body, data, len, ERROR_BODY_MAX)
 		    ? len
 		    : 0;
+	outage_note((unsigned)status, "", clock_ms(CLOCK_MONOTONIC));
 	if (call->ops != NULL)
 		call->ops->data(call->arg, data, len);
 	return call->ops == NULL ? 0 : len;

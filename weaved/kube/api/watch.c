@@ -33,6 +33,7 @@
 
 #include "common/log.h"
 #include "weaved/kube/api/json_filter.h"
+#include "weaved/kube/api/outage.h"
 #include "weaved/kube/api/watch.h"
 
 #define BACKOFF_MS 1000
@@ -409,7 +410,8 @@ watcher_fail(struct watcher *watcher, const char *error, uint64_t max_backoff,
 	watcher->retry_at += watcher->ops->random(watcher->arg, half);
 	watcher->state = WATCH_WAITING;
 	if (error[0] != '\0' &&
-	    log_limit_pass(&watcher->limit, now, &suppressed))
+	    log_limit_pass(&watcher->limit, now, &suppressed) &&
+	    !outage_is_on())
 		log_warn("cannot read the %s: %s; trying again in %u s",
 		    watcher->kind->plural, watcher->error,
 		    (unsigned)((watcher->retry_at - now + 999) / 1000));
