@@ -1,7 +1,10 @@
+#include <sys/stat.h>
+
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -27,7 +30,36 @@ write_and_sync(int fd, const char *bytes, size_t len)
 }
 
 /*
- * On failure, removes the incomplete new file, which could fill the disk. Does
+ * Gives the new file its name, and writes the directory to disk. The old file
+ * keeps the temporary name meanwhile, if the file system can exchange names, so
+ * that a failure leaves the old contents.
+ */
+static int
+rename_and_sync(int directory, const char *temporary, const char *name)
+{
+	struct stat old;
+	const bool exists =
+	    fstatat(directory, name, &old, AT_SYMLINK_NOFOLLOW) == 0;
+	const bool exchanged = exists && S_ISREG(old.st_mode) &&
+	    renameat2(directory, temporary, directory, name, RENAME_EXCHANGE) ==
+		0;
+	int error;
+
+	if (!exchanged && renameat(directory, temporary, directory, name) == -1)
+		return -1;
+	if (fsync(directory) == 0)
+		return 0;
+	error = errno;
+	if (exchanged)
+		renameat(directory, temporary, directory, name);
+	else if (!exists)
+		unlinkat(directory, name, 0);
+	errno = error;
+	return -1;
+}
+
+/*
+ * Leaves nothing under the temporary name, where it could fill the disk. Does
  * not write to an existing file, which may belong to another user.
  */
 int
@@ -44,16 +76,13 @@ replace_file(int directory, const char *name, const void *bytes, size_t len)
 	if (fd == -1)
 		return -1;
 	result = write_and_sync(fd, bytes, len);
+	if (result == 0)
+		result = rename_and_sync(directory, temporary, name);
 	error = errno;
 	close(fd);
-	if (result == 0) {
-		if (renameat(directory, temporary, directory, name) == 0)
-			return fsync(directory);
-		error = errno;
-	}
 	unlinkat(directory, temporary, 0);
 	errno = error;
-	return -1;
+	return result;
 }
 
 int

@@ -7,7 +7,7 @@
 /*
  * Gives the file "name" in this directory new contents, and makes it if there
  * is none. Only the user of this process can read the new file. Returns 0 when
- * it is on disk. Otherwise returns -1 with errno.
+ * it is on disk. Otherwise returns -1 with errno, and leaves the old contents.
  */
 int replace_file(
     int directory, const char *name, const void *bytes, size_t len);

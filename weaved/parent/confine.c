@@ -36,8 +36,8 @@ static const char *const calls[] = {
     "capget", "capset", "prctl", "seccomp", "landlock_create_ruleset",
     "landlock_add_rule", "landlock_restrict_self",
     /* for the state and the password files */
-    "faccessat", "flock", "fsync", "renameat", "unlink", "unlinkat", "rmdir",
-    "clock_nanosleep",
+    "faccessat", "flock", "fsync", "renameat", "renameat2", "unlink",
+    "unlinkat", "rmdir", "clock_nanosleep",
     /* for the sockets of metrics and status after a reload */
     "listen",
     /* to keep secrets out of swap space */
