@@ -29,7 +29,8 @@ static const struct {
 	"and run this command there"},
     {CTL_REMOVAL_ALIVE, "it is still connected; stop it, and repeat this"},
     {CTL_REMOVAL_SILENT,
-	"no answer, as from versions before 0.6; run "
+	"no answer; if its disk is slow, the change may still be made; with a "
+	"version before 0.6, run "
 	"weavectl forget ADDRESS there, if weavectl status targets lists it, "
 	"and weavectl hosts forget ID"},
 };

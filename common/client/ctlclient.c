@@ -26,6 +26,7 @@
 
 #include "common/clock.h"
 #include "common/ctl.h"
+#include "common/ctl_hosts.h"
 #include "common/client/ctlclient.h"
 #include "common/vis.h"
 #include "common/imsg.h"
@@ -393,6 +394,38 @@ ctlclient_take_row(struct ctlclient *client, const struct imsg *imsg,
 	return why == NULL ? 0 : ctlclient_fail(error, "%s", why);
 }
 
+/* Returns true if the request changes something that the daemon saves. */
+static bool
+is_saved_change(uint32_t type, const void *data)
+{
+	switch (type) {
+	case CTL_CONNECT:
+	case CTL_FORGET:
+	case CTL_RELOAD:
+	case CTL_IP_ALLOCATE:
+	case CTL_IP_CLAIM:
+	case CTL_IP_RELEASE:
+	case CTL_RMPEER:
+	case CTL_RESET:
+	case CTL_EXPOSE:
+	case CTL_HIDE:
+	case CTL_ERASE:
+	case CTL_NAME_ADD:
+	case CTL_NAME_REMOVE:
+	case CTL_REMOVAL:
+		return true;
+	case CTL_ROTATE:
+		return ((const struct ctl_rotate *)data)->action !=
+		    CTL_ROTATE_STATUS;
+	case CTL_HOSTS:
+		return ((const struct ctl_hosts *)data)->forget != 0;
+	case CTL_EVICT:
+		return ((const struct ctl_evict *)data)->count > 0;
+	default:
+		return false;
+	}
+}
+
 static int
 ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
     size_t len, ctlclient_row row, void *arg, char *error)
@@ -404,8 +437,13 @@ ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
 	int result = ctlclient_send(client, type, data, len, error);
 
 	while (!end && result == 0) {
-		if (ctlclient_next(client, deadline, &imsg, error) == -1)
+		if (ctlclient_next(client, deadline, &imsg, error) == -1) {
+			/* The daemon goes on, also if it waits for its disk. */
+			if (is_saved_change(type, data))
+				strlcat(error, "; the change may still be made",
+				    CTLCLIENT_ERROR_MAX);
 			return -1;
+		}
 		end = imsg.hdr.type == CTL_END && imsg.hdr.id == client->id;
 		if (end)
 			result = ctlclient_take_end(client, &imsg, error);

@@ -3,6 +3,10 @@
 
 #include "common/client/expose.h"
 
+#define STILL_RESERVED                                                             \
+	"is off the bridge, but reserved until weavectl ip release " CTL_EXPOSE_ID \
+	" ADDRESS"
+
 /* What IPAM knows about an address; query_ipam() fills it in. */
 struct known {
 	bool ipam; /* IPAM is on */
@@ -52,6 +56,17 @@ is_surely_unexposed(const struct ctlclient *client)
 
 	return cause != CAUSE_NONE && cause != CAUSE_NOT_SAVED &&
 	    cause != CAUSE_NETCFG_ENDED;
+}
+
+/* Says that a command has failed after one of its steps. Returns -1. */
+static int
+fail_partly(char error[CTLCLIENT_ERROR_MAX], const char *state)
+{
+	char cause[CTLCLIENT_ERROR_MAX];
+
+	strlcpy(cause, error, sizeof(cause));
+	return ctlclient_fail(error,
+	    "the change is partly made: the address %s: %s", state, cause);
 }
 
 /*
@@ -104,8 +119,9 @@ expose_host(struct ctlclient *client, const struct ctl_expose *wanted,
 	if (ctlip_query(
 		client, CTL_IP_CLAIM, ip, CTL_EXPOSE_ID, &answer, error) == 0)
 		return 0;
-	ctlclient_query(
-	    client, CTL_HIDE, got, sizeof(*got), NULL, NULL, ignored);
+	if (ctlclient_query(
+		client, CTL_HIDE, got, sizeof(*got), NULL, NULL, ignored) == -1)
+		return fail_partly(error, "may be on the bridge");
 	return -1;
 }
 
@@ -122,14 +138,15 @@ expose_hide(
 	    .addr = addr, .len = addr != 0 ? 32 : 0};
 	struct known known;
 
-	if (ctlclient_query(client, CTL_HIDE, &hide, sizeof(hide), NULL, NULL,
-		error) == -1 ||
-	    query_ipam(client, addr, &known, error) == -1)
+	if (ctlclient_query(
+		client, CTL_HIDE, &hide, sizeof(hide), NULL, NULL, error) == -1)
 		return -1;
+	if (query_ipam(client, addr, &known, error) == -1)
+		return fail_partly(error, STILL_RESERVED);
 	if (!known.ours)
 		return 0;
 	if (ctlip_release(client, CTL_EXPOSE_ID, addr, error) == -1)
-		return -1;
+		return fail_partly(error, STILL_RESERVED);
 	if (ctlclient_query(
 		client, CTL_HIDE, &hide, sizeof(hide), NULL, NULL, error) == 0)
 		return 0;

@@ -533,6 +533,27 @@ TEST(silent_daemon_times_out)
 	check_ask(serve_trickle, SHORT_MS, "weaved does not answer");
 }
 
+TEST(client_that_gives_up_says_that_the_change_may_still_be_made)
+{
+	const struct ctl_target target = {"192.0.2.1"};
+	char error[CTLCLIENT_ERROR_MAX] = "";
+	struct report report = {.now = 0};
+	pid_t pid = daemon_start(serve_trickle);
+	struct ctlclient *link =
+	    ctlclient_open(SOCKET, CLIENT_SOFTWARE, TIMEOUT_MS, error);
+
+	ATF_REQUIRE_MSG(link != NULL, "%s", error);
+	ctlclient_set_timeout(link, SHORT_MS);
+	ATF_CHECK_EQ(-1,
+	    ctlclient_query(link, CTL_CONNECT, &target, sizeof(target),
+		report_add, &report, error));
+	ATF_CHECK_STREQ(
+	    "weaved does not answer; the change may still be made", error);
+	report_free(&report);
+	ctlclient_close(link);
+	daemon_stop(pid);
+}
+
 /*
  * If the daemon accepts no connection and its queue of waiting clients is full,
  * weavectl says so.
