@@ -300,7 +300,8 @@ REFUSAL(235, IPAM_TURN,
     "other requests for addresses are still being handled; try again")
 REFUSAL(236, IPAM_DISK, "the state of IPAM cannot be written to disk: %s")
 REFUSAL(237, IPAM_DISK_SLOW,
-    "the state of IPAM was not written to disk in time%s")
+    "the state of IPAM was not written to disk in time%s; the change is taken "
+    "back, but may still be made if weaved ends before the disk has caught up")
 REFUSAL(238, IPAM_MEMBERS,
     "the cluster's list of peers is not known yet; try again")
 REFUSAL(239, IPAM_OBSERVER,
@@ -536,6 +537,9 @@ REFUSAL(391, ADDRESS_ATTACHED,
 REFUSAL(392, UNCHANGED,
     "nothing was changed, because weaved cannot write to its state-directory: "
     "%s")
+REFUSAL(398, NOT_ERASED,
+    "weaved has removed its bridge and rules and has stopped, but could not "
+    "delete its files in %s: %s; delete them before it starts again")
 
 /* Findings, and later refusals. */
 FINDING(393, IPAM_LOST, WARNING, BY_ENGINE, IPAM,
@@ -1228,8 +1232,8 @@ FINDING(691, GUARD_MULTICAST, WARNING, BY_NETCFG, NONE,
 /* A stalled disk or log. */
 /* %s: DIRECTORY */
 FINDING(692, STATE_STALLED, WARNING, BY_PARENT, NONE,
-    "the disk of the state-directory %s does not complete writes, so new pods "
-    "get no addresses and changes are not saved",
+    "the disk of %s does not complete writes, so new pods and commands wait "
+    "for it",
     "check that disk and its file system; restarting weaved does not help")
 FINDING(693, LOG_STALLED, WARNING, BY_PARENT, NONE,
     "nothing reads weaved's log, so its lines are dropped",

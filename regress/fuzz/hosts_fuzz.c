@@ -122,8 +122,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	/* A random name makes sure that there is something to save. */
 	known_hosts_evict(PEER + 1 + randombytes_random(), true);
 	before = digest();
-	if (!known_hosts_save() ||
-	    (file = state_open_hosts(parent.state)) == NULL)
+	known_hosts_save();
+	if ((file = state_open_hosts(parent.state)) == NULL)
 		abort();
 	known_hosts_read(file);
 	fclose(file);

@@ -1,8 +1,8 @@
 /*
- * One save runs at a time. host_ranges_update() starts the timer, which runs
- * save_if_changed(). When the parent answers, on_file_saved() starts the timer
- * again: immediately, because the nodes may have changed during the save, or
- * after RETRY_MS if the save has failed.
+ * host_ranges_update() starts the timer, which runs save_if_changed(). That
+ * does not wait for the previous save, because the table takes effect as soon
+ * as the parent has it. If a save fails, on_file_saved() has it repeated after
+ * RETRY_MS.
  */
 #include <sodium.h>
 #include <stdio.h>
@@ -25,7 +25,6 @@ static struct {
 	char identity[NODE_HOST_SIZE];
 	uint64_t name; /* our peer ID */
 	char *text; /* table last sent to the parent, unless saving it failed */
-	bool saving; /* a save is in progress */
 	bool parent_answered; /* at least one save has succeeded or failed */
 	struct reason unsaved; /* why the last save failed, or CAUSE_NONE */
 } table;
@@ -46,15 +45,15 @@ on_file_loaded(struct evbuffer *file)
 static void
 on_file_saved(const char *error)
 {
-	table.saving = false;
 	table.parent_answered = true;
 	reason_set(&table.unsaved, CAUSE_NONE);
 	if (error != NULL) {
 		reason_set(&table.unsaved, CAUSE_RANGES_UNSAVED, error);
 		free(table.text);
 		table.text = NULL;
+		if (!evtimer_pending(table.timer, NULL))
+			event_after(table.timer, RETRY_MS);
 	}
-	event_after(table.timer, error == NULL ? 0 : RETRY_MS);
 	table.reconcile();
 }
 
@@ -147,17 +146,16 @@ save_if_changed(evutil_socket_t fd, short what, void *arg)
 	size_t len;
 	FILE *out;
 
-	if (table.saving || !nodes_listed(table.nodes))
+	if (!nodes_listed(table.nodes))
 		return;
 	if ((out = open_memstream(&text, &len)) != NULL)
 		nodes_each(table.nodes, write_node, out);
 	if (out == NULL || fclose(out) == EOF)
 		fatalx("no memory for host-ranges");
-	table.saving = table.text == NULL || strcmp(table.text, text) != 0;
+	if (table.text == NULL || strcmp(table.text, text) != 0)
+		child_save(STATE_FILE_RANGES, (const uint8_t *)text, len);
 	free(table.text);
 	table.text = text;
-	if (table.saving)
-		child_save(STATE_FILE_RANGES, (const uint8_t *)text, len);
 }
 
 /* The timer coalesces the changes of one iteration of the event loop. */

@@ -5,9 +5,27 @@
 #include "common/log.h"
 #include "weaved/parent/parent_internal.h"
 
+/* A change of a target, which takes effect once it is on disk. */
+struct target_change {
+	struct disk_job job;
+	char text[CTL_TEXT_MAX];
+	bool add;
+	uint32_t request; /* of the operator */
+	void (*dropped)(void *, uint32_t); /* or of parent_drop_target() */
+	void *arg;
+};
+
+/*
+ * What the running change writes. The texts stay valid, because only such a
+ * change can free a target that the operator has added.
+ */
+static struct {
+	const char *texts[CONF_PEERS_MAX];
+	size_t n;
+} added;
+
 static void parent_answer(const struct imsg *, const struct reason *);
 static bool parent_read_target(const struct imsg *, char *, char *);
-static void parent_answer_unsaved(const struct imsg *);
 
 void
 parent_answer_id(uint32_t id, const struct reason *why)
@@ -36,104 +54,164 @@ parent_read_target(const struct imsg *imsg, char *text, char *error)
 	return conf_check_peer(text, error);
 }
 
-/*
- * Saves the targets that the operator has added, as they will be once "changed"
- * is added or, if "added" is false, removed. Returns false with errno.
- */
-bool
-parent_save_targets(const struct target *changed, bool added)
+static bool
+has_room_for_target(void)
 {
-	const char *texts[CONF_PEERS_MAX];
-	struct target *target;
+	const struct target *target;
 	size_t n = 0;
 
-	if (added == changed->added)
-		return true;
-	TAILQ_FOREACH(target, &parent.targets, entry) {
-		bool will_be_added = target == changed ? added : target->added;
+	TAILQ_FOREACH(target, &parent.targets, entry)
+		n++;
+	return n < CONF_PEERS_MAX;
+}
 
-		if (will_be_added && n < CONF_PEERS_MAX)
-			texts[n++] = target->text;
-	}
-	return state_save_targets(parent.state, texts, n) == 0;
+/* Lists the operator's targets as they will be after the change. */
+static bool
+begin_change(struct disk_job *job)
+{
+	const struct target_change *change = (struct target_change *)job;
+	const struct target *changed, *target;
+
+	changed = targets_find(&parent.targets, change->text);
+	if (change->add == (changed != NULL && changed->added))
+		return false;
+	if (changed == NULL && !has_room_for_target())
+		return false;
+	added.n = 0;
+	TAILQ_FOREACH(target, &parent.targets, entry)
+		if (target->added && target != changed)
+			added.texts[added.n++] = target->text;
+	if (change->add)
+		added.texts[added.n++] = change->text;
+	return true;
+}
+
+static int
+write_targets(struct disk_job *job)
+{
+	return state_save_targets(parent.state, added.texts, added.n);
 }
 
 static void
-parent_answer_unsaved(const struct imsg *imsg)
-{
-	struct reason why;
-
-	reason_set(&why, CAUSE_UNCHANGED, strerror(errno));
-	parent_answer(imsg, &why);
-}
-
-void
-parent_remove_target(struct target *target)
+remove_target(struct target *target)
 {
 	parent_send_target_removal(target->id);
 	targets_remove(&parent.targets, target);
 	parent.discard_neighbours = true;
 }
 
-/*
- * If the target exists already, sends it to the engine again, so that it is
- * dialled at once.
- */
-void
-parent_handle_connect(void *arg, struct imsg *imsg)
+/* A known target is sent to the engine again, so that it is dialled at once. */
+static void
+add_target(const char *text, struct reason *why)
 {
+	struct target *target = targets_find(&parent.targets, text);
+
+	if (target != NULL)
+		parent_send_target_removal(target->id);
+	else if ((target = targets_add(&parent.targets, text)) == NULL) {
+		reason_set(why, CAUSE_TARGETS);
+		return;
+	}
+	target->added = true;
+	parent_send_target(target);
+}
+
+static void
+request_done(struct disk_job *job, int error)
+{
+	const struct target_change *change = (struct target_change *)job;
+	struct target *target = targets_find(&parent.targets, change->text);
+	struct reason why = {0};
+
+	if (error != 0)
+		reason_set(&why, CAUSE_UNCHANGED, strerror(error));
+	else if (change->add)
+		add_target(change->text, &why);
+	else if (target != NULL)
+		remove_target(target);
+	else
+		reason_set(&why, CAUSE_NO_TARGET, change->text);
+	parent_answer_id(change->request, &why);
+}
+
+static void
+queue_request(const struct imsg *imsg, bool add)
+{
+	static const struct disk_job job = {
+	    DISK_CHANGES, begin_change, write_targets, request_done};
 	struct reason why = {.cause = CAUSE_CONFIGURATION};
+	struct target_change *change;
 	char text[CTL_TEXT_MAX];
-	struct target *target;
-	bool known;
 
 	if (!parent_read_target(imsg, text, why.detail)) {
 		parent_answer(imsg, &why);
 		return;
 	}
-	target = targets_find(&parent.targets, text);
-	known = target != NULL;
-	if (!known)
-		target = targets_add(&parent.targets, text);
-	if (target == NULL) {
-		parent_answer(imsg, REASON(TARGETS));
+	if ((change = disk_job_new(&job, sizeof(*change))) == NULL) {
+		reason_set(&why, CAUSE_UNCHANGED, strerror(errno));
+		parent_answer(imsg, &why);
 		return;
 	}
-	if (!parent_save_targets(target, true)) {
-		parent_answer_unsaved(imsg);
-		if (!known)
-			targets_remove(&parent.targets, target);
-		return;
-	}
-	if (known)
-		parent_send_target_removal(target->id);
-	target->added = true;
-	parent_send_target(target);
-	parent_answer(imsg, REASON(NONE));
+	strlcpy(change->text, text, sizeof(change->text));
+	change->add = add;
+	change->request = imsg->hdr.id;
+	disk_add(&change->job);
+}
+
+void
+parent_handle_connect(void *arg, struct imsg *imsg)
+{
+	queue_request(imsg, true);
 }
 
 void
 parent_handle_forget(void *arg, struct imsg *imsg)
 {
-	struct reason why = {.cause = CAUSE_CONFIGURATION};
-	char text[CTL_TEXT_MAX];
-	struct target *target;
+	queue_request(imsg, false);
+}
 
-	if (!parent_read_target(imsg, text, why.detail)) {
-		parent_answer(imsg, &why);
+/* Returns what is left to do, as in struct ctl_removal_host. */
+static uint32_t
+stop_dialling(struct target *target)
+{
+	if (target == NULL)
+		return 0;
+	target->added = false;
+	if (target->configured)
+		return CTL_REMOVAL_CONFIGURED;
+	if (target->discovered)
+		return CTL_REMOVAL_NODE;
+	log_info("no longer dialling %s, which was removed", target->text);
+	remove_target(target);
+	return 0;
+}
+
+static void
+drop_done(struct disk_job *job, int error)
+{
+	const struct target_change *change = (struct target_change *)job;
+	struct target *target = targets_find(&parent.targets, change->text);
+
+	change->dropped(change->arg,
+	    error != 0 ? CTL_REMOVAL_UNSAVED : stop_dialling(target));
+}
+
+void
+parent_drop_target(const struct target *target,
+    void (*done)(void *arg, uint32_t left), void *arg)
+{
+	static const struct disk_job job = {
+	    DISK_CHANGES, begin_change, write_targets, drop_done};
+	struct target_change *change = disk_job_new(&job, sizeof(*change));
+
+	if (change == NULL) {
+		done(arg, CTL_REMOVAL_UNSAVED);
 		return;
 	}
-	if ((target = targets_find(&parent.targets, text)) == NULL) {
-		reason_set(&why, CAUSE_NO_TARGET, text);
-		parent_answer(imsg, &why);
-		return;
-	}
-	if (!parent_save_targets(target, false)) {
-		parent_answer_unsaved(imsg);
-		return;
-	}
-	parent_remove_target(target);
-	parent_answer(imsg, REASON(NONE));
+	strlcpy(change->text, target->text, sizeof(change->text));
+	change->dropped = done;
+	change->arg = arg;
+	disk_add(&change->job);
 }
 
 /*
@@ -209,9 +287,7 @@ parent_handle_log_level(void *arg, struct imsg *imsg)
 void
 parent_handle_reload(void *arg, struct imsg *imsg)
 {
-	struct reason why = {.cause = CAUSE_CONFIGURATION};
-
-	parent_answer(imsg, parent_reload(&why) ? REASON(NONE) : &why);
+	parent_reload(imsg->hdr.id);
 }
 
 /* No setting holds a secret; the passwords are given by their paths. */

@@ -16,6 +16,10 @@
  *    parent_handle_ipam_hide()   hides one that a peer uses, too
  *
  * The last two never hide the address of the key "expose".
+ *
+ * A client's request is saved before netcfg gets it (exposed_prepare()). After
+ * netcfg's answer the list is compared with the file again, and saved if it
+ * differs. Only then does the client get that answer.
  */
 #include <errno.h>
 #include <string.h>
@@ -29,13 +33,21 @@ struct list {
 	size_t n;
 };
 
+/* A save of the list that a client waits for. */
+struct client_save {
+	struct disk_job job;
+	struct netcfg_request request;
+	struct reason answer; /* of netcfg, once that has answered */
+};
+
 static struct {
 	struct list current;
-	struct list saved; /* what the file has, unless "adopt" is true */
+	struct list saved; /* what the file has */
+	struct list saving; /* what the running save writes */
+	bool has_file;
 	/*
 	 * No addresses were ever saved, so take over those that the bridge has.
-	 * Set by exposed_load(), and cleared by exposed_configured() once the
-	 * list is saved.
+	 * Set by exposed_load(), and cleared by exposed_configured().
 	 */
 	bool adopt;
 	/*
@@ -57,10 +69,9 @@ static struct {
 	bool old_unused;
 } host;
 
-static bool list_save(void);
 static struct ctl_expose *list_find(uint32_t);
-static void list_remove(uint32_t);
-static void list_put(const struct ctl_expose *);
+static void list_remove(struct list *, uint32_t);
+static void list_put(struct list *, const struct ctl_expose *);
 static void expose_assigned(void);
 static void hide_old(void);
 static void hide_lost(void);
@@ -80,6 +91,7 @@ exposed_load(void)
 
 	host.adopt = state_load_exposed(parent.state, host.current.exposed,
 			 &host.current.n) == -1;
+	host.has_file = !host.adopt;
 	host.saved = host.current;
 	/*
 	 * An assigned address that no longer fits belongs to a previous range.
@@ -90,29 +102,7 @@ exposed_load(void)
 		    (at->len != pods.len || !subnet_contains(pods, at->addr)))
 			at->origin = CTL_ORIGIN_PREVIOUS;
 	if (parent.conf->set.expose.addr != 0)
-		list_put(&parent.conf->set.expose);
-}
-
-/* Saves the list if it has changed. Returns false with errno on failure. */
-static bool
-list_save(void)
-{
-	const struct list *current = &host.current;
-	int error;
-
-	if (!host.adopt && current->n == host.saved.n &&
-	    memcmp(current->exposed, host.saved.exposed,
-		current->n * sizeof(current->exposed[0])) == 0)
-		return true;
-	if (state_save_exposed(parent.state, current->exposed, current->n) ==
-	    0) {
-		host.saved = *current;
-		return true;
-	}
-	error = errno;
-	log_warn_errno("cannot save the addresses of this host");
-	errno = error;
-	return false;
+		list_put(&host.current, &parent.conf->set.expose);
 }
 
 static struct ctl_expose *
@@ -124,50 +114,155 @@ list_find(uint32_t addr)
 	return NULL;
 }
 
-/* Removes an address from the exposed ones, or all of them if addr is 0. */
+/* Removes an address from the list, or all of them if addr is 0. */
 static void
-list_remove(uint32_t addr)
+list_remove(struct list *list, uint32_t addr)
 {
-	for (size_t i = host.current.n; i-- > 0;)
-		if (addr == 0 || host.current.exposed[i].addr == addr)
-			host.current.exposed[i] =
-			    host.current.exposed[--host.current.n];
+	for (size_t i = list->n; i-- > 0;)
+		if (addr == 0 || list->exposed[i].addr == addr)
+			list->exposed[i] = list->exposed[--list->n];
 }
 
-/* Adds an address to the exposed ones, or updates it. Does nothing if full. */
+/* Adds an address to the list, or updates it. Does nothing if that is full. */
 static void
-list_put(const struct ctl_expose *address)
+list_put(struct list *list, const struct ctl_expose *address)
 {
 	size_t i = 0;
 
-	while (
-	    i < host.current.n && host.current.exposed[i].addr != address->addr)
+	while (i < list->n && list->exposed[i].addr != address->addr)
 		i++;
 	if (i == CTL_EXPOSE_MAX)
 		return;
-	host.current.exposed[i] = *address;
-	if (i == host.current.n)
-		host.current.n++;
+	list->exposed[i] = *address;
+	if (i == list->n)
+		list->n++;
 }
 
-/*
- * Saves the list as it will be after the request, so that nothing changes if it
- * cannot be saved. The list in memory changes only when netcfg answers.
- */
-bool
-exposed_prepare(const struct netcfg_request *request, struct reason *why)
+static void
+list_apply(struct list *list, const struct netcfg_request *request)
 {
-	const struct list before = host.current;
-	bool saved;
-
 	if (request->type == IMSG_EXPOSE)
-		list_put(&request->address);
+		list_put(list, &request->address);
 	else
-		list_remove(request->address.addr);
-	if (!(saved = list_save()))
-		reason_set(why, CAUSE_UNCHANGED, strerror(errno));
-	host.current = before;
-	return saved;
+		list_remove(list, request->address.addr);
+}
+
+static bool
+saving_differs(void)
+{
+	return !host.has_file || host.saving.n != host.saved.n ||
+	    memcmp(host.saving.exposed, host.saved.exposed,
+		host.saved.n * sizeof(host.saved.exposed[0])) != 0;
+}
+
+static bool
+begin_current(struct disk_job *job)
+{
+	host.saving = host.current;
+	return saving_differs();
+}
+
+static bool
+begin_requested(struct disk_job *job)
+{
+	host.saving = host.current;
+	list_apply(&host.saving, &((struct client_save *)job)->request);
+	return saving_differs();
+}
+
+static int
+write_list(struct disk_job *job)
+{
+	return state_save_exposed(
+	    parent.state, host.saving.exposed, host.saving.n);
+}
+
+static void
+list_written(struct disk_job *job, int error)
+{
+	if (error != 0) {
+		log_warn("cannot save the addresses of this host: %s",
+		    strerror(error));
+		return;
+	}
+	host.saved = host.saving;
+	host.has_file = true;
+}
+
+/* Saves the list if it has changed. */
+static void
+save_current(void)
+{
+	static struct disk_job job = {
+	    DISK_EXPOSED, begin_current, write_list, list_written};
+
+	disk_add(&job);
+}
+
+static void
+refuse_unsaved(const struct netcfg_request *request, int error)
+{
+	struct reason why;
+
+	reason_set(&why, CAUSE_UNCHANGED, strerror(error));
+	parent_answer_id(request->id, &why);
+}
+
+static void
+requested_written(struct disk_job *job, int error)
+{
+	const struct client_save *save = (struct client_save *)job;
+
+	list_written(job, error);
+	if (error != 0)
+		refuse_unsaved(&save->request, error);
+	else if (!parent_forward_netcfg(&save->request))
+		exposed_answered(&save->request, REASON(NETCFG_BUSY));
+}
+
+void
+exposed_prepare(const struct netcfg_request *request)
+{
+	static const struct disk_job job = {
+	    DISK_EXPOSED, begin_requested, write_list, requested_written};
+	struct client_save *save = disk_job_new(&job, sizeof(*save));
+
+	if (save == NULL) {
+		refuse_unsaved(request, errno);
+		return;
+	}
+	save->request = *request;
+	disk_add(&save->job);
+}
+
+static void
+answered_written(struct disk_job *job, int error)
+{
+	const struct client_save *save = (struct client_save *)job;
+	const bool is_lost = error != 0 && save->answer.cause == CAUSE_NONE;
+
+	list_written(job, error);
+	parent_answer_id(
+	    save->request.id, is_lost ? REASON(NOT_SAVED) : &save->answer);
+}
+
+/* Gives the client netcfg's answer once the file agrees with it. */
+static void
+save_and_answer(const struct netcfg_request *request, const struct reason *why)
+{
+	static const struct disk_job job = {
+	    DISK_EXPOSED, begin_current, write_list, answered_written};
+	struct client_save *save = disk_job_new(&job, sizeof(*save));
+
+	if (save == NULL) {
+		save_current();
+		parent_answer_id(request->id,
+		    why->cause == CAUSE_NONE ? REASON(NOT_SAVED) : why);
+		return;
+	}
+	save->request = *request;
+	save->answer = *why;
+	disk_add(&save->job);
 }
 
 /*
@@ -312,7 +407,7 @@ parent_handle_netcfg_adopted(void *arg, struct imsg *imsg)
 		spawn_protocol_error(arg);
 		return;
 	}
-	list_put(&adopted);
+	list_put(&host.current, &adopted);
 	log_info("keeping the address %s, which bridge %s already had, as if "
 		 "weavectl ip expose had added it",
 	    ipv4_format(adopted.addr, text), parent.conf->set.bridge);
@@ -338,8 +433,8 @@ exposed_send(struct spawn *netcfg)
 void
 exposed_configured(void)
 {
-	if (list_save())
-		host.adopt = false;
+	host.adopt = false;
+	save_current();
 	parent_watch_host(host.current.n > 0);
 	hide_lost();
 	expose_assigned();
@@ -353,12 +448,9 @@ apply_request(const struct netcfg_request *request)
 	const uint32_t addr = request->address.addr;
 	const bool by_operator = request->id != 0;
 
-	if (request->type == IMSG_EXPOSE) {
-		list_put(&request->address);
-		return;
-	}
-	list_remove(addr);
-	if (addr == 0 || addr == host.assigned.addr) {
+	list_apply(&host.current, request);
+	if (request->type == IMSG_HIDE &&
+	    (addr == 0 || addr == host.assigned.addr)) {
 		host.assigned.addr = 0;
 		host.assigned_hidden = by_operator;
 	}
@@ -387,19 +479,19 @@ log_own_request(const struct netcfg_request *request, const struct reason *why)
  * request's id is 0 if the parent itself made it, and not the operator.
  */
 void
-exposed_answered(const struct netcfg_request *request, struct reason *why)
+exposed_answered(const struct netcfg_request *request, const struct reason *why)
 {
 	bool done = why->cause == CAUSE_NONE;
 
 	if (done)
 		apply_request(request);
 	parent_watch_host(host.current.n > 0);
-	if (!list_save() && done)
-		reason_set(why, CAUSE_NOT_SAVED);
 	if (request->id != 0)
-		parent_answer_id(request->id, why);
-	else
+		save_and_answer(request, why);
+	else {
+		save_current();
 		log_own_request(request, why);
+	}
 	if (done)
 		hide_old();
 	exposed_notify_kube();

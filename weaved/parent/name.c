@@ -20,6 +20,7 @@
 #define MAC_LOCAL 0x02
 
 static bool name_is_saved;
+static int machine_error; /* of write_name(), for the second of its files */
 
 static bool hash_machine_uuid(uint8_t[STATE_MACHINE_LEN]);
 static bool is_copied(void);
@@ -87,27 +88,44 @@ parent_warn_quarantine(void)
 	finding_set(&slot, &why);
 }
 
+static int
+write_name(struct disk_job *job)
+{
+	uint8_t machine[STATE_MACHINE_LEN];
+
+	if (parent.name != state_load_name(parent.state) &&
+	    state_save_name(parent.state, parent.name) == -1)
+		return -1;
+	if (hash_machine_uuid(machine) &&
+	    state_save_machine(parent.state, machine) == -1)
+		machine_error = errno;
+	return 0;
+}
+
+static void
+name_written(struct disk_job *job, int error)
+{
+	static struct log_problem problem;
+
+	name_is_saved = error == 0;
+	if (error != 0)
+		log_problem(
+		    &problem, "cannot save the peer name: %s", strerror(error));
+	else if (machine_error != 0)
+		log_problem(&problem,
+		    "cannot save a hash of %s, by which weaved recognises "
+		    "copies of this machine: %s",
+		    PRODUCT_UUID, strerror(machine_error));
+}
+
 void
 parent_save_name(void)
 {
-	static bool logged;
-	uint8_t machine[STATE_MACHINE_LEN];
+	static struct disk_job job = {
+	    DISK_RECORDS, .write = write_name, .done = name_written};
 
-	if (name_is_saved)
-		return;
-	if (parent.name != state_load_name(parent.state) &&
-	    state_save_name(parent.state, parent.name) == -1) {
-		if (!logged)
-			log_warn_errno("cannot save the peer name");
-		logged = true;
-		return;
-	}
-	name_is_saved = true;
-	if (hash_machine_uuid(machine) &&
-	    state_save_machine(parent.state, machine) == -1)
-		log_warn_errno("cannot save a hash of %s, by which weaved "
-			       "recognises copies of this machine",
-		    PRODUCT_UUID);
+	if (!name_is_saved)
+		disk_add(&job);
 }
 
 /*

@@ -8,6 +8,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,9 +17,19 @@
 /* linux/fs.h has these, but conflicts with older versions of sys/mount.h. */
 #define FREEZE _IOWR('X', 119, int)
 #define THAW _IOWR('X', 120, int)
+#define GET_FLAGS _IOR('f', 1, long)
+#define SET_FLAGS _IOW('f', 2, long)
+#define IMMUTABLE 0x10
+/* EXT4_IOC_SHUTDOWN, and its flag EXT4_GOING_FLAGS_NOLOGFLUSH */
+#define SHUT_DOWN _IOR('X', 125, uint32_t)
+#define WITHOUT_FLUSH 2
 
-static pid_t reader;
-static int fifo, disk;
+#define DISK_SIZE (32 << 20)
+#define SLOW_US 100000
+
+static pid_t reader, thawer, brake, owner;
+static int fifo, disk, thawer_pipe;
+static char disk_path[PATH_MAX];
 
 void
 stalls_start_piped(struct host *host)
@@ -63,7 +74,8 @@ thaw_at_end(void)
 	char none;
 
 	ATF_REQUIRE(pipe2(ends, O_CLOEXEC) == 0);
-	if (fork() != 0) {
+	if ((thawer = fork()) != 0) {
+		thawer_pipe = ends[1];
 		close(ends[0]);
 		return;
 	}
@@ -76,30 +88,132 @@ thaw_at_end(void)
 	_exit(0);
 }
 
-void
-stalls_give_disk(struct host *host)
+static void
+open_disk(struct host *host)
 {
-	char path[PATH_MAX];
 	struct stat outer, inner;
 
-	snprintf(path, sizeof(path), "%s/disk", host->directory);
-	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0 &&
-	    mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
-	if (net_try(host->ns,
-		"d=%s; mkdir $d && truncate -s 100M $d.image && "
-		"mkfs.ext4 -q $d.image && mount -o loop $d.image $d",
-		path) != 0)
-		atf_tc_skip("no file system on a loop device here");
-	disk = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	disk = open(disk_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	/* Never freeze the machine's own file system. */
 	ATF_REQUIRE(stat(host->directory, &outer) == 0 &&
 	    fstat(disk, &inner) == 0 && outer.st_dev != inner.st_dev);
 	thaw_at_end();
-	host_option(host, "state-directory", "%s/state", path);
+}
+
+static void
+stop_brake(void)
+{
+	if (brake == 0)
+		return;
+	kill(brake, SIGKILL);
+	waitpid(brake, NULL, 0);
+	brake = 0;
+}
+
+/* Runs before the test's network waits for the end of its daemons. */
+static void
+thaw_at_exit(void)
+{
+	if (getpid() != owner)
+		return;
+	stop_brake();
+	ioctl(disk, THAW, 0);
 }
 
 void
-stalls_disk(bool frozen)
+stalls_give_disk(struct host *host)
 {
-	ATF_REQUIRE(ioctl(disk, frozen ? FREEZE : THAW, 0) == 0);
+	snprintf(disk_path, sizeof(disk_path), "%s/disk", host->directory);
+	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0 &&
+	    mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
+	if (net_try(host->ns,
+		"d=%s; mkdir $d && truncate -s %d $d.image && "
+		"mkfs.ext4 -q $d.image && mount -o loop $d.image $d && "
+		"mkdir -m 700 $d/state $d/etc",
+		disk_path, DISK_SIZE) != 0)
+		atf_tc_skip("no file system on a loop device here");
+	open_disk(host);
+	owner = getpid();
+	ATF_REQUIRE(atexit(thaw_at_exit) == 0);
+	host_option(host, "state-directory", "%s/state", disk_path);
+}
+
+static void
+set_immutable(const char *name, bool on)
+{
+	const int fd = openat(disk, name, O_RDONLY | O_CLOEXEC);
+	int flags = 0;
+
+	if (fd == -1) /* "leave" has removed it */
+		return;
+	ATF_REQUIRE(ioctl(fd, GET_FLAGS, &flags) == 0);
+	flags = on ? flags | IMMUTABLE : flags & ~IMMUTABLE;
+	ATF_REQUIRE(ioctl(fd, SET_FLAGS, &flags) == 0);
+	close(fd);
+}
+
+static void
+fill(void)
+{
+	const int fd =
+	    openat(disk, "filler", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	off_t at = 0;
+
+	ATF_REQUIRE(fd != -1);
+	for (off_t size = DISK_SIZE; size >= 1024; size /= 2)
+		while (fallocate(fd, 0, at, size) == 0)
+			at += size;
+	close(fd);
+}
+
+/* Keeps the file system frozen nearly all the time. */
+static void
+start_brake(void)
+{
+	if ((brake = net_fork()) != 0)
+		return;
+	for (;;) {
+		ioctl(disk, FREEZE, 0);
+		usleep(SLOW_US);
+		ioctl(disk, THAW, 0);
+		usleep(100);
+	}
+}
+
+void
+stalls_disk(enum stalls_disk state)
+{
+	stop_brake();
+	ioctl(disk, THAW, 0);
+	unlinkat(disk, "filler", 0);
+	set_immutable("state", state == STALLS_FAILING);
+	set_immutable("etc", state == STALLS_FAILING);
+	if (state == STALLS_SLOW)
+		start_brake();
+	else if (state == STALLS_FROZEN)
+		ATF_REQUIRE(ioctl(disk, FREEZE, 0) == 0);
+	else if (state == STALLS_FULL)
+		fill();
+}
+
+void
+stalls_cut_power(struct host *host)
+{
+	stop_brake();
+	ATF_REQUIRE(ioctl(disk, SHUT_DOWN, &(uint32_t){WITHOUT_FLUSH}) == 0);
+	ATF_REQUIRE(host->pid > 0 && kill(host->pid, SIGKILL) == 0);
+	ioctl(disk, THAW, 0);
+	NET_WAIT(host_ended(host) != -1);
+}
+
+void
+stalls_restore_power(struct host *host)
+{
+	close(disk);
+	close(thawer_pipe);
+	ATF_REQUIRE(waitpid(thawer, NULL, 0) == thawer);
+	NET_WAIT(umount(disk_path) == 0);
+	net_run(host->ns, "mount -o loop %s.image %s", disk_path, disk_path);
+	open_disk(host);
+	stalls_disk(STALLS_WELL);
 }

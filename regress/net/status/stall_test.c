@@ -71,7 +71,7 @@ TEST(stalled_log_drops_lines_and_counts_them)
 	    host_log_has(sick, "log lines, because nothing read them"));
 }
 
-TEST(frozen_disk_refuses_only_what_must_be_saved)
+TEST(frozen_disk_delays_only_what_must_be_saved)
 {
 	struct host *newcomer;
 
@@ -79,8 +79,10 @@ TEST(frozen_disk_refuses_only_what_must_be_saved)
 	stalls_give_disk(sick);
 	host_start(sick);
 	start_peer();
-	stalls_disk(true);
+	stalls_disk(STALLS_FROZEN);
 	ATF_CHECK(host_ctl(sick, out, sizeof(out), "peer add 10.77.0.99") != 0);
+	ATF_CHECK_MSG(strstr(out, "may still be made") != NULL, "%s", out);
+	ATF_CHECK_EQ(0, host_ctl(sick, out, sizeof(out), "reload"));
 	NET_WAIT(warns(CAUSE_STATE_STALLED));
 	ATF_CHECK_MSG(strstr(out, "/disk/state") != NULL, "%s", out);
 	ATF_CHECK(host_ctl(sick, out, sizeof(out), "-w 1 ip allocate x") != 0);
@@ -90,14 +92,40 @@ TEST(frozen_disk_refuses_only_what_must_be_saved)
 	kill(host_process(sick, "engine"), SIGKILL);
 	NET_WAIT(net_pings_all(sick->net));
 	NET_WAIT(healthz() == 200);
-	stalls_disk(false);
+	stalls_disk(STALLS_WELL);
 	NET_WAIT(!warns(CAUSE_STATE_STALLED));
 	cni_pod(sick, "new");
-	/* The refused change is not made later, but the new key is saved. */
-	net_run(sick->ns, "! grep 10.77.0.99 %s/disk/state/targets",
+	/* The change is made after all, and the new key is saved. */
+	NET_WAIT(host_ctl(sick, out, sizeof(out), "status targets") == 0 &&
+	    strstr(out, "10.77.0.99") != NULL);
+	net_run(sick->ns, "grep -q 10.77.0.99 %s/disk/state/targets",
 	    sick->directory);
 	NET_WAIT(net_try(sick->ns, "grep -q %s %s/disk/state/hosts",
 		     newcomer->name, sick->directory) == 0);
+}
+
+TEST(daemon_ends_while_its_log_stalls)
+{
+	prepare();
+	stalls_start_piped(sick);
+	stalls_log(true);
+	host_stop(sick);
+}
+
+/* The kernel keeps a thread that writes to a frozen file system. */
+TEST(daemon_ends_while_its_disk_stalls)
+{
+	prepare();
+	stalls_give_disk(sick);
+	host_start(sick);
+	start_peer();
+	stalls_disk(STALLS_FROZEN);
+	kill(sick->pid, SIGTERM);
+	NET_WAIT(host_log_has(sick, "parent: stopped"));
+	NET_WAIT(net_try(sick->ns, "grep -q '^State:.Z' /proc/%d/status",
+		     sick->pid) == 0);
+	stalls_disk(STALLS_WELL);
+	NET_WAIT(host_ended(sick) != -1);
 }
 
 TEST(healthz_fails_for_a_parent_that_stays_silent)

@@ -46,13 +46,16 @@ SPY(parent_keep_status_log, void);
 SPY(exposed_notify_kube, void);
 SPY(passwords_announce, void);
 SPY(known_hosts_announce, void);
-SPY_AS(uint32_t, known_hosts_remove, 0, 0, uint64_t name, bool verified);
-SPY_AS(size_t, state_take_neighbours,
+SPY(known_hosts_remove, uint64_t name, bool verified,
+    void (*done)(void *, uint32_t), void *arg);
+SPY_AS(int, state_remove_neighbours, 0, -1, const struct state *state);
+SPY_AS(size_t, state_load_neighbours,
     (memset(list, 0, nsaved * sizeof(*list)), nsaved), 0,
     const struct state *state, const char *key, struct endpoint *list,
     size_t max);
-SPY_AS(int, state_save_neighbours, 0, -1, const struct state *state,
-    const char *key, const struct endpoint *list, size_t n);
+SPY_AS(int, state_save_neighbours, 0, (errno = EIO, -1),
+    const struct state *state, const char *key, const struct endpoint *list,
+    size_t n);
 
 FAKE(struct spawn *, spawn_new, struct event_base *base, enum proc_id proc,
     const struct spawn_conf *given, const struct spawn_ops *ops)

@@ -1,12 +1,14 @@
 /* The parent's list of targets, as clients and kube change it. */
+#include <errno.h>
+
 #include "regress/unit/parent/parent_fixture.h"
 
 #define HOST "192.0.2.1"
 
 static size_t nsaved;
 
-SPY_AS(int, state_save_targets, (nsaved = n, 0), -1, const struct state *state,
-    const char *const *targets, size_t n);
+SPY_AS(int, state_save_targets, (nsaved = n, 0), (errno = EIO, -1),
+    const struct state *state, const char *const *targets, size_t n);
 
 /* Returns the cause in the answer. */
 static uint32_t

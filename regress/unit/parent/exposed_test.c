@@ -1,4 +1,6 @@
 /* The list of this host's addresses on the bridge. The test plays netcfg. */
+#include <errno.h>
+
 #include "regress/unit/parent/parent_fixture.h"
 
 #define OLD 0x0a400001 /* from a previous range */
@@ -7,7 +9,7 @@
 static struct netcfg_request request; /* the parent's last one */
 
 SPY(parent_watch_host, bool exposed);
-SPY_AS(int, state_save_exposed, 0, -1, const struct state *state,
+SPY_AS(int, state_save_exposed, 0, (errno = EIO, -1), const struct state *state,
     const struct ctl_expose *list, size_t n);
 
 FAKE(int, state_load_exposed, const struct state *state,
@@ -40,15 +42,14 @@ assign(uint32_t addr)
 	DELIVER(parent_handle_ipam_host, 0, 0, &(struct ctl_expose){addr, 12});
 }
 
-/* Answers the last request, and returns the cause that its sender gets. */
+/* Answers the last request, and returns the last cause that a client got. */
 static uint32_t
 answer(uint32_t cause)
 {
 	const struct netcfg_request last = request;
-	struct reason why = {cause};
 
-	exposed_answered(&last, &why);
-	return why.cause;
+	exposed_answered(&last, &(struct reason){cause});
+	return LAST_SENT(IMSG_END, reason)->cause;
 }
 
 TEST(old_address_is_removed_once_the_bridge_has_the_new_one)
@@ -83,16 +84,17 @@ TEST(old_address_that_is_assigned_again_stays)
 
 TEST(each_change_is_saved_and_a_failure_reported)
 {
-	struct reason why;
-
 	setup();
 	exposed_configured();
 	failing = "state_save_exposed";
+	parent.host_ready = true;
 	request = (struct netcfg_request){1, IMSG_EXPOSE, {BY_HAND, 24}};
-	ATF_CHECK(exposed_prepare(&request, &why));
+	exposed_prepare(&request);
+	ATF_CHECK_EQ(1, take(&sent[IMSG_NETCFG_EXPOSE]));
 	request.address.no_masquerade = 1;
-	ATF_CHECK(
-	    !exposed_prepare(&request, &why) && why.cause == CAUSE_UNCHANGED);
+	exposed_prepare(&request);
+	ATF_CHECK_EQ(0, take(&sent[IMSG_NETCFG_EXPOSE]));
+	ATF_CHECK_EQ(CAUSE_UNCHANGED, LAST_SENT(IMSG_END, reason)->cause);
 	request = (struct netcfg_request){1, IMSG_HIDE, {BY_HAND, 24}};
 	ATF_CHECK_EQ(CAUSE_NOT_SAVED, answer(CAUSE_NONE));
 	ATF_CHECK_EQ(CAUSE_NO_MEMORY, answer(CAUSE_NO_MEMORY));

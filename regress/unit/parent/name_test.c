@@ -1,4 +1,5 @@
 /* How the parent chooses and saves the peer ID, also on a copied machine. */
+#include <errno.h>
 #include <fcntl.h>
 
 #include "regress/unit/parent/parent_fixture.h"
@@ -13,9 +14,9 @@ static bool machine_is_saved; /* as zeros, which is the hash of no UUID */
 REAL(open);
 
 SPY_AS(uint64_t, state_load_name, saved, 0, const struct state *state);
-SPY_AS(int, state_save_name, (saved = name, 0), -1, const struct state *state,
-    uint64_t name);
-SPY_AS(int, state_save_machine, 0, -1, const struct state *state,
+SPY_AS(int, state_save_name, (saved = name, 0), (errno = EIO, -1),
+    const struct state *state, uint64_t name);
+SPY_AS(int, state_save_machine, 0, (errno = EIO, -1), const struct state *state,
     const uint8_t machine[STATE_MACHINE_LEN]);
 SPY_AS(int, state_quarantine, 0, -1, const struct state *state);
 SPY_AS(bool, state_has_quarantine, false, false, const struct state *state);

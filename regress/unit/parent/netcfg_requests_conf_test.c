@@ -13,7 +13,8 @@ SPY(parent_configure_engine, void);
 SPY(parent_host_ready, void);
 SPY(parent_enable_esp, bool enabled);
 SPY(exposed_configured, void);
-SPY(exposed_answered, const struct netcfg_request *request, struct reason *why);
+SPY(exposed_answered, const struct netcfg_request *request,
+    const struct reason *why);
 SPY_OK(fast_handle_report, const struct imsg_netcfg_fast *message);
 SPY_AS(int, descriptors_renew_tap, 0, -1, struct descriptors *fds,
     const struct conf *given, char error[CONF_ERROR_MAX]);

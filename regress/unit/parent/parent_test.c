@@ -65,14 +65,12 @@ SPY_OK(confine_parent, const struct conf *next, const char *const *files);
 SPY_AS(struct connector *, dial_connector_new, OPAQUE, NULL,
     struct event_base *base, struct ipaddr from, dial_done done, void *arg);
 SPY_OK(logging_start, void);
-SPY_OK(files_start, void);
+SPY_OK(disk_start, struct event_base *base);
 SPY_OK(descriptors_await_address, struct ipaddr addr);
 SPY_AS(bool, conf_can_reload, true, EXPLAIN(error), const struct conf *running,
     const struct conf *next, char error[CONF_ERROR_MAX]);
 SPY_AS(bool, files_prepare_ranges, true, EXPLAIN(error),
     const struct conf *next, char error[CONF_ERROR_MAX]);
-SPY_AS(bool, passwords_reload, true, EXPLAIN(why->detail),
-    struct passwords_read *read, const struct conf *next, struct reason *why);
 
 /* What else would act on this machine, or needs the steps above. */
 SPY(logging_to_stderr, void);
@@ -89,7 +87,7 @@ SPY(parent_warn_stale, bool reloaded);
 SPY(left_start, const struct passwords_read *read);
 SPY(known_hosts_start, void);
 SPY(known_hosts_sweep, void);
-SPY_OK(known_hosts_save, void);
+SPY(known_hosts_save, void);
 SPY(passwords_keep, const struct conf *next, const struct state *state);
 SPY(passwords_start, struct passwords_read *read);
 SPY(fast_remove_stale, const struct conf *next);
@@ -122,6 +120,14 @@ SPY_AS(struct keyring *, passwords_keyring, (void *)passwords[kind], NULL,
     enum password_kind kind);
 SPY_AS(const struct password_source *, keyring_source, &source, NULL,
     const struct keyring *keyring);
+
+FAKE(void, passwords_reload, struct passwords_read *read,
+    const struct conf *next, passwords_result *done)
+{
+	const struct reason refusal = {CAUSE_CONFIGURATION, "passwords_reload"};
+
+	done(spy_record("passwords_reload") ? REASON(NONE) : &refusal);
+}
 
 FAKE(struct password_slot, keyring_slot, const struct keyring *keyring,
     size_t index)
@@ -189,7 +195,7 @@ TEST(daemon_does_not_start_if_a_step_fails)
 	    {"sandbox_limit_parent", "capabilities"},
 	    {"confine_parent", "cannot confine"},
 	    {"dial_connector_new", "event loop"}, {"logging_start", "thread"},
-	    {"files_start", "thread"}};
+	    {"disk_start", "thread"}};
 
 	write_conf(RANGE);
 	check_run(NULL, 0, "stopped");
@@ -242,13 +248,22 @@ TEST(name_server_in_the_range_is_refused_only_before_its_first_use)
 	check_run("-n", 0, "configuration OK");
 }
 
+static const struct reason *
+answer_to_reload(void)
+{
+	parent_reload(1);
+	ATF_REQUIRE_EQ(1, take(&sent[IMSG_END]));
+	return LAST_SENT(IMSG_END, reason);
+}
+
 static void
 reload(const char *text)
 {
-	struct reason why;
+	const struct reason *why;
 
 	write_conf(text);
-	ATF_REQUIRE_MSG(parent_reload(&why), "%s", why.detail);
+	why = answer_to_reload();
+	ATF_REQUIRE_MSG(why->cause == CAUSE_NONE, "%s", why->detail);
 }
 
 static void
@@ -265,14 +280,12 @@ TEST(refused_reload_changes_nothing)
 	static const char *const steps[] = {"passwords_read", "conf_can_reload",
 	    "files_prepare_ranges", "http_sockets_prepare", "passwords_reload"};
 	struct imsg_conf message;
-	struct reason why;
 
 	start("nickname: old\n");
 	write_conf("nickname: new\n");
 	for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
 		failing = steps[i];
-		ATF_CHECK(!parent_reload(&why));
-		ATF_CHECK_STREQ(failing, why.detail);
+		ATF_CHECK_STREQ(failing, answer_to_reload()->detail);
 		ATF_CHECK_STREQ("old", parent.conf->set.nickname);
 	}
 	failing = "";

@@ -170,6 +170,9 @@ engine(void)
 
 	parent.conf = &conf;
 	parent.base = base;
+	/* The parent ends the engine of a removed peer; this one never runs. */
+	parent.procs[PROC_ENGINE] = parent.procs[PROC_KUBE] =
+	    parent.procs[PROC_NETCFG] = child();
 	parent.state = state_open(directory, error);
 	ATF_REQUIRE(parent.state != NULL);
 	ATF_REQUIRE(state_save_file(parent.state, STATE_FILE_IPAM,
@@ -200,40 +203,6 @@ TEST(repeated_damage_is_logged_twice)
 	reap(spawn);
 }
 
-/*
- * If an engine asks the parent to save IPAM's state while the parent has not
- * finished the previous save, the parent restarts the engine.
- */
-TEST(overlapping_saves_restart_engine)
-{
-	struct spawn *spawn = engine();
-	struct imsg imsg = {0};
-
-	for (int i = 0; i < FLOOD; i++)
-		files_handle(spawn, &imsg);
-	event_base_loop(base, EVLOOP_NONBLOCK);
-	ATF_CHECK(syncs <= 2);
-	ATF_CHECK_EQ(1, lines);
-	reap(spawn);
-}
-
-/*
- * A save that waits for its turn ends with its child. The next child would take
- * the answer for a bug, because it has not asked.
- */
-TEST(waiting_save_ends_with_its_child)
-{
-	struct spawn *spawn = engine();
-	struct imsg imsg = {0};
-
-	files_handle(spawn, &imsg);
-	files_child_gone(spawn);
-	event_base_loop(base, EVLOOP_NONBLOCK);
-	ATF_CHECK_EQ(0, syncs);
-	spawn_kill(spawn);
-	reap(spawn);
-}
-
 /* A child can save only the files that the parent has sent to it. */
 TEST(child_saves_only_its_files)
 {
@@ -246,37 +215,6 @@ TEST(child_saves_only_its_files)
 	event_base_loop(base, EVLOOP_NONBLOCK);
 	ATF_CHECK_EQ(0, syncs);
 	ATF_CHECK_EQ(1, lines);
-	reap(spawn);
-}
-
-/*
- * An engine that saves its state again and again is slowed down, even if it
- * waits for the end of each save.
- */
-TEST(endless_saves_are_slowed_down)
-{
-	struct spawn *spawn = engine();
-	struct imsg imsg = {0};
-	time_t begun = ahead;
-
-	for (int i = 0; i < 50; i++) {
-		unsigned before = syncs;
-
-		spawn_handle_pong(spawn, NULL);
-		files_handle(spawn, &imsg);
-		event_base_loop(base, EVLOOP_NONBLOCK);
-		for (; syncs == before; ahead++) {
-			spawn_handle_pong(spawn, NULL);
-			event_base_loop(base, EVLOOP_NONBLOCK);
-		}
-	}
-	/*
-	 * The parent carries out the first saves at once, and delays later
-	 * ones.
-	 */
-	ATF_CHECK(ahead - begun >= 80);
-	ATF_CHECK_EQ(0, lines);
-	spawn_kill(spawn);
 	reap(spawn);
 }
 
@@ -294,11 +232,10 @@ TEST(repeated_removal_keeps_new_state)
 
 	parent.conf->set.ipalloc_range.len = 12;
 	ATF_REQUIRE_EQ(0, state_save_list_uid(parent.state, "abc"));
-	ATF_CHECK(
-	    kubernetes_handle_member(&message, parent.conf, parent.state));
+	kubernetes_handle_member(&message);
+	ATF_CHECK(access("state/ipam.damaged", F_OK) == 0);
 	files_setup_engine(spawn);
-	ATF_CHECK(
-	    !kubernetes_handle_member(&message, parent.conf, parent.state));
+	kubernetes_handle_member(&message);
 	ATF_REQUIRE(access("state/ipam", F_OK) == -1);
 	files_handle(spawn, &imsg);
 	event_base_loop(base, EVLOOP_NONBLOCK);
@@ -317,9 +254,9 @@ TEST(new_list_uid_is_saved)
 	struct spawn *spawn = engine();
 	char list[KUBE_LIST_UID_MAX + 1];
 
-	kubernetes_handle_member(&message, parent.conf, parent.state);
+	kubernetes_handle_member(&message);
 	strlcpy(message.list, "def", sizeof(message.list));
-	kubernetes_handle_member(&message, parent.conf, parent.state);
+	kubernetes_handle_member(&message);
 	state_load_list_uid(parent.state, list, sizeof(list));
 	ATF_CHECK_STREQ("def", list);
 	spawn_kill(spawn);
@@ -339,7 +276,7 @@ TEST(repeated_removal_is_bounded)
 	parent.conf->set.ipalloc_range.len = 12;
 	ATF_REQUIRE_EQ(0, state_save_list_uid(parent.state, "abc"));
 	for (int i = 0; i < FLOOD; i++)
-		kubernetes_handle_member(&message, parent.conf, parent.state);
+		kubernetes_handle_member(&message);
 	ATF_CHECK_EQ(1, lines);
 	ATF_REQUIRE_EQ(0, mkdir("state/ipam", 0700));
 	ATF_REQUIRE_EQ(0, unlink("state/ipam.damaged"));
@@ -347,7 +284,7 @@ TEST(repeated_removal_is_bounded)
 	ATF_REQUIRE_EQ(0, mkdir("state/ipam.damaged/full", 0700));
 	lines = 0;
 	for (int i = 0; i < FLOOD; i++)
-		kubernetes_handle_member(&message, parent.conf, parent.state);
+		kubernetes_handle_member(&message);
 	ATF_CHECK(lines > 0 && lines < 10); /* at most one warning a second */
 	spawn_kill(spawn);
 	reap(spawn);

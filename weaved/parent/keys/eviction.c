@@ -103,6 +103,19 @@ static struct {
 	struct event *timer;
 } eviction;
 
+/*
+ * The EVICT_OVER for which this host is giving up a password; see catch_up().
+ */
+static struct {
+	struct session_body body;
+	bool is_new; /* it was not stored when it came */
+	bool obeyed; /* we obeyed that eviction while it ran */
+	bool sender_proved; /* its sender has proved its pinned key */
+} missed;
+
+/* What the running save writes. */
+static struct kept saving[KEPT_MAX];
+
 static struct chosen *find_chosen(const struct session *);
 static void send_as(
     struct session *, const struct session_body *, enum evict_step);
@@ -118,15 +131,13 @@ static bool evict_names(const struct session_body *, enum origin);
 static void flood(const struct session_body *, enum evict_step);
 static void obey(const struct session_body *, enum origin);
 static bool warn_of_other_password(void);
-static bool give_up_others(size_t, const struct marks *);
 static bool take_relay_token(void);
 static void record_missed(const struct session_body *);
 static bool revoked_has_grace(void);
-static bool catch_up(const struct session_body *, size_t);
 static size_t slot_proved_by(const struct session *);
 static void note_confirmation(
     const struct session *, const struct session_body *);
-static bool may_obey(const struct session *, const struct session_body *);
+static bool may_obey(bool, const struct session_body *);
 static void yield_and_confirm(struct session *, const struct session_body *);
 static enum cause check_request(const struct ctl_evict *);
 static bool host_stays(const struct ctl_evict *, size_t);
@@ -252,9 +263,32 @@ is_stored(const struct session_body *body)
 	return false;
 }
 
+static bool
+begin_save(struct disk_job *job)
+{
+	memcpy(saving, eviction.kept, sizeof(saving));
+	return true;
+}
+
+static int
+write_evictions(struct disk_job *job)
+{
+	return state_save_evictions(parent.state, saving, sizeof(saving));
+}
+
+static void
+save_done(struct disk_job *job, int error)
+{
+	if (error != 0)
+		log_warn("cannot save the eviction for hosts that return: %s",
+		    strerror(error));
+}
+
 static void
 store_eviction(const struct session_body *body)
 {
+	static struct disk_job job = {
+	    DISK_KEYS, begin_save, write_evictions, save_done};
 	struct kept *kept = eviction.kept;
 
 	if (is_stored(body))
@@ -262,10 +296,7 @@ store_eviction(const struct session_body *body)
 	memmove(kept + 1, kept, (KEPT_MAX - 1) * sizeof(*kept));
 	be16enc(kept->len, body->len);
 	memcpy(kept->text, body->password, sizeof(kept->text));
-	if (state_save_evictions(parent.state, kept, sizeof(eviction.kept)) ==
-	    -1)
-		log_warn_errno(
-		    "cannot save the eviction for hosts that return");
+	disk_add(&job);
 }
 
 /*
@@ -338,34 +369,6 @@ warn_of_other_password(void)
 }
 
 /*
- * Ends our rotation, so that only the password in this slot is left. Returns
- * false on failure.
- *
- *    slot 1, staged      commit and finish, if mesh-rotation allows it
- *    slot 1, committed   fails, because that would go back to the old password
- *    slot 0, committed   finish
- *    slot 0, staged      abort, but only if one of our passwords is marked
- *
- * An unmarked staged password stays, because the operator may have staged it in
- * order to exclude the sender.
- */
-static bool
-give_up_others(size_t slot, const struct marks *marks)
-{
-	enum ctl_rotation_step step = keyring_step(version3_keyring());
-
-	if (slot == 1)
-		return step == CTL_ROTATION_STAGED &&
-		    parent.conf->set.mesh_rotation &&
-		    rotation_driver_step(CTL_ROTATE_COMMIT) &&
-		    rotation_driver_step(CTL_ROTATE_FINISH);
-	if (step == CTL_ROTATION_COMMITTED)
-		return rotation_driver_step(CTL_ROTATE_FINISH);
-	return !known_hosts_accepts_any(marks) ||
-	    rotation_driver_step(CTL_ROTATE_ABORT);
-}
-
-/*
  * Rate limit for forwarding evictions that change nothing here, but may matter
  * to a host behind this one. If more than KEPT_MAX of them circulated, they
  * would always look new and never stop. So forward at most SENT_MAX in
@@ -409,37 +412,93 @@ revoked_has_grace(void)
 }
 
 /*
- * Handles EVICT_OVER from a peer that has proved the password in this slot, by
- * giving up our other password. If we missed the eviction, the evicted host may
- * know every other password that we have had, even one that the leader never
- * saw, so their sessions end immediately. If we obeyed the eviction, that host
- * is locked out already, and honest peers keep their grace period. Returns
- * false if the other password cannot be given up; it is then marked as stolen.
+ * Our other password cannot be given up. So it is marked as stolen, and the
+ * message counts like one of an eviction that still runs.
  */
-static bool
-catch_up(const struct session_body *body, size_t slot)
+static void
+fail_to_catch_up(void)
 {
-	const struct marks *marks = marks_of(body);
-	const bool is_new = !is_stored(body);
-	const bool obeyed = !is_new && known_hosts_pinned_only();
+	known_hosts_mark(marks_of(&missed.body));
+	known_hosts_save();
+	known_hosts_sweep();
+	if (may_obey(missed.sender_proved, &missed.body))
+		obey(&missed.body, LED_BY_PEER);
+}
 
-	if (!is_new && !known_hosts_accepts_any(marks))
-		return true;
-	if (!give_up_others(slot, marks)) {
-		known_hosts_mark(marks);
-		known_hosts_save();
-		known_hosts_sweep();
-		return false;
+/*
+ * Gets the result of giving up our other password. If we missed the eviction,
+ * the evicted host may know every other password that we have had, even one
+ * that the leader never saw, so their sessions end immediately. If we obeyed
+ * the eviction, that host is locked out already, and honest peers keep their
+ * grace period.
+ */
+static void
+caught_up(const struct reason *why)
+{
+	char text[CAUSE_TEXT_MAX];
+
+	if (why->cause != CAUSE_NONE) {
+		log_warn(
+		    "cannot give up a password that an evicted host may know: %s",
+		    reason_text(why, text));
+		fail_to_catch_up();
+		return;
 	}
-	if (!obeyed && revoked_has_grace()) {
+	if (!missed.obeyed && revoked_has_grace()) {
 		log_warn("this host has missed an eviction, so it ends all "
 			 "connections that have proved an earlier password");
 		warn_of_other_password();
 		known_hosts_end_revoked();
 	}
-	if (is_new)
-		record_missed(body);
-	return true;
+	if (missed.is_new)
+		record_missed(&missed.body);
+}
+
+static void
+finish_after_commit(const struct reason *why)
+{
+	if (why->cause == CAUSE_NONE)
+		rotation_driver_step(CTL_ROTATE_FINISH, caught_up);
+	else
+		caught_up(why);
+}
+
+/*
+ * Handles EVICT_OVER from a peer that has proved the password in this slot.
+ * Ends our rotation, so that only that password is left:
+ *
+ *    slot 1, staged      commit and finish, if mesh-rotation allows it
+ *    slot 1, committed   fails, because that would go back to the old password
+ *    slot 0, committed   finish
+ *    slot 0, staged      abort, but only if one of our passwords is marked
+ *
+ * An unmarked staged password stays, because the operator may have staged it in
+ * order to exclude the sender.
+ */
+static void
+catch_up(
+    const struct session *from, const struct session_body *body, size_t slot)
+{
+	const enum ctl_rotation_step step = keyring_step(version3_keyring());
+	const bool is_marked = known_hosts_accepts_any(marks_of(body));
+
+	if (is_stored(body) && !is_marked)
+		return;
+	missed.body = *body;
+	missed.is_new = !is_stored(body);
+	missed.obeyed = !missed.is_new && known_hosts_pinned_only();
+	missed.sender_proved = known_hosts_proved(from);
+	if (slot == 1 && step == CTL_ROTATION_STAGED &&
+	    parent.conf->set.mesh_rotation)
+		rotation_driver_step(CTL_ROTATE_COMMIT, finish_after_commit);
+	else if (slot == 1)
+		fail_to_catch_up();
+	else if (step == CTL_ROTATION_COMMITTED)
+		rotation_driver_step(CTL_ROTATE_FINISH, caught_up);
+	else if (is_marked)
+		rotation_driver_step(CTL_ROTATE_ABORT, caught_up);
+	else
+		caught_up(REASON(NONE));
 }
 
 /* Returns the slot of our keyring whose password the peer has proved. */
@@ -466,9 +525,9 @@ note_confirmation(const struct session *from, const struct session_body *body)
 
 /* Checks the conditions of rule 3 at the top of this file. */
 static bool
-may_obey(const struct session *from, const struct session_body *body)
+may_obey(bool sender_proved, const struct session_body *body)
 {
-	return parent.conf->set.mesh_rotation && known_hosts_proved(from) &&
+	return parent.conf->set.mesh_rotation && sender_proved &&
 	    known_hosts_pinned(signer_of(body)) &&
 	    known_hosts_accepts_any(marks_of(body));
 }
@@ -504,10 +563,10 @@ eviction_receive(struct session *from, const struct session_body *body)
 		return;
 	if (body->step == EVICT_OVER && !passwords_changing() &&
 	    !known_hosts_is_stolen(slot, marks_of(body))) {
-		if (catch_up(body, slot))
-			return;
+		catch_up(from, body, slot);
+		return;
 	}
-	if (!may_obey(from, body))
+	if (!may_obey(known_hosts_proved(from), body))
 		return;
 	obey(body, LED_BY_PEER);
 	/* If obey() has evicted the sender, from->key is wiped and differs. */

@@ -64,15 +64,41 @@ static struct {
 } hosts;
 static const uint8_t no_key[KX3_KEY_LEN];
 
+/* What the running job writes to the file; "text" is NULL without memory. */
+static struct {
+	char *text;
+	size_t len;
+} saving;
+
+/* What write_own_key() finds or makes; state_host_seed() explains "lost". */
+static struct {
+	uint8_t seed[KX3_KEY_LEN];
+	bool lost;
+} own_key;
+
+/* A request to forget a host, which takes effect once it is on disk. */
+struct forgetting {
+	struct disk_job job;
+	uint64_t name;
+	uint32_t request; /* of the operator */
+	/* or the arguments of known_hosts_remove() */
+	bool verified;
+	void (*removed)(void *, uint32_t);
+	void *arg;
+	uint32_t kept; /* why that keeps the host, as CTL_REMOVAL_ bits */
+	/* the host's entry; its "name" is 0 if nothing is forgotten */
+	struct ctl_host before;
+	bool repins; /* the host is connected, and has proved "key" */
+	uint8_t key[KX3_KEY_LEN];
+};
+
 static struct ctl_host *find_host(uint64_t);
 static void announce_eviction(const struct ctl_host *, bool);
 static struct ctl_host *oldest_replaceable(void);
 static struct ctl_host *add_host(uint64_t);
 static void remove_gone(size_t);
 static void add_gone(const struct ctl_host *);
-static bool load_own_key(bool *);
 static void print_host(FILE *, const struct ctl_host *);
-static void print_file(FILE *);
 static void follow_clock(void);
 static void on_clock(evutil_socket_t, short, void *);
 static void set_pin(struct ctl_host *, const uint8_t *);
@@ -94,7 +120,6 @@ static void keep_first_nickname(struct ctl_host *, const char *);
 static void refuse_version2(void);
 static void refuse_session(struct session *);
 static bool has_mark(const struct marks *, const uint8_t *);
-static void forget_host(uint64_t, struct reason *);
 static void list_own_host(struct pipe *, uint32_t);
 static void list_page(struct pipe *, uint32_t, uint64_t);
 static void list_gone(struct pipe *, uint32_t);
@@ -250,20 +275,24 @@ on_clock(evutil_socket_t fd, short what, void *arg)
 	event_after(hosts.clock, CLOCK_MS);
 }
 
-/*
- * Pins the key, with a new serial and date. A key of zeros leaves the host
- * without a pin.
- */
+/* A key of zeros leaves the host without a pin. */
+static void
+put_key(struct ctl_host *host, const uint8_t *key)
+{
+	memcpy(host->key, key, KX3_KEY_LEN);
+	host->state =
+	    sodium_is_zero(key, KX3_KEY_LEN) ? CTL_HOST_KEYLESS : CTL_HOST_SAME;
+	host->since = time(NULL);
+}
+
+/* Pins the key, with a new serial and date. */
 static void
 set_pin(struct ctl_host *host, const uint8_t *key)
 {
 	follow_clock();
 	announce_eviction(host, false);
-	memcpy(host->key, key, KX3_KEY_LEN);
-	host->state =
-	    sodium_is_zero(key, KX3_KEY_LEN) ? CTL_HOST_KEYLESS : CTL_HOST_SAME;
+	put_key(host, key);
 	host->serial = ++hosts.serial;
-	host->since = time(NULL);
 	save_soon();
 }
 
@@ -412,36 +441,48 @@ known_hosts_read(FILE *file)
 			log_warn("ignored a damaged line among the saved keys");
 }
 
-/*
- * A key is used only if it is on disk, because the peers pin it. Returns false
- * with errno otherwise. state_host_seed() explains *lost.
- */
 static bool
-load_own_key(bool *lost)
+lacks_own_key(struct disk_job *job)
 {
-	char text[CTL_HOST_KEY_STRLEN];
-	uint8_t seed[KX3_KEY_LEN];
+	return !hosts.has_own_key;
+}
 
-	hosts.has_own_key =
-	    state_host_seed(parent.state, parent.name, seed, lost) == 0;
-	if (hosts.has_own_key) {
-		kx3_set_host_key(parent.kx3, seed);
+static int
+write_own_key(struct disk_job *job)
+{
+	return state_host_seed(
+	    parent.state, parent.name, own_key.seed, &own_key.lost);
+}
+
+/* A key is used only if it is on disk, because the peers pin it. */
+static void
+use_own_key(struct disk_job *job, int error)
+{
+	static struct log_problem problem;
+	char text[CTL_HOST_KEY_STRLEN];
+
+	if (error != 0)
+		log_problem(&problem,
+		    "this host has no key, because it cannot keep one: %s",
+		    strerror(error));
+	else if (!hosts.has_own_key) {
+		hosts.has_own_key = true;
+		kx3_set_host_key(parent.kx3, own_key.seed);
 		log_info("Our key is %s",
 		    sodium_bin2base64(text, sizeof(text),
 			kx3_host_key(parent.kx3), KX3_KEY_LEN,
 			sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
 	}
-	sodium_memzero(seed, sizeof(seed));
-	return hosts.has_own_key;
+	sodium_memzero(own_key.seed, sizeof(own_key.seed));
 }
 
 void
 known_hosts_retry_key(void)
 {
-	bool lost; /* known_hosts_start() has reported a loss already */
+	static struct disk_job job = {
+	    DISK_KEYS, lacks_own_key, write_own_key, use_own_key};
 
-	if (!hosts.has_own_key)
-		load_own_key(&lost);
+	disk_add(&job);
 }
 
 void
@@ -451,17 +492,16 @@ known_hosts_start(void)
 	FILE *file = state_open_hosts(parent.state);
 	char text[PEERNAME_STRLEN];
 	struct reason warning = {0};
-	bool lost;
 
 	if (file == NULL && errno != ENOENT)
 		log_warn_errno("cannot read the keys of the peers");
 	known_hosts_read(file);
 	if (file != NULL)
 		fclose(file);
-	if (!load_own_key(&lost))
-		log_warn_errno(
-		    "this host has no key, because it cannot keep one");
-	if (lost)
+	/* No thread runs yet, so the key is there when this call returns. */
+	hosts.has_own_key = false;
+	known_hosts_retry_key();
+	if (own_key.lost)
 		reason_set(&warning, CAUSE_OWN_KEY_LOST,
 		    peername_format(parent.name, text));
 	finding_set(&new_key, &warning);
@@ -482,51 +522,89 @@ print_host(FILE *out, const struct ctl_host *host)
 }
 
 static void
-print_file(FILE *out)
+print_gone(FILE *out, const struct ctl_host *host)
 {
-	char name[PEERNAME_STRLEN], hex[2 * sizeof(hosts.stolen) + 1];
+	char name[PEERNAME_STRLEN];
+
+	fprintf(out, "gone %s %s\n", peername_format(host->name, name),
+	    host->nickname);
+}
+
+/* Lists the host "leaving", which may be NULL, as gone. */
+static void
+print_file(FILE *out, const struct ctl_host *leaving)
+{
+	char hex[2 * sizeof(hosts.stolen) + 1];
 
 	if (known_hosts_pinned_only())
 		fprintf(out, "stolen %s\n",
 		    sodium_bin2hex(hex, sizeof(hex),
 			(const uint8_t *)&hosts.stolen, sizeof(hosts.stolen)));
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (hosts.all[i].name != 0)
+		if (hosts.all[i].name != 0 && &hosts.all[i] != leaving)
 			print_host(out, &hosts.all[i]);
 	for (size_t i = 0; i < hosts.ngone; i++)
-		fprintf(out, "gone %s %s\n",
-		    peername_format(hosts.gone[i].name, name),
-		    hosts.gone[i].nickname);
+		print_gone(out, &hosts.gone[i]);
+	if (leaving != NULL && leaving->nickname[0] != '\0')
+		print_gone(out, leaving);
 }
 
-bool
-known_hosts_save(void)
+static void
+prepare_file(const struct ctl_host *leaving)
+{
+	FILE *out = open_memstream(&saving.text, &saving.len);
+
+	hosts.changed = false;
+	if (out == NULL)
+		return;
+	print_file(out, leaving);
+	if (fclose(out) == EOF) {
+		free(saving.text);
+		saving.text = NULL;
+	}
+}
+
+static bool
+begin_save(struct disk_job *job)
+{
+	if (!hosts.changed)
+		return false;
+	prepare_file(NULL);
+	return true;
+}
+
+static int
+write_file(struct disk_job *job)
+{
+	errno = ENOMEM;
+	return saving.text == NULL
+	    ? -1
+	    : state_save_hosts(parent.state, saving.text, saving.len);
+}
+
+static void
+save_done(struct disk_job *job, int error)
 {
 	static struct log_problem problem;
-	char *text = NULL;
-	size_t len = 0;
-	FILE *out;
-	bool saved;
-	int error;
 
-	follow_clock();
-	if (!hosts.changed)
-		return true;
-	if ((out = open_memstream(&text, &len)) == NULL)
-		return false;
-	print_file(out);
-	saved = fclose(out) != EOF &&
-	    state_save_hosts(parent.state, text, len) != -1;
-	error = errno;
-	free(text);
-	hosts.changed = !saved;
-	if (saved)
-		log_solved(&problem);
-	else
+	if (error != 0) {
+		hosts.changed = true;
 		log_problem(&problem, "cannot save the keys of the peers: %s",
 		    strerror(error));
-	errno = error;
-	return saved;
+	} else if (saving.text != NULL)
+		log_solved(&problem);
+	free(saving.text);
+	saving.text = NULL;
+}
+
+void
+known_hosts_save(void)
+{
+	static struct disk_job job = {
+	    DISK_KEYS, begin_save, write_file, save_done};
+
+	follow_clock();
+	disk_add(&job);
 }
 
 const struct ctl_host *
@@ -861,62 +939,151 @@ known_hosts_passwords_changed(void)
 }
 
 /*
- * Forgets a peer's key. If the peer is connected, pins its current key instead.
- * Otherwise rotations no longer wait for it. Changes nothing if that cannot be
- * saved.
+ * Prepares the file without the host's key. If the host is connected, the file
+ * gets its current key instead.
+ */
+static bool
+begin_forgetting(struct disk_job *job)
+{
+	struct forgetting *forgetting = (struct forgetting *)job;
+	const struct session *session =
+	    sessions_of_peer(parent.sessions, forgetting->name);
+	struct ctl_host *host = find_host(forgetting->name);
+
+	if (host == NULL)
+		return false;
+	forgetting->before = *host;
+	forgetting->repins = session != NULL && !known_hosts_pinned_only();
+	if (!forgetting->repins) {
+		prepare_file(host);
+		return true;
+	}
+	memcpy(forgetting->key, session->key, KX3_KEY_LEN);
+	put_key(host, session->key);
+	prepare_file(NULL);
+	*host = forgetting->before;
+	return true;
+}
+
+/*
+ * Applies what is on disk now, unless the host's entry has got another pin, or
+ * was evicted, during the write. Later rotations do not wait for an absent
+ * host.
  */
 static void
-forget_host(uint64_t name, struct reason *why)
+forget_host(const struct forgetting *forgetting)
 {
-	const struct session *session = sessions_of_peer(parent.sessions, name);
-	struct ctl_host *host = find_host(name), before;
+	const uint64_t name = forgetting->before.name;
+	struct ctl_host *host = find_host(name);
 	char text[PEERNAME_STRLEN];
 
-	if (host == NULL) {
-		reason_set(
-		    why, CAUSE_HOST_UNKNOWN, peername_format(name, text));
+	if (host == NULL || host->serial != forgetting->before.serial)
 		return;
-	}
-	before = *host;
-	if (session != NULL && !known_hosts_pinned_only())
-		set_pin(host, session->key);
+	if (forgetting->repins)
+		set_pin(host, forgetting->key);
 	else {
+		announce_eviction(host, false);
 		add_gone(host);
 		*host = (struct ctl_host){0};
 	}
-	hosts.changed = true;
-	if (!known_hosts_save()) {
-		reason_set(why, CAUSE_HOSTS_UNSAVED, strerror(errno));
-		*host = before;
-		return;
-	}
-	announce_eviction(&before, false);
 	log_info("forgot the key of %s", peername_format(name, text));
 	update_key_warning(host);
 	known_hosts_sweep();
-	if (session == NULL) {
+	if (sessions_of_peer(parent.sessions, name) == NULL) {
 		members_left(name);
 		members_set_up(name, false);
 	}
 }
 
-uint32_t
-known_hosts_remove(uint64_t name, bool verified)
+static void
+request_done(struct disk_job *job, int error)
 {
-	const struct settings *set = &parent.conf->set;
-	const struct ctl_host *host = find_host(name);
-	const bool peers_may_remove_keys =
-	    !set->strict_keys && set->mesh_rotation && set->nleaders == 0;
+	const struct forgetting *forgetting = (struct forgetting *)job;
+	char text[PEERNAME_STRLEN];
 	struct reason why = {0};
 
-	if (name == 0 || host == NULL || host->state == CTL_HOST_EVICTED)
-		return 0;
-	if (sessions_of_peer(parent.sessions, name) != NULL)
-		return CTL_REMOVAL_ALIVE;
-	if (!verified || !peers_may_remove_keys || known_hosts_pinned_only())
-		return CTL_REMOVAL_KEY;
-	forget_host(name, &why);
-	return why.cause == CAUSE_NONE ? 0 : CTL_REMOVAL_UNSAVED;
+	save_done(job, error);
+	if (error != 0)
+		reason_set(&why, CAUSE_HOSTS_UNSAVED, strerror(error));
+	else if (forgetting->before.name == 0)
+		reason_set(&why, CAUSE_HOST_UNKNOWN,
+		    peername_format(forgetting->name, text));
+	else
+		forget_host(forgetting);
+	parent_configure_engine(); /* makes the engine dial at once */
+	parent_answer_id(forgetting->request, &why);
+}
+
+static void
+queue_request(uint32_t request, uint64_t name)
+{
+	static const struct disk_job job = {
+	    DISK_KEYS, begin_forgetting, write_file, request_done};
+	struct forgetting *forgetting = disk_job_new(&job, sizeof(*forgetting));
+	struct reason why;
+
+	if (forgetting == NULL) {
+		reason_set(&why, CAUSE_HOSTS_UNSAVED, strerror(errno));
+		parent_answer_id(request, &why);
+		return;
+	}
+	forgetting->name = name;
+	forgetting->request = request;
+	disk_add(&forgetting->job);
+}
+
+static bool
+begin_removal(struct disk_job *job)
+{
+	struct forgetting *forgetting = (struct forgetting *)job;
+	const struct settings *set = &parent.conf->set;
+	const struct ctl_host *host = find_host(forgetting->name);
+	const bool peers_may_remove_keys =
+	    !set->strict_keys && set->mesh_rotation && set->nleaders == 0;
+
+	if (forgetting->name == 0 || host == NULL ||
+	    host->state == CTL_HOST_EVICTED)
+		return false;
+	if (sessions_of_peer(parent.sessions, host->name) != NULL)
+		forgetting->kept = CTL_REMOVAL_ALIVE;
+	else if (!forgetting->verified || !peers_may_remove_keys ||
+	    known_hosts_pinned_only())
+		forgetting->kept = CTL_REMOVAL_KEY;
+	return forgetting->kept == 0 && begin_forgetting(job);
+}
+
+static void
+removal_done(struct disk_job *job, int error)
+{
+	struct forgetting *forgetting = (struct forgetting *)job;
+
+	save_done(job, error);
+	if (error != 0)
+		forgetting->kept = CTL_REMOVAL_UNSAVED;
+	else if (forgetting->before.name != 0)
+		forget_host(forgetting);
+	if (forgetting->removed != NULL)
+		forgetting->removed(forgetting->arg, forgetting->kept);
+}
+
+void
+known_hosts_remove(uint64_t name, bool verified,
+    void (*done)(void *arg, uint32_t left), void *arg)
+{
+	static const struct disk_job job = {
+	    DISK_KEYS, begin_removal, write_file, removal_done};
+	struct forgetting *forgetting = disk_job_new(&job, sizeof(*forgetting));
+
+	if (forgetting == NULL) {
+		if (done != NULL)
+			done(arg, CTL_REMOVAL_UNSAVED);
+		return;
+	}
+	forgetting->name = name;
+	forgetting->verified = verified;
+	forgetting->removed = done;
+	forgetting->arg = arg;
+	disk_add(&forgetting->job);
 }
 
 static void
@@ -961,15 +1128,14 @@ known_hosts_handle(void *control, struct imsg *imsg)
 {
 	const struct ctl_hosts *request = imsg->data;
 	struct pipe *pipe = spawn_pipe(control);
-	struct reason why = {0};
 
 	follow_clock();
 	if (request->forget != 0) {
-		forget_host(request->forget, &why);
-		parent_configure_engine(); /* makes the engine dial at once */
-	} else
-		list_page(pipe, imsg->hdr.id, request->from);
+		queue_request(imsg->hdr.id, request->forget);
+		return;
+	}
+	list_page(pipe, imsg->hdr.id, request->from);
 	if (request->from == CTL_HOSTS_MAX)
 		list_gone(pipe, imsg->hdr.id);
-	parent_answer_id(imsg->hdr.id, &why);
+	parent_answer_id(imsg->hdr.id, REASON(NONE));
 }

@@ -22,8 +22,8 @@ void known_hosts_start(void);
 void known_hosts_retry_key(void);
 /* Replaces pins and marks by those in the file, without its damaged lines. */
 void known_hosts_read(FILE *file);
-/* Saves pins and marks if they have changed. Returns false with errno. */
-bool known_hosts_save(void);
+/* Saves pins and marks if they have changed. */
+void known_hosts_save(void);
 /* Sends a new engine the evicted peers. */
 void known_hosts_announce(void);
 /* Returns the host in this slot. Its "name" is 0 if the slot is free. */
@@ -63,9 +63,11 @@ void known_hosts_left(const struct session *session);
 /*
  * Forgets a peer that some member reports as removed, unless it is connected or
  * evicted, the report is not verified, or this host lets no other host decide
- * about keys. Returns what is left to do, as in struct ctl_removal_host.
+ * about keys. Calls done(), which may be NULL, with what is left to do, as in
+ * struct ctl_removal_host.
  */
-uint32_t known_hosts_remove(uint64_t name, bool verified);
+void known_hosts_remove(uint64_t name, bool verified,
+    void (*done)(void *arg, uint32_t left), void *arg);
 /*
  * Removes a peer's pin, and returns true if it had one. With "record", also
  * lists an unknown peer as evicted, so that the operator can repeat the

@@ -12,6 +12,8 @@
 static struct finding_slot slot;
 /* the mark existed at the start, and the next neighbour is to remove it */
 static bool marked;
+/* a copy for remove_mark(), because a reload frees the configuration */
+static char directory[PATH_MAX];
 
 static bool has_lost_state(const struct passwords_read *);
 
@@ -35,8 +37,7 @@ has_lost_state(const struct passwords_read *read)
 void
 left_start(const struct passwords_read *read)
 {
-	const char *directory = parent.conf->state_directory;
-
+	strlcpy(directory, parent.conf->state_directory, sizeof(directory));
 	if (has_lost_state(read) && membership_mark_lost(directory) == -1)
 		log_warn_errno(
 		    "cannot record that this host has lost its state");
@@ -46,27 +47,32 @@ left_start(const struct passwords_read *read)
 }
 
 /*
- * Sets the mark if this host has or had peers. A node of Kubernetes needs no
- * mark, because it finds its peers again by the API server.
+ * A host that has or had peers needs the mark. A node of Kubernetes does not,
+ * because it finds its peers again by the API server.
  */
-void
-left_record(void)
+bool
+left_needs_mark(void)
 {
-	const char *directory = parent.conf->state_directory;
+	return !parent.conf->set.kubernetes &&
+	    (parent.nneighbours > 0 ||
+		membership_has_saved_hosts(parent.conf->state_directory));
+}
 
-	marked = false; /* neighbours are still reported while we stop */
-	if (!parent.conf->set.kubernetes &&
-	    (parent.nneighbours > 0 || membership_has_saved_hosts(directory)) &&
-	    membership_mark_left(directory) == -1)
-		log_warn_errno("cannot record that this host has left");
+static int
+remove_mark(struct disk_job *job)
+{
+	membership_unmark_left(directory);
+	return 0;
 }
 
 void
 left_clear_mark(void)
 {
+	static struct disk_job job = {DISK_RECORDS, .write = remove_mark};
+
 	if (!marked)
 		return;
 	marked = false;
-	membership_unmark_left(parent.conf->state_directory);
+	disk_add(&job);
 	finding_set(&slot, REASON(NONE));
 }

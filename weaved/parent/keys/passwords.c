@@ -3,8 +3,10 @@
  * this host dials with, and 1 a second one that it accepts during a rotation. A
  * "serial" is the number that stands for a password, for example in a session.
  *
- * The start, a reload and each step of a rotation change a keyring, and then
- * take the same path:
+ * A reload and each step of a rotation may write the password's files. So they
+ * work on copies of the keyrings, as a job for the disk (disk.h), and the
+ * copies replace the keyrings if that succeeds. They and the start then take
+ * the same path:
  *
  *    apply()        saves the passwords for a restart, gives them to the key
  *                   exchange of version 2, and begins to stretch them
@@ -12,7 +14,8 @@
  *                   engine, re-authenticates sessions if necessary, and sets
  *                   the timer that ends the sessions of revoked passwords
  *
- * passwords_changing() is true between the two.
+ * passwords_changing() is true from the beginning of the job until
+ * on_applied().
  */
 #include <sys/stat.h>
 
@@ -61,6 +64,26 @@ static struct {
 	struct reason not_used; /* why the source's password is not in use */
 } passwords;
 
+/* The reload or step that is in progress. */
+static struct {
+	struct disk_job job;
+	passwords_result *done; /* NULL if there is none */
+	/* the copies; NULL for a keyring that remains as it is */
+	struct keyring *next[PASSWORD_KINDS];
+	char path[PATH_MAX]; /* of a password whose files may be written */
+	bool succeeded;
+	struct reason why; /* if it has not */
+	/* for a step */
+	enum password_kind kind;
+	enum ctl_rotate_action action;
+	struct password *password;
+	bool generated;
+	/* for a reload */
+	struct passwords_read read;
+	bool automatic;
+	struct reason not_used;
+} change;
+
 static bool needs_common(const struct conf *);
 static bool needs_hardened(const struct conf *);
 static void explain_no_password(const struct conf *, char[CONF_ERROR_MAX]);
@@ -70,10 +93,6 @@ static struct keyring *version3_keyring(void);
 static uint64_t written_at(const struct password_source *);
 static void load_keyring(struct passwords_read *, enum password_kind);
 static void save_for_restart(enum password_kind);
-static bool reload_copies(struct keyring *[PASSWORD_KINDS],
-    struct passwords_read *, const struct conf *, struct reason *,
-    struct reason *);
-static bool take_over_copies(struct keyring *[PASSWORD_KINDS]);
 static void add_to_history(const struct keyring *);
 static void apply(void);
 static void on_applied(void);
@@ -336,78 +355,118 @@ passwords_start(struct passwords_read *read)
 	apply();
 }
 
-/*
- * Fills next[] with reloaded copies of the keyrings. An entry stays NULL if its
- * keyring is to remain as it is. Returns false on the first failure.
- */
-static bool
-reload_copies(struct keyring *next[PASSWORD_KINDS], struct passwords_read *read,
-    const struct conf *conf, struct reason *not_used, struct reason *why)
+/* Runs the change. One that writes nothing does not wait for the disk. */
+static void
+run_change(bool writes)
 {
-	bool automatic = conf->set.password_reload == CONF_PASSWORD_ROTATE;
-
-	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		struct keyring *keyring = passwords.keyring[i];
-
-		if (keyring == NULL ||
-		    refuse_placeholder(
-			read, i, keyring_slot(keyring, 0).password, not_used))
-			continue;
-		if ((next[i] = keyring_copy(keyring, why)) == NULL)
-			return false;
-		if (!keyring_reload(next[i], &read->source[i],
-			read->password[i], automatic, proc_now(), why))
-			return false;
-	}
-	return true;
+	change.job.queue = DISK_KEYS;
+	change.job.path = change.path;
+	if (writes)
+		disk_add(&change.job);
+	else
+		change.job.done(&change.job, change.job.write(&change.job));
 }
 
-/* Replaces the keyrings by their copies. Returns true if any has changed. */
-static bool
-take_over_copies(struct keyring *next[PASSWORD_KINDS])
+/* Frees what is left of the change, and reports its result. */
+static void
+end_change(void)
+{
+	const struct reason why = change.succeeded ? *REASON(NONE) : change.why;
+	passwords_result *done = change.done;
+
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
+		keyring_free(change.next[i]);
+		change.next[i] = NULL;
+	}
+	passwords_free_read(&change.read);
+	password_free(change.password);
+	change.password = NULL;
+	change.succeeded = false;
+	change.done = NULL;
+	done(&why);
+}
+
+/* Like step_copy(), this reports by "change", because it has no errno. */
+static int
+reload_copies(struct disk_job *job)
+{
+	for (size_t i = 0; i < PASSWORD_KINDS; i++)
+		if (change.next[i] != NULL &&
+		    !keyring_reload(change.next[i], &change.read.source[i],
+			change.read.password[i], change.automatic, proc_now(),
+			&change.why))
+			return 0;
+	change.succeeded = true;
+	return 0;
+}
+
+/* Replaces the keyrings by their copies, if all were reloaded. */
+static void
+reload_done(struct disk_job *job, int error)
 {
 	bool changed = false;
 
+	if (!change.succeeded) {
+		end_change();
+		return;
+	}
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
-		if (next[i] == NULL)
+		if (change.next[i] == NULL)
 			continue;
-		if (keyring_found_finished(passwords.keyring[i], next[i]))
+		if (keyring_found_finished(
+			passwords.keyring[i], change.next[i]))
 			rotation_driver_finishing(i);
-		if (keyring_take_over(&passwords.keyring[i], next[i]))
+		if (keyring_take_over(&passwords.keyring[i], change.next[i]))
 			changed = true;
+		change.next[i] = NULL;
 	}
-	return changed;
-}
-
-/* Reloads copies of the keyrings, and uses them only if all succeed. */
-bool
-passwords_reload(
-    struct passwords_read *read, const struct conf *conf, struct reason *why)
-{
-	struct keyring *next[PASSWORD_KINDS] = {NULL};
-	struct reason not_used = {0};
-	bool changed;
-
-	if (rotation_driver_waits()) {
-		reason_set(why, CAUSE_ROTATION_RUNNING);
-		passwords_free_read(read);
-		return false;
-	}
-	if (!reload_copies(next, read, conf, &not_used, why)) {
-		for (size_t i = 0; i < PASSWORD_KINDS; i++)
-			keyring_free(next[i]);
-		passwords_free_read(read);
-		return false;
-	}
-	changed = take_over_copies(next);
-	passwords_free_read(read);
-	if (memcmp(&not_used, &passwords.not_used, sizeof(not_used)) != 0) {
-		passwords.not_used = not_used;
+	if (memcmp(&change.not_used, &passwords.not_used,
+		sizeof(change.not_used)) != 0) {
+		passwords.not_used = change.not_used;
 		parent_passwords_changed();
 	}
 	if (changed)
 		apply();
-	return true;
+	end_change();
+}
+
+void
+passwords_reload(struct passwords_read *read, const struct conf *conf,
+    passwords_result *done)
+{
+	bool writes = false;
+
+	change.job.write = reload_copies;
+	change.job.done = reload_done;
+	change.done = done;
+	change.read = *read;
+	change.automatic = conf->set.password_reload == CONF_PASSWORD_ROTATE;
+	reason_set(&change.not_used, CAUSE_NONE);
+	if (rotation_driver_waits()) {
+		reason_set(&change.why, CAUSE_ROTATION_RUNNING);
+		end_change();
+		return;
+	}
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
+		const struct keyring *keyring = passwords.keyring[i];
+
+		if (keyring == NULL ||
+		    refuse_placeholder(read, i,
+			keyring_slot(keyring, 0).password, &change.not_used))
+			continue;
+		if ((change.next[i] = keyring_copy(keyring, &change.why)) ==
+		    NULL) {
+			end_change();
+			return;
+		}
+		if (keyring_reload_writes(keyring, &read->source[i],
+			read->password[i], change.automatic)) {
+			writes = true;
+			strlcpy(change.path, read->source[i].path,
+			    sizeof(change.path));
+		}
+	}
+	run_change(writes);
 }
 
 void
@@ -629,7 +688,13 @@ expire(evutil_socket_t fd, short what, void *arg)
 bool
 passwords_changing(void)
 {
-	return passwords.changing;
+	return passwords.changing || passwords_await_disk();
+}
+
+bool
+passwords_await_disk(void)
+{
+	return change.done != NULL;
 }
 
 bool
@@ -652,31 +717,67 @@ add_to_history(const struct keyring *keyring)
 		log_warn_errno("cannot save the history of %s", source->path);
 }
 
-bool
-passwords_change(enum password_kind kind, enum ctl_rotate_action action,
-    const struct password *password, bool generated, struct reason *why)
+static int
+step_copy(struct disk_job *job)
 {
-	struct keyring *keyring = passwords.keyring[kind];
-	bool done;
+	struct keyring *keyring = change.next[change.kind];
+	struct reason *why = &change.why;
+
+	if (change.action == CTL_ROTATE_STAGE)
+		change.succeeded = keyring_stage(
+		    keyring, change.password, change.generated, why);
+	else if (change.action == CTL_ROTATE_COMMIT)
+		change.succeeded = keyring_commit(keyring, why);
+	else if (change.action == CTL_ROTATE_FINISH)
+		change.succeeded = keyring_finish(keyring, proc_now(), why);
+	else
+		change.succeeded = keyring_abort(keyring, proc_now(), why);
+	if (change.succeeded && change.action == CTL_ROTATE_COMMIT)
+		add_to_history(keyring);
+	return 0;
+}
+
+static void
+step_done(struct disk_job *job, int error)
+{
+	if (change.succeeded) {
+		keyring_swap(
+		    passwords.keyring[change.kind], change.next[change.kind]);
+		apply();
+	}
+	end_change();
+}
+
+void
+passwords_change(enum password_kind kind, enum ctl_rotate_action action,
+    const struct password *password, bool generated, passwords_result *done)
+{
+	const struct keyring *keyring = passwords.keyring[kind];
+	const bool has_history = action == CTL_ROTATE_COMMIT &&
+	    keyring_source(keyring)->origin == PASSWORD_FILE;
 
 	if (action == CTL_ROTATE_STAGE &&
 	    password_placeholder_advice(password) != NULL) {
-		reason_set(why, CAUSE_ROTATION_PUBLIC);
-		return false;
+		done(REASON(ROTATION_PUBLIC));
+		return;
 	}
-	if (action == CTL_ROTATE_STAGE)
-		done = keyring_stage(keyring, password, generated, why);
-	else if (action == CTL_ROTATE_COMMIT)
-		done = keyring_commit(keyring, why);
-	else if (action == CTL_ROTATE_FINISH)
-		done = keyring_finish(keyring, proc_now(), why);
+	change.job.write = step_copy;
+	change.job.done = step_done;
+	change.done = done;
+	change.kind = kind;
+	change.action = action;
+	change.generated = generated;
+	strlcpy(
+	    change.path, keyring_source(keyring)->path, sizeof(change.path));
+	reason_set(&change.why, CAUSE_ROTATION_MEMORY);
+	if (password != NULL)
+		change.password = password_copy(password);
+	change.next[kind] = keyring_copy(keyring, &change.why);
+	if (change.next[kind] == NULL ||
+	    (password != NULL && change.password == NULL))
+		end_change();
 	else
-		done = keyring_abort(keyring, proc_now(), why);
-	if (done && action == CTL_ROTATE_COMMIT)
-		add_to_history(keyring);
-	if (done)
-		apply();
-	return done;
+		run_change(keyring_uses_files(keyring) || has_history);
 }
 
 void

@@ -29,6 +29,13 @@ struct passwords_read {
 };
 
 /*
+ * Gets the result of a reload or step, when its files are written. If it needs
+ * none, that is before the call that began it returns. A change that has failed
+ * leaves the passwords in use as they were.
+ */
+typedef void passwords_result(const struct reason *why);
+
+/*
  * Reads the passwords that the configuration demands. On failure, for example
  * if there is no password, returns false with the reason in error, and leaves
  * nothing to free.
@@ -61,12 +68,11 @@ void passwords_forget(void);
  */
 void passwords_start(struct passwords_read *read);
 /*
- * Called at each reload of the configuration. Replaces the passwords in use
- * with those in *read. On failure, keeps the passwords in use and returns false
- * with the reason in "why".
+ * Called at each reload of the configuration, unless passwords_await_disk().
+ * Replaces the passwords in use with those in *read, which it takes over.
  */
-bool passwords_reload(
-    struct passwords_read *read, const struct conf *conf, struct reason *why);
+void passwords_reload(struct passwords_read *read, const struct conf *conf,
+    passwords_result *done);
 void passwords_free(void);
 
 /* Returns NULL if no password of this kind is needed. */
@@ -94,12 +100,14 @@ uint64_t passwords_old_left(enum password_kind kind);
 
 /*
  * Takes a step of a rotation (keyring.h); only CTL_ROTATE_STAGE has a password.
- * passwords_changing() is then true until the change is in use. Meanwhile no
- * other step may be taken.
+ * passwords_changing() is then true until the step has failed or is in use.
+ * Meanwhile only done() may take another step.
  */
-bool passwords_change(enum password_kind kind, enum ctl_rotate_action action,
-    const struct password *password, bool generated, struct reason *why);
+void passwords_change(enum password_kind kind, enum ctl_rotate_action action,
+    const struct password *password, bool generated, passwords_result *done);
 bool passwords_changing(void);
+/* Returns true while a reload or step has no result yet. */
+bool passwords_await_disk(void);
 /* Sends the control process the state of a password's rotation. */
 void passwords_answer_row(uint32_t request, enum password_kind kind);
 

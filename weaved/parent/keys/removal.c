@@ -6,8 +6,9 @@
  *     removal_handle()     the engine's report, repeated until we answer
  *
  * The engine's report waits up to SEALED_WAIT for the verification. Then obey()
- * removes what it may, which is less for an unverified notice. The result is
- * kept for repeated reports; a late verification makes obey() run again.
+ * removes what it may, which is less for an unverified notice. The engine gets
+ * the result when that is on disk, and again for a repeated report; a late
+ * verification makes obey() run again.
  */
 #include "weaved/parent/keys/removal.h"
 
@@ -46,15 +47,15 @@ static struct notice {
 	bool verified; /* confirmed by a sealed notice or by our operator */
 	bool done; /* obey() has run; verify_and_flood() resets this */
 	uint32_t kept; /* if done: CTL_REMOVAL_ bits for what was not removed */
+	unsigned pending; /* parts of obey() that wait for the disk */
+	struct imsg_removal report; /* the latest one of the engine */
 } notices[NOTICES_MAX];
 
 static struct notice *find_or_add(uint64_t, uint32_t);
 static void verify_and_flood(uint64_t, uint32_t);
-static uint32_t stop_dialling(struct target *, bool);
 static bool is_unencrypted(void);
-static uint32_t obey(const struct imsg_removal *, bool);
 
-/* Returns NULL if the rate limit allows no new notice. */
+/* Returns NULL if the rate limit, or a stalled disk, allows no new notice. */
 static struct notice *
 find_or_add(uint64_t peer, uint32_t id)
 {
@@ -65,9 +66,11 @@ find_or_add(uint64_t peer, uint32_t id)
 
 	for (size_t i = 0; i < count && i < NOTICES_MAX; i++)
 		if (notices[i].peer == peer && notices[i].id == id &&
-		    now < notices[i].since + NOTICE_LIFE)
+		    (now < notices[i].since + NOTICE_LIFE ||
+			notices[i].pending > 0))
 			return &notices[i];
-	if (!ratelimit_take(&ratelimit, NOTICE_PAUSE, NOTICE_CREDIT, now))
+	if (notices[count % NOTICES_MAX].pending > 0 ||
+	    !ratelimit_take(&ratelimit, NOTICE_PAUSE, NOTICE_CREDIT, now))
 		return NULL;
 	notice = &notices[count++ % NOTICES_MAX];
 	*notice = (struct notice){peer, id, now};
@@ -114,24 +117,23 @@ removal_receive(const struct session *from, const struct session_body *body)
 		verify_and_flood(peername_get(wire->peer), be32dec(wire->id));
 }
 
-/* Returns what is left to do, as in struct ctl_removal_host. */
-static uint32_t
-stop_dialling(struct target *target, bool verified)
+static void
+answer(struct notice *notice)
 {
-	if (target == NULL)
-		return 0;
-	if (target->added && !verified)
-		return CTL_REMOVAL_TARGET;
-	if (!parent_save_targets(target, false))
-		return CTL_REMOVAL_UNSAVED;
-	target->added = false;
-	if (target->configured)
-		return CTL_REMOVAL_CONFIGURED;
-	if (target->discovered)
-		return CTL_REMOVAL_NODE;
-	log_info("no longer dialling %s, which was removed", target->text);
-	parent_remove_target(target);
-	return 0;
+	notice->report.left = notice->kept;
+	spawn_send(parent.procs[PROC_ENGINE], IMSG_REMOVAL_DONE, 0, -1,
+	    &notice->report, sizeof(notice->report));
+}
+
+static void
+part_done(void *arg, uint32_t left)
+{
+	struct notice *notice = arg;
+
+	notice->kept |= left;
+	notice->pending--;
+	if (notice->pending == 0 && notice->done && parent.engine_started)
+		answer(notice);
 }
 
 /*
@@ -144,35 +146,47 @@ is_unencrypted(void)
 	return parent.conf->set.encryption == CONF_ENCRYPTION_NONE;
 }
 
-static uint32_t
-obey(const struct imsg_removal *message, bool verified)
+/* The key counts as pending from the start, so that no answer comes early. */
+static void
+obey(struct notice *notice)
 {
-	uint32_t left = known_hosts_remove(message->peer, verified);
+	const bool may_drop_added = notice->verified || is_unencrypted();
 
-	for (size_t i = 0; i < REMOVAL_TARGETS_MAX; i++)
-		left |= stop_dialling(
-		    targets_find_id(&parent.targets, message->targets[i]),
-		    verified || is_unencrypted());
-	return left;
+	notice->done = true;
+	notice->kept = 0;
+	notice->pending = 1;
+	for (size_t i = 0; i < REMOVAL_TARGETS_MAX; i++) {
+		const struct target *target =
+		    targets_find_id(&parent.targets, notice->report.targets[i]);
+
+		if (target == NULL)
+			continue;
+		if (target->added && !may_drop_added) {
+			notice->kept |= CTL_REMOVAL_TARGET;
+			continue;
+		}
+		notice->pending++;
+		parent_drop_target(target, part_done, notice);
+	}
+	known_hosts_remove(notice->peer, notice->verified, part_done, notice);
 }
 
 /* The engine asks again if it gets no answer. */
 void
 removal_handle(void *arg, struct imsg *imsg)
 {
-	struct imsg_removal *message = imsg->data;
+	const struct imsg_removal *message = imsg->data;
 	struct notice *notice = find_or_add(message->peer, message->id);
 	bool needs_seal;
 
-	if (notice == NULL)
+	if (notice == NULL || notice->pending > 0)
 		return;
 	needs_seal = !notice->verified && !is_unencrypted();
 	if (needs_seal && proc_now() < notice->since + SEALED_WAIT)
 		return;
-	if (!notice->done)
-		notice->kept = obey(message, notice->verified);
-	notice->done = true;
-	message->left = notice->kept;
-	spawn_send(parent.procs[PROC_ENGINE], IMSG_REMOVAL_DONE, 0, -1, message,
-	    sizeof(*message));
+	notice->report = *message;
+	if (notice->done)
+		answer(notice);
+	else
+		obey(notice);
 }

@@ -56,7 +56,17 @@ static struct {
 	 */
 	uint32_t mesh_request, local_request;
 	enum password_kind mesh_kind, local_kind;
+	/* the password whose step has no result yet, and who gets that */
+	enum password_kind step_kind;
+	passwords_result *step_done;
+	bool step_finishes; /* change_here() has saved the intent to finish */
 } driver;
+
+/* The save of each rotation's record. */
+static struct record_save {
+	struct disk_job job;
+	struct rotation_saved latest, saving;
+} records[PASSWORD_KINDS];
 
 static bool reauth_if_revoked(const struct session *);
 static enum password_kind kind_of(bool);
@@ -77,8 +87,6 @@ static void op_keep(void *, const struct rotation_saved *);
 static void op_progress(const struct ctl_rotation_node *);
 static void op_ended(void *, const struct reason *, const char *);
 static struct password *new_password(const uint8_t *, size_t, struct reason *);
-static bool change_here(enum password_kind, enum ctl_rotate_action,
-    const struct password *, bool, struct reason *);
 static bool is_moot_finish(const struct ctl_rotate *);
 static void give_up_old(enum password_kind);
 static bool all_have_new(enum password_kind);
@@ -188,6 +196,17 @@ new_password(const uint8_t *bytes, size_t len, struct reason *why)
 	return bytes == NULL ? password_generate() : password_of(bytes, len);
 }
 
+static void
+commanded_step_done(const struct reason *why)
+{
+	char text[CAUSE_TEXT_MAX];
+
+	if (why->cause == CAUSE_NONE)
+		return;
+	log_warn(LOG_PREFIX "%s", reason_text(why, text));
+	rotation_step_failed(driver.rotation[driver.step_kind]);
+}
+
 static bool
 op_change(
     void *arg, enum ctl_rotate_action action, const uint8_t *bytes, size_t len)
@@ -195,20 +214,20 @@ op_change(
 	struct password *password = NULL;
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
-	bool done;
 
 	if (action == CTL_ROTATE_STAGE) {
 		if (len == 0)
 			return false;
-		password = new_password(bytes, len, &why);
-		done = password != NULL &&
-		    passwords_change(KIND(arg), action, password, false, &why);
-	} else
-		done = passwords_change(KIND(arg), action, NULL, false, &why);
+		if ((password = new_password(bytes, len, &why)) == NULL) {
+			log_warn(LOG_PREFIX "%s", reason_text(&why, text));
+			return false;
+		}
+	}
+	driver.step_kind = KIND(arg);
+	passwords_change(
+	    KIND(arg), action, password, false, commanded_step_done);
 	password_free(password);
-	if (!done)
-		log_warn(LOG_PREFIX "%s", reason_text(&why, text));
-	return done;
+	return true;
 }
 
 static bool
@@ -217,13 +236,39 @@ op_may_finish(void *arg)
 	return keyring_may_finish(passwords_keyring(KIND(arg)));
 }
 
+static bool
+begin_record(struct disk_job *job)
+{
+	struct record_save *save = (struct record_save *)job;
+
+	save->saving = save->latest;
+	return true;
+}
+
+static int
+write_record(struct disk_job *job)
+{
+	const struct record_save *save = (struct record_save *)job;
+
+	return state_save_rotation(
+	    parent.state, save == &records[PASSWORD_HARDENED], &save->saving);
+}
+
+static void
+record_written(struct disk_job *job, int error)
+{
+	if (error != 0)
+		log_warn("cannot save the state of the mesh's password "
+			 "rotation: %s",
+		    strerror(error));
+}
+
+/* The record is on disk before the next step, which uses the same queue. */
 static void
 op_keep(void *arg, const struct rotation_saved *record)
 {
-	if (state_save_rotation(
-		parent.state, KIND(arg) == PASSWORD_HARDENED, record) == -1)
-		log_warn_errno("cannot save the state of the mesh's password "
-			       "rotation");
+	records[KIND(arg)].latest = *record;
+	disk_add(&records[KIND(arg)].job);
 }
 
 static void
@@ -266,6 +311,8 @@ rotation_driver_start(void)
 	struct rotation_saved record;
 
 	for (uintptr_t i = 0; i < PASSWORD_KINDS; i++) {
+		records[i].job = (struct disk_job){
+		    DISK_KEYS, begin_record, write_record, record_written};
 		state_load_rotation(
 		    parent.state, i == PASSWORD_HARDENED, &record);
 		driver.rotation[i] =
@@ -322,37 +369,37 @@ rotation_driver_finishing(enum password_kind kind)
 	rotation_set_finishing(driver.rotation[kind], true);
 }
 
-/*
- * Takes a step that no leader has commanded. Saves the intent to finish first,
- * for crash recovery, and takes it back if the step fails.
- */
-static bool
-change_here(enum password_kind kind, enum ctl_rotate_action action,
-    const struct password *password, bool generated, struct reason *why)
+static void
+changed_here(const struct reason *why)
 {
-	bool finish = action == CTL_ROTATE_FINISH &&
-	    keyring_step(passwords_keyring(kind)) == CTL_ROTATION_COMMITTED;
-
-	if (finish)
-		rotation_set_finishing(driver.rotation[kind], true);
-	if (passwords_change(kind, action, password, generated, why))
-		return true;
-	if (finish)
-		rotation_set_finishing(driver.rotation[kind], false);
-	return false;
+	if (why->cause != CAUSE_NONE && driver.step_finishes)
+		rotation_set_finishing(
+		    driver.rotation[driver.step_kind], false);
+	if (driver.step_done != NULL)
+		driver.step_done(why);
 }
 
-bool
-rotation_driver_step(enum ctl_rotate_action action)
+/*
+ * Takes a step that no leader has commanded. Saves the intent to finish first,
+ * for crash recovery, and takes it back if the step fails. "done" may be NULL.
+ */
+static void
+change_here(enum password_kind kind, enum ctl_rotate_action action,
+    const struct password *password, bool generated, passwords_result *done)
 {
-	char text[CAUSE_TEXT_MAX];
-	struct reason why;
+	driver.step_finishes = action == CTL_ROTATE_FINISH &&
+	    keyring_step(passwords_keyring(kind)) == CTL_ROTATION_COMMITTED;
+	if (driver.step_finishes)
+		rotation_set_finishing(driver.rotation[kind], true);
+	driver.step_kind = kind;
+	driver.step_done = done;
+	passwords_change(kind, action, password, generated, changed_here);
+}
 
-	if (change_here(passwords_kind_of_v3(), action, NULL, false, &why))
-		return true;
-	log_warn("cannot give up a password that an evicted host may know: %s",
-	    reason_text(&why, text));
-	return false;
+void
+rotation_driver_step(enum ctl_rotate_action action, passwords_result *done)
+{
+	change_here(passwords_kind_of_v3(), action, NULL, false, done);
 }
 
 /*
@@ -362,10 +409,8 @@ rotation_driver_step(enum ctl_rotate_action action)
 static void
 give_up_old(enum password_kind kind)
 {
-	struct reason why;
-
 	if (!passwords_changing())
-		change_here(kind, CTL_ROTATE_FINISH, NULL, false, &why);
+		change_here(kind, CTL_ROTATE_FINISH, NULL, false, NULL);
 }
 
 /*
@@ -701,13 +746,22 @@ password_from_request(const struct ctl_rotate *message, bool generate,
 	return *password != NULL;
 }
 
+/* After a success, rotation_driver_applied() answers. */
+static void
+local_step_done(const struct reason *why)
+{
+	if (why->cause == CAUSE_NONE || driver.local_request == 0)
+		return;
+	parent_answer_id(driver.local_request, why);
+	driver.local_request = 0;
+}
+
 /* Runs a request for this host alone. */
 static void
 run_local_request(uint32_t id, const struct ctl_rotate *message,
     const struct password *password, bool generated)
 {
 	enum password_kind kind = kind_of(message->hardened);
-	struct reason why = {0};
 
 	if (message->action == CTL_ROTATE_STATUS || is_moot_finish(message)) {
 		for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
@@ -716,13 +770,10 @@ run_local_request(uint32_t id, const struct ctl_rotate *message,
 		parent_answer_id(id, REASON(NONE));
 		return;
 	}
-	if (!change_here(kind, message->action, password, generated, &why)) {
-		parent_answer_id(id, &why);
-		return;
-	}
-	/* rotation_driver_applied() answers. */
 	driver.local_request = id;
 	driver.local_kind = kind;
+	change_here(
+	    kind, message->action, password, generated, local_step_done);
 }
 
 /*

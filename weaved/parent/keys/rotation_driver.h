@@ -38,8 +38,9 @@ void rotation_driver_send(
 void rotation_driver_yield(uint64_t peer, const struct reason *why);
 void rotation_driver_take_over(uint32_t request);
 void rotation_driver_lead(enum ctl_rotate_action goal, bool generate);
-/* Takes a step on this host alone. Logs a failure, and returns false. */
-bool rotation_driver_step(enum ctl_rotate_action action);
+/* Takes a step of version 3's password on this host alone. */
+void rotation_driver_step(
+    enum ctl_rotate_action action, passwords_result *done);
 /*
  * Records that another daemon with the same password file has finished the
  * rotation.

@@ -87,10 +87,20 @@ keyring_assign_serial(struct keyring *keyring, const struct password *password)
 }
 
 bool
-keyring_is_read_only(const struct password_source *source)
+keyring_is_read_only(const struct keyring *keyring)
 {
-	return source->origin != PASSWORD_FILE ||
-	    !password_files_writable(source->path);
+	return keyring->source.origin != PASSWORD_FILE ||
+	    !password_files_writable(keyring->source.path) ||
+	    password_files_forbidden(
+		keyring->source.path, &keyring->first_directory);
+}
+
+bool
+keyring_uses_files(const struct keyring *keyring)
+{
+	return keyring->step == CTL_ROTATION_BEFORE
+	    ? !keyring_is_read_only(keyring)
+	    : !keyring->in_memory;
 }
 
 /* Returns the step and the passwords that the files show. */
@@ -121,7 +131,10 @@ keyring_new(const struct password_source *source, struct password *password)
 	if (keyring == NULL)
 		return NULL;
 	keyring->source = *source;
-	keyring->in_memory = keyring_is_read_only(source);
+	if (source->origin == PASSWORD_FILE)
+		password_files_stat_directory(
+		    source->path, &keyring->first_directory);
+	keyring->in_memory = keyring_is_read_only(keyring);
 	keyring->password[PRIMARY] = password;
 	keyring->serial[PRIMARY] = next_serial();
 	if (source->origin == PASSWORD_FILE)
@@ -286,7 +299,7 @@ keyring_set_second(struct keyring *keyring, const struct password *password,
 bool
 keyring_may_generate(const struct keyring *keyring, struct reason *why)
 {
-	return !keyring_is_read_only(&keyring->source) ||
+	return !keyring_is_read_only(keyring) ||
 	    fail(why, CAUSE_PASSWORD_GENERATED, keyring->source.path);
 }
 
@@ -316,7 +329,7 @@ keyring_stage(struct keyring *keyring, const struct password *password,
 {
 	/* Check again whether we can write to the password's file. */
 	if (keyring->step == CTL_ROTATION_BEFORE)
-		keyring->in_memory = keyring_is_read_only(&keyring->source);
+		keyring->in_memory = keyring_is_read_only(keyring);
 	if (!may_stage(keyring, password, generated, why))
 		return false;
 	if (!change_files(keyring, stage_files, password, why))

@@ -70,6 +70,8 @@ const char *keyring_step_text(enum ctl_rotation_step step);
 struct password_slot keyring_slot(const struct keyring *keyring, size_t index);
 const struct password_source *keyring_source(const struct keyring *keyring);
 
+/* Returns true if the next step may write files, and so wait for the disk. */
+bool keyring_uses_files(const struct keyring *keyring);
 /*
  * The steps of a rotation. A step that fails returns false with the reason in
  * *why, and has changed nothing in this process. "generated" is true if weaved
@@ -110,6 +112,10 @@ bool keyring_may_generate(const struct keyring *keyring, struct reason *why);
 bool keyring_reload(struct keyring *keyring,
     const struct password_source *source, const struct password *password,
     bool automatic, uint64_t now, struct reason *why);
+/* Returns true if keyring_reload() with these arguments may write files. */
+bool keyring_reload_writes(const struct keyring *keyring,
+    const struct password_source *source, const struct password *password,
+    bool automatic);
 /*
  * To keep the rotation unchanged if keyring_reload() fails, make a copy of it
  * and reload the copy. After success, call keyring_take_over(), which replaces
@@ -118,6 +124,8 @@ bool keyring_reload(struct keyring *keyring,
  */
 struct keyring *keyring_copy(const struct keyring *keyring, struct reason *why);
 bool keyring_take_over(struct keyring **keyring, struct keyring *next);
+/* Exchanges the contents, such as with a copy that has taken a step. */
+void keyring_swap(struct keyring *a, struct keyring *b);
 /*
  * Returns true if another daemon, which uses the same password file, has
  * finished the rotation. "next" must be a copy of "keyring" for which

@@ -36,6 +36,8 @@ enum {
 
 struct keyring {
 	struct password_source source;
+	struct stat
+	    first_directory; /* of the source, when the daemon started */
 	/* the password's source is read-only, so rotate only in memory */
 	bool in_memory;
 	/* the rotation began when the daemon started with a new password */
@@ -59,7 +61,7 @@ struct found {
 
 uint32_t keyring_assign_serial(
     struct keyring *keyring, const struct password *password);
-bool keyring_is_read_only(const struct password_source *source);
+bool keyring_is_read_only(const struct keyring *keyring);
 struct found keyring_files_state(const struct password_files *files);
 void keyring_revoke(struct keyring *keyring, size_t index, uint64_t now);
 void keyring_give_up_old(struct keyring *keyring, uint64_t now);

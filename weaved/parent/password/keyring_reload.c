@@ -61,13 +61,32 @@ end_start_rotation(struct keyring *keyring, const struct password *password,
 		keyring_give_up_old(keyring, now);
 }
 
+static bool
+has_moved(const struct keyring *keyring, const struct password_source *source)
+{
+	return source->origin != keyring->source.origin ||
+	    strcmp(source->path, keyring->source.path) != 0;
+}
+
+/* Only a new source, a commit by hand and a graceful replacement write. */
+bool
+keyring_reload_writes(const struct keyring *keyring,
+    const struct password_source *source, const struct password *password,
+    bool automatic)
+{
+	if (has_moved(keyring, source))
+		return true;
+	return !password_equal(password, keyring->password[PRIMARY]) &&
+	    (automatic || keyring->step == CTL_ROTATION_STAGED) &&
+	    !keyring_is_read_only(keyring);
+}
+
 bool
 keyring_reload(struct keyring *keyring, const struct password_source *source,
     const struct password *password, bool automatic, uint64_t now,
     struct reason *why)
 {
-	bool moved = source->origin != keyring->source.origin ||
-	    strcmp(source->path, keyring->source.path) != 0;
+	const bool moved = has_moved(keyring, source);
 	struct password_source before = keyring->source;
 	bool was_in_memory = keyring->in_memory, done;
 
@@ -82,7 +101,7 @@ keyring_reload(struct keyring *keyring, const struct password_source *source,
 	 * memory cannot be continued from the files.
 	 */
 	if (keyring->step == CTL_ROTATION_BEFORE)
-		keyring->in_memory = keyring_is_read_only(source);
+		keyring->in_memory = keyring_is_read_only(keyring);
 	done = keyring->in_memory
 	    ? reload_read_only(keyring, password, automatic, now, why)
 	    : reload_files(keyring, automatic, now, why);
@@ -334,6 +353,15 @@ keyring_take_over(struct keyring **keyring, struct keyring *next)
 	*keyring = next;
 	keyring_free(before);
 	return changed;
+}
+
+void
+keyring_swap(struct keyring *a, struct keyring *b)
+{
+	const struct keyring of_a = *a;
+
+	*a = *b;
+	*b = of_a;
 }
 
 bool

@@ -40,7 +40,6 @@ static bool is_in_pair_file(const struct password_files *, enum password_file);
 static bool write_pair(
     struct password_files *, const struct password *, struct reason *);
 static void tidy_pair(const struct password_files *);
-static bool is_forbidden(const char *);
 static bool files_write_bytes(int, const struct password *);
 
 /* Sets *why from errno and the name of the file. Always returns false. */
@@ -267,15 +266,26 @@ password_files_path(
 	snprintf(text, size, "%s%s", path, suffixes[which]);
 }
 
-/*
- * Returns true if the parent's confinement forbids writing here, because a
- * reload named this directory after the start. access(2) does not know that.
- */
-static bool
-is_forbidden(const char *directory)
+void
+password_files_stat_directory(const char *path, struct stat *st)
 {
-	int fd = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+	struct password_files files;
 
+	if (!files_split(&files, path) || stat(files.directory, st) == -1)
+		*st = (struct stat){0};
+}
+
+bool
+password_files_forbidden(const char *path, const struct stat *allowed)
+{
+	struct password_files files;
+	struct stat st;
+	int fd;
+
+	if (!files_split(&files, path) || stat(files.directory, &st) == -1 ||
+	    (st.st_dev == allowed->st_dev && st.st_ino == allowed->st_ino))
+		return false;
+	fd = open(files.directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 	if (fd == -1)
 		return errno == EACCES;
 	close(fd);
@@ -299,8 +309,7 @@ password_files_writable(const char *path)
 	    (st.stx_attributes &
 		(STATX_ATTR_MOUNT_ROOT | STATX_ATTR_IMMUTABLE)) != 0)
 		return false;
-	return access(files.directory, W_OK) == 0 &&
-	    !is_forbidden(files.directory);
+	return access(files.directory, W_OK) == 0;
 }
 
 static void

@@ -13,6 +13,8 @@
 #ifndef PARENT_PASSWORD_PASSWORD_FILES_H
 #define PARENT_PASSWORD_PASSWORD_FILES_H
 
+#include <sys/stat.h>
+
 #include "common/cause.h"
 #include "weaved/parent/password/password.h"
 
@@ -66,6 +68,14 @@ void password_files_path(
  * only Kubernetes may change them.
  */
 bool password_files_writable(const char *path);
+/* Sets *st to zeros if the file's directory does not exist. */
+void password_files_stat_directory(const char *path, struct stat *st);
+/*
+ * Returns true if the parent's confinement forbids writing beside this file,
+ * because its directory is not the one of the start, "allowed". Only an attempt
+ * to write shows that, so for another directory this waits for the disk.
+ */
+bool password_files_forbidden(const char *path, const struct stat *allowed);
 
 /*
  * If one of the next three functions fails, it returns false with the reason in

@@ -170,6 +170,13 @@ rotation_set_finishing(struct rotation *rotation, bool finishing)
 }
 
 void
+rotation_step_failed(struct rotation *rotation)
+{
+	rotation->failed = true;
+	rotation_reconcile(rotation);
+}
+
+void
 rotation_set_disabled(struct rotation *rotation, bool disabled)
 {
 	rotation->disabled = disabled;
@@ -466,6 +473,7 @@ serve_ask(struct rotation *rotation, uint64_t peer, bool revoked,
 	    !grant_lease(rotation, peer, revoked, now))
 		return ROTATE_MESH_LED;
 	memcpy(rotation->leader_nonce, nonce_of(body), NONCE_LEN);
+	rotation->failed = false;
 	return 0;
 }
 
@@ -477,10 +485,18 @@ static uint8_t
 serve_command(struct rotation *rotation, uint64_t peer, bool revoked,
     const struct session_body *body, uint64_t now)
 {
+	uint8_t refusal = 0;
+
 	if (rotation->leader != peer ||
 	    !grant_lease(rotation, peer, revoked, now))
 		return ROTATE_MESH_LED;
-	return obey(rotation, body);
+	if (!rotation->failed)
+		refusal = obey(rotation, body);
+	/* The step may also have failed during that call. */
+	if (rotation->failed)
+		refusal = ROTATE_MESH_FAILED;
+	rotation->failed = false;
+	return refusal;
 }
 
 bool

@@ -66,6 +66,8 @@ struct rotation {
 	uint8_t leader_nonce[NONCE_LEN];
 	/* wrong guesses at the password since this rotation began */
 	uint8_t guesses;
+	/* the commanded step has failed, and the leader does not know yet */
+	bool failed;
 
 	/* The fields below are used while this host leads. */
 	enum phase phase;

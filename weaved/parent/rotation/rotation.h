@@ -128,7 +128,8 @@ struct rotation_ops {
 	const uint8_t *(*password)(void *arg, size_t slot, size_t *len);
 	/*
 	 * Begins a step; only CTL_ROTATE_STAGE has a password. Returns false if
-	 * that is impossible; the log then says why.
+	 * that is impossible; the log then says why. If the step fails later,
+	 * the caller calls rotation_step_failed().
 	 */
 	bool (*change)(void *arg, enum ctl_rotate_action action,
 	    const uint8_t *password, size_t len);
@@ -164,6 +165,11 @@ void rotation_free(struct rotation *rotation);
  * password was kept after all.
  */
 void rotation_set_finishing(struct rotation *rotation, bool finishing);
+/*
+ * Call this if a step that ops->change() has begun has failed. The leader
+ * repeats its command until it has an answer, and then gets a refusal.
+ */
+void rotation_step_failed(struct rotation *rotation);
 /*
  * If disabled is true, as with "mesh-rotation: no", this host refuses all
  * commands and requests of other hosts.

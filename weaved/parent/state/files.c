@@ -6,42 +6,29 @@
  * and the owner must wait for the last before it begins another:
  *
  *    files_handle()   collects the parts; IMSG_FILE_END sets "complete"
- *    start_saves()    after the rate limit's delay, passes the data to the
- *                     writer thread, and sets "saving"
- *    finish_save()    sends the owner IMSG_FILE_SAVED
+ *    begin_save()     when the file's turn has come (disk.h), takes the data
+ *    save_done()      sends the owner IMSG_FILE_SAVED
  *
  * It also holds the list of host ranges, as text, and sends it to the engine
  * (set_ranges()). That text comes from the file that host-ranges names, which
  * is read at the start and at each reload, or from kube, which saves it as
- * STATE_FILE_RANGES.
+ * STATE_FILE_RANGES. Traffic depends on that text, so it takes effect before it
+ * is saved, and kube may send the next one at any time. One answer can then
+ * stand for several texts.
  */
 #include <sys/param.h>
 
 #include <errno.h>
-#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/array.h"
 #include "common/log.h"
-#include "common/ratelimit.h"
-#include "weaved/privsep/child.h"
 #include "weaved/parent/state/files.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/shared/ranges.h"
 
-/*
- * Saves may follow each other without a pause until they have taken this many
- * milliseconds together. Then the next save is delayed.
- */
-#define SAVE_BURST_MS 10000
 #define RANGES_FILE_MAX (2u << 20) /* bytes */
-
-/* A write, which can outlive the file's owner. */
-struct saving {
-	enum state_file which;
-	uint64_t started; /* ms */
-};
 
 static struct file {
 	struct spawn *owner;
@@ -51,20 +38,34 @@ static struct file {
 	bool append; /* the data extends the file */
 	/* all data has come, and the owner waits until we have saved it */
 	bool complete;
-	struct saving *saving; /* the write that has begun, or NULL */
 	bool discard; /* see files_discard() */
 } files[STATE_FILES];
 
-/*
- * Saves are spaced to keep the disk busy for at most half of the time on
- * average. Until a save has ended, the child does not request another one. The
- * next file then has all changes that the child has made in the meantime.
- */
-static struct {
-	struct event *timer;
-	/* rate limit (ratelimit.h): a save costs twice its time */
-	uint64_t ratelimit;
-} save_limit;
+/* The write of a file, which can outlive the file's owner. */
+struct save {
+	struct disk_job job;
+	enum state_file which;
+	struct spawn *owner; /* gets the answer; NULL if it has gone */
+	uint8_t *data;
+	size_t len;
+	bool append;
+};
+
+static bool begin_save(struct disk_job *);
+static bool begin_ranges(struct disk_job *);
+static int write_save(struct disk_job *);
+static void save_done(struct disk_job *, int);
+
+#define SAVE(which, queue, begin) \
+	[which] = {{queue, begin, write_save, save_done}, which}
+static struct save saves[STATE_FILES] = {
+    SAVE(STATE_FILE_IPAM, DISK_IPAM, begin_save),
+    SAVE(STATE_FILE_NAMES, DISK_CHANGES, begin_save),
+    SAVE(STATE_FILE_FLOWS, DISK_RECORDS, begin_save),
+    SAVE(STATE_FILE_RANGES, DISK_CHANGES, begin_ranges),
+    SAVE(STATE_FILE_ADDRBOOK, DISK_RECORDS, begin_save),
+    SAVE(STATE_FILE_ANSWERS, DISK_RECORDS, begin_save),
+};
 
 static bool ipam_damage_reported; /* by the current engine */
 
@@ -81,17 +82,8 @@ static struct {
 static void send_parts(
     struct spawn *, enum state_file, const uint8_t *, size_t);
 static void set_ranges(uint8_t *, size_t);
-static void quarantine_ipam(void);
-static void finish_save(enum state_file, int);
-static void charge_save(uint64_t);
-static state_written write_done;
-static void save_ranges(struct file *);
-static void begin_saving(enum state_file);
-static void start_saves(evutil_socket_t, short, void *);
-static void reap_writes(evutil_socket_t, short, void *);
 static struct file *file_of_message(const struct spawn *, const struct imsg *);
 static void add_part(struct file *, const struct imsg *);
-static void schedule_save(struct file *);
 
 static void
 send_parts(
@@ -232,15 +224,43 @@ files_load(struct spawn *child, enum state_file which)
 	return error == 0 || error == ENOENT;
 }
 
+static int
+mark_restored(struct disk_job *job)
+{
+	return state_mark_restored(parent.state);
+}
+
+static int
+mark_had_peers(struct disk_job *job)
+{
+	return state_save_had_peers(parent.state);
+}
+
 static void
-quarantine_ipam(void)
+mark_done(struct disk_job *job, int error)
+{
+	static struct log_problem problem;
+
+	if (error != 0)
+		log_problem(&problem, "cannot note that this host %s: %s",
+		    job->write == mark_restored ? "is restored" : "has peers",
+		    strerror(error));
+}
+
+static int
+quarantine_ipam(struct disk_job *job)
+{
+	return state_quarantine_ipam(parent.state);
+}
+
+static void
+quarantine_done(struct disk_job *job, int error)
 {
 	const char *directory = parent.conf->state_directory;
 
-	ipam_damage_reported = true;
-	if (state_quarantine_ipam(parent.state) == -1)
-		log_warn_errno(
-		    "IPAM: cannot rename the damaged file %s/ipam", directory);
+	if (error != 0)
+		log_warn("IPAM: cannot rename the damaged file %s/ipam: %s",
+		    directory, strerror(error));
 	else
 		log_error("IPAM: %s/ipam is damaged and was renamed to "
 			  "ipam.damaged; if you had reserved addresses with "
@@ -251,15 +271,15 @@ quarantine_ipam(void)
 void
 files_setup_engine(struct spawn *engine)
 {
+	static struct disk_job restored = {
+	    DISK_IPAM, .write = mark_restored, .done = mark_done};
 	const struct settings *set = &parent.conf->set;
 
 	ipam_damage_reported = false;
 	if (set->ipalloc_range.len != 0) {
 		in_use_send(engine);
-		if (!settings_have_ranges(set) &&
-		    state_mark_restored(parent.state) == -1)
-			log_warn_errno(
-			    "cannot note that this host is restored");
+		if (!settings_have_ranges(set))
+			disk_add(&restored);
 		if (!files_load(engine, STATE_FILE_IPAM))
 			log_error("IPAM: cannot read the saved state: %s",
 			    strerror(errno));
@@ -275,31 +295,37 @@ files_setup_engine(struct spawn *engine)
 void
 files_handle_had_peers(void *engine, struct imsg *imsg)
 {
-	static struct log_problem problem;
+	static struct disk_job job = {
+	    DISK_IPAM, .write = mark_had_peers, .done = mark_done};
 
-	if (state_save_had_peers(parent.state) == -1)
-		log_problem(&problem,
-		    "cannot note that this host has peers: %s",
-		    strerror(errno));
+	disk_add(&job);
 }
 
 void
 files_handle_damaged(void *engine, struct imsg *imsg)
 {
-	if (ipam_damage_reported)
+	static struct disk_job job = {
+	    DISK_IPAM, .write = quarantine_ipam, .done = quarantine_done};
+
+	if (ipam_damage_reported) {
 		spawn_protocol_error(engine);
-	else
-		quarantine_ipam();
+		return;
+	}
+	ipam_damage_reported = true;
+	disk_add(&job);
 }
 
 void
 files_child_gone(const struct spawn *child)
 {
-	for (struct file *file = files; file < files + STATE_FILES; file++)
-		if (file->owner == child) {
-			free(file->data);
-			*file = (struct file){0};
-		}
+	for (enum state_file i = 0; i < STATE_FILES; i++) {
+		if (files[i].owner != child)
+			continue;
+		free(files[i].data);
+		files[i] = (struct file){0};
+		saves[i].owner = NULL;
+		disk_cancel(&saves[i].job);
+	}
 }
 
 void
@@ -336,19 +362,92 @@ add_part(struct file *file, const struct imsg *imsg)
 	file->len += imsg->len;
 }
 
-static void
-schedule_save(struct file *file)
+/* Empties the file for its next save, and returns what it had. */
+static uint8_t *
+take_data(struct file *file, size_t *len)
 {
-	file->complete = true;
-	if (save_limit.timer == NULL)
-		save_limit.timer = timer_new(parent.base, start_saves, NULL);
-	event_after(save_limit.timer,
-	    ratelimit_wait(save_limit.ratelimit, SAVE_BURST_MS, proc_now()));
+	uint8_t *data = file->data;
+
+	*len = file->len;
+	file->data = NULL;
+	file->len = file->capacity = 0;
+	file->append = false;
+	return data;
+}
+
+static bool
+begin_save(struct disk_job *job)
+{
+	struct save *save = (struct save *)job;
+	struct file *file = &files[save->which];
+
+	save->owner = file->owner;
+	save->append = file->append;
+	save->data = take_data(file, &save->len);
+	return !file->discard;
+}
+
+/* Saves a copy, because the next ranges may replace those in force. */
+static bool
+begin_ranges(struct disk_job *job)
+{
+	struct save *save = (struct save *)job;
+
+	save->owner = files[STATE_FILE_RANGES].owner;
+	save->len = ranges.len;
+	if (ranges.len > 0 && (save->data = malloc(ranges.len)) != NULL)
+		memcpy(save->data, ranges.data, ranges.len);
+	return true;
+}
+
+static int
+write_save(struct disk_job *job)
+{
+	const struct save *save = (struct save *)job;
+
+	if (save->data == NULL && save->len > 0) {
+		errno = ENOMEM;
+		return -1;
+	}
+	if (save->append)
+		return state_append_file(
+		    parent.state, save->which, save->data, save->len);
+	return state_save_file(
+	    parent.state, save->which, save->data, save->len);
+}
+
+static void
+save_done(struct disk_job *job, int error)
+{
+	const struct imsg_file_saved message = {(uint32_t)error};
+	struct save *save = (struct save *)job;
+
+	free(save->data);
+	save->data = NULL;
+	if (save->owner == NULL)
+		return;
+	files[save->which].complete = false;
+	spawn_send(save->owner, IMSG_FILE_SAVED, save->which, -1, &message,
+	    sizeof(message));
+}
+
+static void
+queue_save(enum state_file which)
+{
+	uint8_t *data;
+	size_t len;
+
+	if (which == STATE_FILE_RANGES) {
+		data = take_data(&files[which], &len);
+		set_ranges(data, len);
+	} else
+		files[which].complete = true;
+	disk_add(&saves[which].job);
 }
 
 /*
  * Collects a file: IMSG_FILE_PART adds data, IMSG_FILE_APPEND selects
- * appending, and IMSG_FILE_END schedules the save.
+ * appending, and IMSG_FILE_END queues the save.
  */
 void
 files_handle(void *child, struct imsg *imsg)
@@ -362,116 +461,7 @@ files_handle(void *child, struct imsg *imsg)
 	else if (imsg->hdr.type == IMSG_FILE_PART)
 		add_part(file, imsg);
 	else
-		schedule_save(file);
-}
-
-/* Tells the owner the result, and resets the file for its next save. */
-static void
-finish_save(enum state_file which, int error)
-{
-	const struct imsg_file_saved message = {(uint32_t)error};
-	struct file *file = &files[which];
-
-	*file = (struct file){file->owner, .discard = file->discard};
-	spawn_send(
-	    file->owner, IMSG_FILE_SAVED, which, -1, &message, sizeof(message));
-}
-
-/*
- * Charges a save to the rate limit. The cost is capped, so that a stalled disk
- * does not delay later saves for as long again.
- */
-static void
-charge_save(uint64_t started)
-{
-	ratelimit_spend(&save_limit.ratelimit,
-	    2 * MIN(proc_now() - started + 1, STATE_WAIT_MS), started);
-}
-
-static void
-write_done(void *arg, int error)
-{
-	struct saving *saving = arg;
-
-	charge_save(saving->started);
-	/* No answer is due if the owner has gone meanwhile. */
-	if (files[saving->which].saving == saving)
-		finish_save(saving->which, error);
-	free(saving);
-}
-
-/*
- * Passes the ranges to the engine, and saves them with a short wait. Traffic
- * depends on the ranges, so kube must be able to send the next ones while the
- * disk stalls. It gets an error then.
- */
-static void
-save_ranges(struct file *file)
-{
-	const uint64_t started = proc_now();
-	int error = 0;
-
-	set_ranges(file->data, file->len);
-	if (state_save_file(
-		parent.state, STATE_FILE_RANGES, file->data, file->len) == -1)
-		error = errno;
-	charge_save(started);
-	finish_save(STATE_FILE_RANGES, error);
-}
-
-/*
- * Hands the collected data to the writer thread; write_done() gets the result.
- * Answers immediately if the file is discarded or there is no memory.
- */
-static void
-begin_saving(enum state_file which)
-{
-	struct file *file = &files[which];
-	uint8_t *data = file->data;
-
-	file->data = NULL;
-	if (file->discard)
-		finish_save(which, 0);
-	else if ((file->saving = malloc(sizeof(*file->saving))) == NULL)
-		finish_save(which, ENOMEM);
-	else {
-		*file->saving = (struct saving){which, proc_now()};
-		state_save_file_later(parent.state, which, file->append, data,
-		    file->len, write_done, file->saving);
-	}
-	free(data);
-}
-
-static void
-start_saves(evutil_socket_t fd, short what, void *arg)
-{
-	for (enum state_file i = 0; i < STATE_FILES; i++) {
-		if (!files[i].complete || files[i].saving != NULL)
-			continue;
-		if (i == STATE_FILE_RANGES)
-			save_ranges(&files[i]);
-		else
-			begin_saving(i);
-	}
-}
-
-/* A file can have megabytes, which free() alone would leave in the heap. */
-static void
-reap_writes(evutil_socket_t fd, short what, void *writer)
-{
-	writer_reap(writer);
-	malloc_trim(0);
-}
-
-bool
-files_start(void)
-{
-	struct writer *writer = state_start(parent.state);
-
-	if (writer != NULL)
-		watch_new(parent.base, writer_fd(writer), EV_READ, reap_writes,
-		    writer);
-	return writer != NULL;
+		queue_save(imsg->hdr.id);
 }
 
 bool

@@ -13,13 +13,12 @@
 	{IMSG_FILE_PART, 1, IMSG_DATA_MAX, false, files_handle}, \
 	    DISPATCH_EMPTY(IMSG_FILE_END, files_handle)
 
-/* Starts the disk's thread (writer.h). Returns false with errno. */
-bool files_start(void);
 /*
  * Sends a file to a new child, which becomes the only one that may save it. If
  * the file exists but cannot be read, returns false with errno and sends an
  * empty file. For IPAM it sends an invalid file instead, which is treated as
- * damaged.
+ * damaged. A write that the previous owner began is not awaited: as after a
+ * crash, nobody has been told of its contents.
  */
 bool files_load(struct spawn *child, enum state_file which);
 /* Sends a new engine its saved files. Call it after IMSG_CONF. */

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/files/replace.h"
 #include "weaved/parent/state/state_internal.h"
 
 static const char *const child_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES,
@@ -149,24 +150,11 @@ state_open(const char *directory, char error[CONF_ERROR_MAX])
 	return NULL;
 }
 
-struct writer *
-state_start(struct state *state)
-{
-	return state->writer = writer_start();
-}
-
-bool
-state_is_stalled(const struct state *state)
-{
-	return writer_job_age(state->writer) >= STATE_WAIT_MS;
-}
-
 int
 state_replace(
     const struct state *state, const char *name, const void *data, size_t len)
 {
-	return state_write(state->writer,
-	    &(struct state_write){STATE_REPLACE, state->dir, name, data, len});
+	return replace_file(state->dir, name, data, len);
 }
 
 FILE *
@@ -217,10 +205,10 @@ state_quarantine(const struct state *state)
 }
 
 uint8_t *
-state_read_whole(
-    const struct state *state, const char *name, size_t max, size_t *len)
+state_load_file(
+    const struct state *state, enum state_file which, size_t max, size_t *len)
 {
-	FILE *file = state_fopen(state, name);
+	FILE *file = state_fopen(state, child_files[which]);
 	uint8_t *data = NULL;
 	struct stat st;
 	int error = 0;
@@ -244,19 +232,6 @@ state_read_whole(
 	free(data);
 	errno = error;
 	return NULL;
-}
-
-/*
- * Waits for pending writes first, because the child's previous instance may
- * have started a save.
- */
-uint8_t *
-state_load_file(
-    const struct state *state, enum state_file which, size_t max, size_t *len)
-{
-	if (state->writer != NULL)
-		writer_wait(state->writer, STATE_WAIT_MS);
-	return state_read_whole(state, child_files[which], max, len);
 }
 
 bool
@@ -332,9 +307,7 @@ int
 state_save_had_peers(const struct state *state)
 {
 	if (state_has(state, STATE_RESTORED))
-		state_write(state->writer,
-		    &(struct state_write){
-			STATE_REMOVE, state->dir, STATE_RESTORED});
+		unlinkat(state->dir, STATE_RESTORED, 0);
 	return state_has(state, STATE_HAD_PEERS)
 	    ? 0
 	    : state_replace(state, STATE_HAD_PEERS, "", 0);
@@ -347,27 +320,39 @@ state_save_file(const struct state *state, enum state_file which,
 	return state_replace(state, child_files[which], data, len);
 }
 
-void
-state_save_file_later(const struct state *state, enum state_file which,
-    bool append, const uint8_t *data, size_t len, state_written *written,
-    void *arg)
+int
+state_append_file(const struct state *state, enum state_file which,
+    const uint8_t *data, size_t len)
 {
-	state_write_later(state->writer,
-	    &(struct state_write){append ? STATE_APPEND : STATE_REPLACE,
-		state->dir, child_files[which], data, len},
-	    written, arg);
+	const int fd = openat(state->dir, child_files[which],
+	    O_WRONLY | O_APPEND | O_CLOEXEC | O_NOFOLLOW);
+	struct stat st;
+	int error = 0;
+
+	if (fd == -1)
+		return -1;
+	errno = ENOSPC; /* a short write does not set errno */
+	if (fstat(fd, &st) == 0 && (size_t)st.st_size + len > STATE_FILE_MAX)
+		error = EFBIG;
+	else if (write(fd, data, len) != (ssize_t)len || fsync(fd) == -1)
+		error = errno;
+	close(fd);
+	errno = error;
+	return error == 0 ? 0 : -1;
 }
 
 int
 state_quarantine_ipam(const struct state *state)
 {
-	return state_write(state->writer,
-	    &(struct state_write){STATE_RENAME, state->dir, STATE_IPAM_DAMAGED,
-		.from = STATE_IPAM});
+	const int dir = state->dir;
+
+	if (renameat(dir, STATE_IPAM, dir, STATE_IPAM_DAMAGED) == -1)
+		return -1;
+	return fsync(dir);
 }
 
-void
-state_erase(struct state *state, const char *directory)
+int
+state_erase(const struct state *state, const char *directory)
 {
 	static const char *const names[] = {STATE_NAME, STATE_MACHINE,
 	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
@@ -377,20 +362,22 @@ state_erase(struct state *state, const char *directory)
 	    STATE_ADDRBOOK, STATE_ANSWERS, STATE_RESTORED, STATE_SECRET,
 	    STATE_LOCK};
 	char temporary[64];
+	int error = 0;
 
-	/* Wait without a timeout, or a late write would recreate a file. */
-	if (state->writer != NULL)
-		writer_wait(state->writer, UINT32_MAX);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		snprintf(temporary, sizeof(temporary), "%s.new", names[i]);
 		unlinkat(state->dir, temporary, 0);
-		unlinkat(state->dir, names[i], 0);
+		if (state_has(state, names[i]) &&
+		    unlinkat(state->dir, names[i], 0) == -1)
+			error = errno;
 		snprintf(temporary, sizeof(temporary), STATE_ORIGINAL "/%s",
 		    names[i]);
 		unlinkat(state->dir, temporary, 0);
 	}
 	unlinkat(state->dir, STATE_ORIGINAL, AT_REMOVEDIR);
+	if (fsync(state->dir) == -1)
+		error = errno;
 	rmdir(directory);
-	close(state->dir);
-	state->dir = -1;
+	errno = error;
+	return error == 0 ? 0 : -1;
 }

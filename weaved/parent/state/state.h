@@ -2,8 +2,8 @@
  * The state directory. It has a lock and files that are replaced atomically:
  * the peer's name, the targets that the operator added, the exposed
  * addresses, password rotations, keys, the last neighbours, and IPAM's state.
- * If the disk stalls, a save fails with EBUSY and is done later
- * (state_write.h).
+ * The functions that write wait for the disk, so once the event loop runs, only
+ * a job (disk.h) may call them.
  */
 #ifndef PARENT_STATE_STATE_H
 #define PARENT_STATE_STATE_H
@@ -17,7 +17,6 @@
 #include "common/addr.h"
 #include "common/ctl.h"
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/state/state_write.h"
 #include "weaved/weaved.h"
 
 #define STATE_MACHINE_LEN 32
@@ -40,13 +39,6 @@ struct state *state_open_unlocked(
 bool state_lock(const struct state *state);
 void state_unlock(const struct state *state);
 bool state_is_read_only(const struct state *state);
-/*
- * Starts the thread that does all further writes. The caller must call
- * writer_reap() on it. Returns NULL with errno.
- */
-struct writer *state_start(struct state *state);
-/* Call this only after state_start(). */
-bool state_is_stalled(const struct state *state);
 /* Returns PEERNAME_UNKNOWN if no name was saved. */
 uint64_t state_load_name(const struct state *state);
 int state_save_name(const struct state *state, uint64_t name);
@@ -98,18 +90,19 @@ int state_save_targets(
     const struct state *state, const char *const *targets, size_t n);
 
 /*
- * Loads at most max of the neighbours that were saved when the daemon stopped,
- * and deletes the file. Returns their number. The string "key" is a hash of the
- * configured peers. Returns 0 if the neighbours were saved with another key, or
- * more than STATE_NEIGHBOURS_S seconds ago, because the host may have been
- * moved to another mesh since.
+ * Loads at most max of the neighbours that were saved when the daemon stopped.
+ * Returns their number. The string "key" is a hash of the configured peers.
+ * Returns 0 if the neighbours were saved with another key, or more than
+ * STATE_NEIGHBOURS_S seconds ago, because the host may have been moved to
+ * another mesh since.
  */
 #define STATE_NEIGHBOURS_S 600
 #define STATE_KEY_STRLEN 33 /* 32 letters or digits, and NUL */
-size_t state_take_neighbours(const struct state *state, const char *key,
+size_t state_load_neighbours(const struct state *state, const char *key,
     struct endpoint *list, size_t max);
 int state_save_neighbours(const struct state *state, const char *key,
     const struct endpoint *list, size_t n);
+int state_remove_neighbours(const struct state *state);
 
 /*
  * Loads the exposed addresses of the host, at most CTL_EXPOSE_MAX, and sets *n
@@ -171,10 +164,9 @@ int state_save_had_peers(const struct state *state);
  */
 int state_save_file(const struct state *state, enum state_file which,
     const uint8_t *data, size_t len);
-/* Like state_save_file(), but does not wait, and can append to the file. */
-void state_save_file_later(const struct state *state, enum state_file which,
-    bool append, const uint8_t *data, size_t len, state_written *written,
-    void *arg);
+/* Appends to an existing file. A failure may leave a part of the data in it. */
+int state_append_file(const struct state *state, enum state_file which,
+    const uint8_t *data, size_t len);
 /*
  * Load and save the UID of the Kubernetes peer list in which this host was last
  * seen. The UID is empty if this host has never been in such a list.
@@ -186,9 +178,9 @@ int state_save_list_uid(const struct state *state, const char *uid);
 int state_quarantine_ipam(const struct state *state);
 
 /*
- * Removes all files, and the directory too if nothing else is in it. Nothing
- * can be saved afterwards.
+ * Removes all files, and the directory too if nothing else is in it. Returns -1
+ * with errno if a file remains.
  */
-void state_erase(struct state *state, const char *directory);
+int state_erase(const struct state *state, const char *directory);
 
 #endif

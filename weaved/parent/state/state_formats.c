@@ -186,9 +186,6 @@ state_open_hosts(const struct state *state)
 int
 state_save_hosts(const struct state *state, const char *text, size_t len)
 {
-	/* The peers' keys are saved at exit, which may follow state_erase(). */
-	if (state->dir == -1)
-		return 0;
 	return state_replace(state, STATE_HOSTS, text, len);
 }
 
@@ -233,9 +230,8 @@ state_save_targets(
     const struct state *state, const char *const *targets, size_t n)
 {
 	char *bytes = NULL;
-	size_t len = 0, old_len = 0;
+	size_t len = 0;
 	FILE *out = open_memstream(&bytes, &len);
-	uint8_t *old;
 	int result;
 
 	if (out == NULL)
@@ -244,17 +240,7 @@ state_save_targets(
 		fprintf(out, "%s\n", targets[i]);
 	if (fclose(out) == EOF)
 		return -1;
-	old = state_read_whole(state, STATE_TARGETS, STATE_FILE_MAX, &old_len);
 	result = state_replace(state, STATE_TARGETS, bytes, len);
-	/*
-	 * After EBUSY the write stays queued, but the caller reports failure.
-	 * So queue the old contents, which undo the change.
-	 */
-	if (result == -1 && errno == EBUSY) {
-		state_replace(state, STATE_TARGETS, old, old_len);
-		errno = EBUSY;
-	}
-	free(old);
 	free(bytes);
 	return result;
 }
@@ -288,7 +274,7 @@ neighbours_read(FILE *file, const char *key, struct endpoint *list, size_t max)
 }
 
 size_t
-state_take_neighbours(const struct state *state, const char *key,
+state_load_neighbours(const struct state *state, const char *key,
     struct endpoint *list, size_t max)
 {
 	FILE *file = state_fopen(state, STATE_NEIGHBOURS);
@@ -299,9 +285,15 @@ state_take_neighbours(const struct state *state, const char *key,
 	if (neighbours_are_recent(file))
 		n = neighbours_read(file, key, list, max);
 	fclose(file);
-	state_write(state->writer,
-	    &(struct state_write){STATE_REMOVE, state->dir, STATE_NEIGHBOURS});
 	return n;
+}
+
+int
+state_remove_neighbours(const struct state *state)
+{
+	if (!state_has(state, STATE_NEIGHBOURS))
+		return 0;
+	return unlinkat(state->dir, STATE_NEIGHBOURS, 0);
 }
 
 int

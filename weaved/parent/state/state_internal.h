@@ -30,9 +30,8 @@
 #define STATE_ORIGINAL "original" /* directory; see state_quarantine() */
 
 struct state {
-	int dir; /* descriptor of the directory, or -1 after state_erase() */
+	int dir; /* descriptor of the directory */
 	int lock; /* lock file, which stays locked while the process lives */
-	struct writer *writer; /* NULL until state_start() */
 };
 
 /* Replaces the file atomically. Returns 0, or -1 with errno. */
@@ -40,12 +39,6 @@ int state_replace(
     const struct state *state, const char *name, const void *data, size_t len);
 /* Opens the file for reading. Returns NULL if that fails. */
 FILE *state_fopen(const struct state *state, const char *name);
-/*
- * Returns the file's contents, which the caller frees. Returns NULL with errno
- * if the file cannot be read, or has more than "max" bytes.
- */
-uint8_t *state_read_whole(
-    const struct state *state, const char *name, size_t max, size_t *len);
 /* Returns true if the file exists. */
 bool state_has(const struct state *state, const char *name);
 

@@ -94,22 +94,6 @@ writer_add(struct writer *writer, struct writer_job *job)
 	pthread_mutex_unlock(&writer->lock);
 }
 
-struct writer_job *
-writer_cancel(struct writer *writer,
-    bool (*match)(const struct writer_job *, const void *), const void *arg)
-{
-	struct writer_job *job;
-
-	pthread_mutex_lock(&writer->lock);
-	TAILQ_FOREACH(job, &writer->waiting, entry)
-		if (match(job, arg))
-			break;
-	if (job != NULL)
-		TAILQ_REMOVE(&writer->waiting, job, entry);
-	pthread_mutex_unlock(&writer->lock);
-	return job;
-}
-
 bool
 writer_wait(struct writer *writer, uint64_t ms)
 {

@@ -1,8 +1,7 @@
 /*
  * A thread for writes that may block forever, to the log or to the disk, so
  * that the parent can continue with key exchanges meanwhile. It runs jobs in
- * the order in which they were added. Only the parent's main thread calls these
- * functions.
+ * the order in which they were added.
  */
 #ifndef PARENT_STATE_WRITER_H
 #define PARENT_STATE_WRITER_H
@@ -30,9 +29,6 @@ struct writer;
  */
 struct writer *writer_start(void);
 void writer_add(struct writer *writer, struct writer_job *job);
-/* Removes and returns the first waiting job for which match() is true. */
-struct writer_job *writer_cancel(struct writer *writer,
-    bool (*match)(const struct writer_job *, const void *), const void *arg);
 /*
  * Waits until all jobs have run, and returns true. Gives up once the thread has
  * been busy for "ms", so that a stall delays only one caller.

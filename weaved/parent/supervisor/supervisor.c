@@ -218,6 +218,8 @@ stop(struct supervised *supervised)
 static void
 stop_and_exit(int status)
 {
+	/* This ends the parent even if the record's disk stalls. */
+	close_fd(&supervisor.running.fd);
 	if (supervisor.role == ROLE_ACTIVE)
 		set_role(ROLE_FAILED);
 	stop(&supervisor.running);

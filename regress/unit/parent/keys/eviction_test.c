@@ -6,6 +6,7 @@
 
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
+#include "regress/unit/parent/keys/results_fixture.h"
 #include "weaved/parent/keys/eviction.h"
 
 /* Makes this host stop telling others that it misses the peer. */
@@ -44,7 +45,7 @@ take(enum ctl_rotate_action action)
 	struct password *password = password_generate();
 	struct reason why;
 
-	ATF_REQUIRE(passwords_change(0, action, password, true, &why));
+	ATF_REQUIRE(takes_step(0, action, password, true, &why));
 	password_free(password);
 	while (passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
@@ -274,7 +275,7 @@ copy_password(void)
 
 	write_file(path, "the password after the eviction\n");
 	ATF_REQUIRE(passwords_read(&conf, &read, error));
-	ATF_REQUIRE(passwords_reload(&read, &conf, &why));
+	ATF_REQUIRE(reloads(&read, &conf, &why));
 	flush();
 }
 
@@ -524,7 +525,7 @@ TEST(unsafe_eviction_marks_nothing)
 	ATF_CHECK(!begins(&request));
 	ATF_REQUIRE(rename("secret", path) == 0);
 	next = password_generate();
-	ATF_REQUIRE(passwords_change(0, CTL_ROTATE_STAGE, next, true, &why));
+	ATF_REQUIRE(takes_step(0, CTL_ROTATE_STAGE, next, true, &why));
 	password_free(next);
 	ATF_CHECK_MSG(
 	    !begins(&request), "the staged password would be unmarked");
@@ -698,6 +699,6 @@ TEST(removal_keeps_a_key_during_an_eviction)
 	setup();
 	ATF_REQUIRE(admits(4, 4));
 	say(join(2, 2), evict(2, 3));
-	ATF_CHECK_EQ(CTL_REMOVAL_KEY, known_hosts_remove(NAME(4), true));
+	ATF_CHECK_EQ(CTL_REMOVAL_KEY, left_by_removal(NAME(4), true));
 	ATF_CHECK(pinned(4));
 }

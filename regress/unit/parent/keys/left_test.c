@@ -12,8 +12,6 @@ SPY_AS(bool, membership_has_id, has_id, false, const char *directory);
 SPY_AS(
     bool, membership_has_saved_hosts, has_hosts, false, const char *directory);
 SPY_AS(
-    int, membership_mark_left, (marked = true, 0), -1, const char *directory);
-SPY_AS(
     int, membership_mark_lost, (marked = true, 0), -1, const char *directory);
 
 FAKE(bool, membership_has_left, const char *directory, const char *file)
@@ -74,15 +72,7 @@ TEST(leaving_marks_a_host_that_had_peers_unless_it_is_a_node)
 		parent.nneighbours = i & 1;
 		has_hosts = i & 2;
 		conf.set.kubernetes = i & 4;
-		marked = false;
-		left_record();
-		/* Neighbours are still reported while the daemon stops. */
-		left_clear_mark();
-		ATF_CHECK_EQ_MSG(i >= 1 && i <= 3, marked, "case %d", i);
+		ATF_CHECK_EQ_MSG(
+		    i >= 1 && i <= 3, left_needs_mark(), "case %d", i);
 	}
-	ATF_CHECK(!logged("cannot record"));
-	conf.set.kubernetes = false;
-	failing = "membership_mark_left";
-	left_record();
-	ATF_CHECK(logged("cannot record"));
 }

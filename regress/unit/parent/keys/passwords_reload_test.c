@@ -4,6 +4,7 @@
 #include <sodium.h>
 
 #include "regress/unit/parent/parent_fixture.h"
+#include "regress/unit/parent/keys/results_fixture.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/rotation_driver.h"
 
@@ -76,7 +77,7 @@ TEST(reload_without_memory_keeps_the_password)
 			struct passwords_read *read = read_file(texts[i]);
 
 			countdown = nth;
-			done = passwords_reload(read, &conf, &why);
+			done = reloads(read, &conf, &why);
 			ATF_REQUIRE_EQ(countdown > 0, done);
 			ATF_CHECK(done || why.cause == CAUSE_ROTATION_MEMORY);
 			ATF_CHECK(dials_with(texts[done ? i : 0]));
@@ -93,7 +94,7 @@ TEST(rotation_that_another_daemon_has_finished_is_recorded)
 	write_file("password.next", "second");
 	setup("first");
 	ATF_REQUIRE_EQ(0, unlink("password.next"));
-	ATF_CHECK(passwords_reload(read_file("second"), &conf, &why));
+	ATF_CHECK(reloads(read_file("second"), &conf, &why));
 	ATF_CHECK(
 	    dials_with("second") && calls("rotation_driver_finishing") == 1);
 	passwords_free();
@@ -104,10 +105,10 @@ TEST(placeholder_may_replace_only_a_placeholder)
 	struct reason why;
 
 	setup("changeme");
-	passwords_reload(read_file("password"), &conf, &why);
+	reloads(read_file("password"), &conf, &why);
 	ATF_CHECK(dials_with("password"));
-	passwords_reload(read_file("a secret"), &conf, &why);
-	passwords_reload(read_file("changeme"), &conf, &why);
+	reloads(read_file("a secret"), &conf, &why);
+	reloads(read_file("changeme"), &conf, &why);
 	ATF_CHECK(dials_with("a secret"));
 	passwords_free();
 }
@@ -121,7 +122,7 @@ TEST(engine_is_notified_when_the_sessions_of_a_replaced_password_must_end)
 	parent.engine_started = true;
 	setup("first");
 	serial = keyring_slot(passwords_keyring(PASSWORD_COMMON), 0).serial;
-	ATF_REQUIRE(passwords_reload(read_file("second"), &conf, &why));
+	ATF_REQUIRE(reloads(read_file("second"), &conf, &why));
 	while (passwords_changing())
 		event_get_callback(timer)(-1, EV_TIMEOUT, NULL);
 	now += KEYRING_GRACE;

@@ -8,6 +8,7 @@
 
 #include "common/log.h"
 #include "regress/lib/test.h"
+#include "regress/unit/parent/keys/results_fixture.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/keys/passwords.h"
 
@@ -63,7 +64,7 @@ reload(struct reason *why)
 	struct passwords_read read;
 
 	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
-	return passwords_reload(&read, &conf, why);
+	return reloads(&read, &conf, why);
 }
 
 static bool

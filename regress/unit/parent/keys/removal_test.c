@@ -4,6 +4,7 @@
 
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
+#include "regress/unit/parent/keys/results_fixture.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/rotation/rotation.h"
 
@@ -12,6 +13,7 @@
 #define UNANSWERED UINT32_MAX
 
 static struct session *member;
+static uint32_t last_left; /* what the engine was told last */
 static uint64_t skipped; /* time by which the clock is ahead, ms */
 
 uint64_t __real_proc_now(void);
@@ -21,6 +23,17 @@ uint64_t
 __wrap_proc_now(void)
 {
 	return __real_proc_now() + skipped;
+}
+
+void __wrap_spawn_send(
+    struct spawn *, uint32_t, uint32_t, int, const void *, size_t);
+
+void
+__wrap_spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
+    const void *data, size_t len)
+{
+	if (type == IMSG_REMOVAL_DONE)
+		last_left = ((const struct imsg_removal *)data)->left;
 }
 
 static uint32_t
@@ -36,6 +49,7 @@ static void
 begin(void)
 {
 	setup();
+	parent.engine_started = true;
 	member = join(2, 2);
 	leave(join(DEAD, DEAD));
 }
@@ -44,11 +58,11 @@ begin(void)
 static uint32_t
 report_once(uint64_t peer, uint32_t id, uint32_t target)
 {
-	struct imsg_removal message = {
-	    NAME(peer), NAME(2), id, UNANSWERED, {target}};
+	struct imsg_removal message = {NAME(peer), NAME(2), id, 0, {target}};
 
+	last_left = UNANSWERED;
 	removal_handle(NULL, &(struct imsg){.data = &message});
-	return message.left;
+	return last_left;
 }
 
 /* Repeats the report until the parent answers, as the origin's engine does. */
@@ -130,7 +144,7 @@ TEST(parent_limits_the_rate_of_notices)
 {
 	unsigned answered = 0;
 
-	setup();
+	begin();
 	conf.set.encryption = CONF_ENCRYPTION_NONE;
 	for (uint32_t id = 1; id <= 10000; id++)
 		answered += report_once(DEAD, id, 0) != UNANSWERED;
@@ -178,9 +192,9 @@ TEST(target_stays_if_unsaved_or_a_node)
 TEST(connected_or_evicted_host_is_not_forgotten)
 {
 	begin();
-	ATF_CHECK_EQ(CTL_REMOVAL_ALIVE, known_hosts_remove(NAME(2), true));
+	ATF_CHECK_EQ(CTL_REMOVAL_ALIVE, left_by_removal(NAME(2), true));
 	ATF_CHECK(pinned(2));
 	known_hosts_evict(NAME(DEAD), false);
-	ATF_CHECK_EQ(0, known_hosts_remove(NAME(DEAD), true));
+	ATF_CHECK_EQ(0, left_by_removal(NAME(DEAD), true));
 	ATF_CHECK_MSG(!known_hosts_record(NAME(DEAD)), "still evicted");
 }

@@ -42,10 +42,6 @@ SPY_AS(bool, rotation_lead, true, (reason_set(why, CAUSE_MESH_LED, ""), false),
     struct reason *why);
 SPY_AS(struct keyring *, passwords_keyring,
     kind == PASSWORD_COMMON ? OPAQUE : NULL, NULL, enum password_kind kind);
-SPY_AS(bool, passwords_change, true,
-    (reason_set(why, CAUSE_UNCHANGED, ""), false), enum password_kind kind,
-    enum ctl_rotate_action action, const struct password *password,
-    bool generated, struct reason *why);
 SPY_OK(passwords_accepts, uint32_t serial);
 SPY(passwords_answer_row, uint32_t request, enum password_kind kind);
 SPY_AS(enum ctl_rotation_step, keyring_step, step, step,
@@ -71,6 +67,14 @@ SPY(members_end_list, void);
 SPY(members_set_up, uint64_t name, bool up);
 SPY(pipe_row, struct pipe *pipe, uint32_t id, uint32_t type, const void *row,
     size_t len);
+
+FAKE(void, passwords_change, enum password_kind kind,
+    enum ctl_rotate_action action, const struct password *password,
+    bool generated, passwords_result *done)
+{
+	done(&(struct reason){
+	    spy_record("passwords_change") ? CAUSE_NONE : CAUSE_UNCHANGED});
+}
 
 static void
 setup(void)

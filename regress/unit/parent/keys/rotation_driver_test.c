@@ -16,6 +16,7 @@
 #include "regress/lib/causes.h"
 #include "regress/lib/residue.h"
 #include "regress/lib/test.h"
+#include "regress/unit/parent/keys/results_fixture.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/password/previous.h"
 #include "weaved/parent/keys/members.h"
@@ -458,8 +459,8 @@ step(enum ctl_rotate_action action)
 	while (passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
 	ATF_REQUIRE_MSG(
-	    passwords_change(PASSWORD_COMMON, action, password, false, &why),
-	    "%s", reason_text(&why, text));
+	    takes_step(PASSWORD_COMMON, action, password, false, &why), "%s",
+	    reason_text(&why, text));
 	password_free(password);
 }
 

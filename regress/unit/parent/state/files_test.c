@@ -1,112 +1,153 @@
 /* How the parent saves the files of its children. The test plays the disk. */
-#include <errno.h>
-#include <stdlib.h>
-
-#include "regress/unit/parent/parent_fixture.h"
+#include "regress/unit/parent/state/gate_fixture.h"
 #include "weaved/parent/state/files.h"
 
-/* The last write that has begun. */
-static struct {
-	state_written *written;
-	void *arg;
-	bool append;
-	size_t len;
-} disk;
-
-REAL(malloc);
-
 SPY(in_use_send, struct spawn *engine);
-SPY_AS(void *, malloc, __real_malloc(size), NULL, size_t size);
 SPY_AS(int, state_mark_restored, 0, -1, const struct state *state);
-SPY_AS(struct writer *, state_start, OPAQUE, NULL, struct state *state);
-SPY_AS(int, writer_fd, 9, -1, const struct writer *writer);
-SPY_AS(struct event *, watch_new, NULL, NULL, struct event_base *base, int fd,
-    short what, event_callback_fn call, void *arg);
-SPY_AS(uint8_t *, state_load_file, (errno = ENOENT, NULL), NULL,
-    const struct state *state, enum state_file which, size_t max, size_t *len);
-SPY_AS(int, state_save_file, 0, (errno = EBUSY, -1), const struct state *state,
-    enum state_file which, const uint8_t *data, size_t len);
 
-FAKE(void, state_save_file_later, const struct state *state,
-    enum state_file which, bool append, const uint8_t *data, size_t len,
-    state_written *written, void *arg)
-{
-	spy_record("write");
-	disk.written = written;
-	disk.arg = arg;
-	disk.append = append;
-	disk.len = len;
-}
-
-/* Sends a message of the child, and lets the parent do what is due. */
 static void
-notify(uint32_t type, enum state_file which, size_t len)
+notify(uint32_t type, enum state_file which, const char *data, size_t len)
 {
-	static uint8_t data[IMSG_DATA_MAX];
-
-	if (parent.base == NULL)
-		parent.base = event_base_new();
-	files_handle(
-	    OPAQUE, &(struct imsg){{.type = type, .id = which}, data, len});
-	event_base_loop(parent.base, EVLOOP_NONBLOCK);
+	files_handle(OPAQUE,
+	    &(struct imsg){
+		{.type = type, .id = which}, (void *)(uintptr_t)data, len});
 }
 
-/* Returns the error in the one answer that the child has got. */
-static uint32_t
-answer(void)
+static void
+save(enum state_file which, const char *text)
 {
+	notify(IMSG_FILE_PART, which, text, strlen(text));
+	notify(IMSG_FILE_END, which, NULL, 0);
+}
+
+/* Waits for the answer about this file, and returns its error. */
+static uint32_t
+answer(enum state_file which)
+{
+	RUN_UNTIL(sent[IMSG_FILE_SAVED].count > 0);
 	ATF_CHECK_EQ(1, take(&sent[IMSG_FILE_SAVED]));
+	ATF_CHECK_EQ(which, sent[IMSG_FILE_SAVED].id);
 	return LAST_SENT(IMSG_FILE_SAVED, imsg_file_saved)->error;
+}
+
+static void
+setup(void)
+{
+	start_disk();
+	for (enum state_file i = 0; i < STATE_FILES; i++)
+		files_load(OPAQUE, i);
 }
 
 TEST(only_the_files_of_kube_can_be_appended_to)
 {
-	files_load(OPAQUE, STATE_FILE_NAMES);
-	files_load(OPAQUE, STATE_FILE_FLOWS);
-	notify(IMSG_FILE_APPEND, STATE_FILE_NAMES, 0);
+	setup();
+	notify(IMSG_FILE_APPEND, STATE_FILE_NAMES, NULL, 0);
 	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
-	notify(IMSG_FILE_APPEND, STATE_FILE_FLOWS, 0);
-	notify(IMSG_FILE_PART, STATE_FILE_FLOWS, 3);
-	notify(IMSG_FILE_END, STATE_FILE_FLOWS, 0);
-	ATF_REQUIRE_EQ(1, calls("write"));
-	ATF_CHECK(disk.append && disk.len == 3);
-	ATF_CHECK_EQ(0, calls("spawn_protocol_error"));
-	/* The save of another file does not repeat one that is under way. */
+	save(STATE_FILE_FLOWS, "a");
+	ATF_CHECK_EQ(0, answer(STATE_FILE_FLOWS));
+	notify(IMSG_FILE_APPEND, STATE_FILE_FLOWS, NULL, 0);
+	save(STATE_FILE_FLOWS, "b");
+	ATF_CHECK_EQ(0, answer(STATE_FILE_FLOWS));
+	ATF_CHECK(atf_utils_compare_file("state/flows", "ab"));
+	save(STATE_FILE_FLOWS, "c");
+	ATF_CHECK_EQ(0, answer(STATE_FILE_FLOWS));
+	ATF_CHECK(atf_utils_compare_file("state/flows", "c"));
+}
+
+TEST(child_must_wait_for_the_answer_before_its_next_save)
+{
+	setup();
+	held = "/ipam.new";
+	save(STATE_FILE_IPAM, "a");
+	notify(IMSG_FILE_END, STATE_FILE_IPAM, NULL, 0);
+	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
+}
+
+TEST(discarded_file_is_confirmed_but_not_written)
+{
+	setup();
 	files_discard(STATE_FILE_NAMES);
-	notify(IMSG_FILE_END, STATE_FILE_NAMES, 0);
-	ATF_CHECK_EQ(0, answer());
-	ATF_CHECK_EQ(0, calls("write"));
-	disk.written(disk.arg, EIO);
-	ATF_CHECK_EQ(EIO, answer());
+	save(STATE_FILE_NAMES, "a");
+	ATF_CHECK_EQ(0, answer(STATE_FILE_NAMES));
+	ATF_CHECK(!atf_utils_file_exists("state/dns-names"));
 }
 
 TEST(child_is_notified_of_a_save_that_fails_or_is_too_large)
 {
-	files_load(OPAQUE, STATE_FILE_NAMES);
-	files_load(OPAQUE, STATE_FILE_RANGES);
-	failing = "malloc";
-	notify(IMSG_FILE_END, STATE_FILE_NAMES, 0);
-	ATF_CHECK_EQ(ENOMEM, answer());
-	failing = "state_save_file";
-	notify(IMSG_FILE_END, STATE_FILE_RANGES, 0);
-	ATF_CHECK_EQ(EBUSY, answer());
+	static const char part[IMSG_DATA_MAX];
+
+	setup();
+	sync_error = EIO;
+	save(STATE_FILE_NAMES, "a");
+	ATF_CHECK_EQ(EIO, answer(STATE_FILE_NAMES));
+	save(STATE_FILE_RANGES, "a");
+	ATF_CHECK_EQ(EIO, answer(STATE_FILE_RANGES));
 	for (size_t i = 0; i < STATE_FILE_MAX / IMSG_DATA_MAX; i++)
-		notify(IMSG_FILE_PART, STATE_FILE_NAMES, IMSG_DATA_MAX);
+		notify(IMSG_FILE_PART, STATE_FILE_NAMES, part, sizeof(part));
 	ATF_CHECK_EQ(0, calls("spawn_protocol_error"));
-	notify(IMSG_FILE_PART, STATE_FILE_NAMES, IMSG_DATA_MAX);
+	notify(IMSG_FILE_PART, STATE_FILE_NAMES, part, sizeof(part));
 	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
 }
 
-TEST(thread_is_watched_only_if_it_has_started)
+TEST(addresses_of_pods_wait_for_no_other_file)
 {
-	failing = "state_start";
-	ATF_CHECK(!files_start() && calls("watch_new") == 0);
-	failing = "";
-	ATF_CHECK(files_start() && calls("watch_new") == 1);
+	static const char *const paths[STATE_FILES] = {
+	    [STATE_FILE_NAMES] = "/dns-names.new",
+	    [STATE_FILE_FLOWS] = "/flows.new",
+	    [STATE_FILE_RANGES] = "/ranges.new",
+	    [STATE_FILE_ADDRBOOK] = "/address-book.new",
+	    [STATE_FILE_ANSWERS] = "/dns-answers.new"};
+
+	setup();
+	for (enum state_file i = STATE_FILE_IPAM + 1; i < STATE_FILES; i++) {
+		held = paths[i];
+		save(i, "a");
+		RUN_UNTIL(held_writes == 1);
+		save(STATE_FILE_IPAM, "b");
+		ATF_CHECK_EQ(0, answer(STATE_FILE_IPAM));
+		held = NULL;
+		ATF_CHECK_EQ(0, answer(i));
+	}
+}
+
+TEST(ranges_take_effect_while_the_disk_stalls)
+{
+	setup();
+	parent.engine_started = true;
+	held = "/ranges.new";
+	save(STATE_FILE_RANGES, "a");
+	RUN_UNTIL(held_writes == 1);
+	save(STATE_FILE_RANGES, "b");
+	save(STATE_FILE_RANGES, "c");
+	ATF_CHECK_EQ('c', *(char *)sent[IMSG_FILE_PART].data);
+	held = NULL;
+	ATF_CHECK(disk_finish());
+	ATF_CHECK(atf_utils_compare_file("state/ranges", "c"));
+	ATF_CHECK_EQ(0, calls("spawn_protocol_error"));
+}
+
+TEST(new_child_gets_no_answer_for_the_saves_of_the_last_one)
+{
+	setup();
+	held = "/flows.new";
+	save(STATE_FILE_FLOWS, "old");
+	save(STATE_FILE_ANSWERS, "old");
+	RUN_UNTIL(held_writes == 1);
+	files_child_gone(OPAQUE);
+	files_load(OPAQUE, STATE_FILE_FLOWS);
+	save(STATE_FILE_FLOWS, "new");
+	held = NULL;
+	ATF_CHECK(disk_finish());
+	ATF_CHECK_EQ(0, answer(STATE_FILE_FLOWS));
+	ATF_CHECK(atf_utils_compare_file("state/flows", "new"));
+	ATF_CHECK(!atf_utils_file_exists("state/dns-answers"));
 }
 
 TEST(node_with_host_ranges_needs_no_address_book_and_no_mark)
 {
+	char error[CONF_ERROR_MAX];
+
+	ATF_REQUIRE((parent.state = state_open("state", error)) != NULL);
 	conf.set.ipalloc_range.len = 12;
 	files_setup_engine(OPAQUE);
 	ATF_CHECK_EQ(1, calls("state_mark_restored"));

@@ -7,11 +7,10 @@
 
 #include "regress/unit/memory_fixture.h"
 #include "weaved/parent/state/state.h"
+#include "weaved/parent/state/writer.h"
 
 static struct state *state;
-static struct writer *writer;
-static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
-static int results[3]; /* of writes that are made later */
+static unsigned sync_countdown; /* the fsync(2) that brings it to 0 fails */
 
 REAL(open_memstream);
 REAL(eventfd);
@@ -25,13 +24,10 @@ SPY_AS(int, pthread_create, __real_pthread_create(thread, attributes, run, arg),
     EAGAIN, pthread_t *thread, const pthread_attr_t *attributes,
     void *(*run)(void *), void *arg);
 
-/* The disk stalls while the test holds the gate. */
 FAKE(int, fsync, int fd)
 {
-	pthread_mutex_lock(&gate);
-	pthread_mutex_unlock(&gate);
 	errno = EIO;
-	return strcmp(failing, "fsync") == 0 ? -1 : 0;
+	return sync_countdown > 0 && --sync_countdown == 0 ? -1 : 0;
 }
 
 static void
@@ -42,18 +38,11 @@ setup(void)
 	ATF_REQUIRE((state = state_open("state", error)) != NULL);
 }
 
-static void
-written(void *result, int error)
+static int
+save(const char *text)
 {
-	*(int *)result = error;
-}
-
-static void
-save_later(enum state_file which, bool append, const char *text, int *result)
-{
-	*result = -1;
-	state_save_file_later(state, which, append, (const uint8_t *)text,
-	    strlen(text), written, result);
+	return state_save_file(
+	    state, STATE_FILE_FLOWS, (const uint8_t *)text, strlen(text));
 }
 
 TEST(lack_of_memory_fails_a_save_and_loads_no_target)
@@ -74,12 +63,8 @@ TEST(lack_of_memory_fails_a_save_and_loads_no_target)
 	ATF_REQUIRE_EQ(1, state_load_targets(state, &targets));
 	free(targets[0]);
 	free(targets);
-	ATF_REQUIRE((writer = state_start(state)) != NULL);
 	failing = "malloc";
 	ATF_CHECK_EQ(-1, state_save_neighbours(state, "key", NULL, 0));
-	ATF_CHECK_EQ(-1, state_save_name(state, 2));
-	save_later(STATE_FILE_NAMES, false, "a", results);
-	ATF_CHECK_EQ(ENOMEM, results[0]);
 }
 
 TEST(thread_does_not_start_without_its_resources)
@@ -95,27 +80,31 @@ TEST(thread_does_not_start_without_its_resources)
 TEST(appended_data_counts_only_when_it_is_on_disk)
 {
 	setup();
-	save_later(STATE_FILE_FLOWS, false, "a", results);
-	ATF_CHECK_EQ(0, results[0]);
-	failing = "fsync";
-	save_later(STATE_FILE_FLOWS, true, "b", results);
-	ATF_CHECK_EQ(EIO, results[0]);
+	ATF_REQUIRE_EQ(0, save("a"));
+	sync_countdown = 1;
+	ATF_CHECK_ERRNO(EIO,
+	    state_append_file(
+		state, STATE_FILE_FLOWS, (const uint8_t *)"b", 1) == -1);
 }
 
-TEST(save_cancels_the_waiting_saves_of_the_same_file)
+/* A save syncs the new file, and after the rename its directory. */
+TEST(failed_save_leaves_the_old_file_or_none)
 {
 	setup();
-	ATF_REQUIRE((writer = state_start(state)) != NULL);
-	pthread_mutex_lock(&gate);
-	save_later(STATE_FILE_FLOWS, false, "a", &results[0]);
-	save_later(STATE_FILE_NAMES, false, "b", &results[1]);
-	save_later(STATE_FILE_NAMES, false, "c", &results[2]);
-	ATF_CHECK_EQ(ECANCELED, results[1]);
-	pthread_mutex_unlock(&gate);
-	ATF_REQUIRE(writer_wait(writer, 60000));
-	writer_reap(writer);
-	ATF_CHECK(results[0] == 0 && results[2] == 0);
-	ATF_CHECK(atf_utils_compare_file("state/dns-names", "c"));
+	for (unsigned nth = 1; nth <= 2; nth++) {
+		sync_countdown = nth;
+		ATF_CHECK_ERRNO(EIO, save("new") == -1);
+		ATF_CHECK(!atf_utils_file_exists("state/flows"));
+	}
+	ATF_REQUIRE_EQ(0, save("old"));
+	for (unsigned nth = 1; nth <= 2; nth++) {
+		sync_countdown = nth;
+		ATF_CHECK_ERRNO(EIO, save("new") == -1);
+		ATF_CHECK(atf_utils_compare_file("state/flows", "old"));
+	}
+	ATF_REQUIRE_EQ(0, save("new"));
+	ATF_CHECK(atf_utils_compare_file("state/flows", "new"));
+	ATF_CHECK(!atf_utils_file_exists("state/flows.new"));
 }
 
 TEST(hash_of_the_machine_is_written_only_if_it_has_changed)
@@ -128,20 +117,20 @@ TEST(hash_of_the_machine_is_written_only_if_it_has_changed)
 	machine[0] = 2;
 	ATF_CHECK_EQ(0, state_save_machine(state, machine));
 	ATF_CHECK(state_load_machine(state, saved) && saved[0] == 2);
-	failing = "fsync";
+	sync_countdown = 1;
 	ATF_CHECK_EQ(0, state_save_machine(state, machine));
 }
 
-TEST(hosts_are_not_saved_after_the_state_is_erased)
+TEST(erasure_counts_only_when_it_is_on_disk)
 {
 	char uid[KUBE_LIST_UID_MAX] = "x";
 
 	setup();
+	ATF_REQUIRE_EQ(0, state_save_list_uid(state, "abc"));
+	sync_countdown = 1;
+	ATF_CHECK_ERRNO(EIO, state_erase(state, "state") == -1);
 	state_load_list_uid(state, uid, sizeof(uid));
 	ATF_CHECK_STREQ("", uid);
-	state_erase(state, "state");
-	ATF_CHECK_EQ(0, state_save_hosts(state, "a", 1));
-	ATF_CHECK(access("state", F_OK) == -1);
 }
 
 TEST(host_key_of_an_older_release_is_kept)

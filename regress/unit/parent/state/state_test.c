@@ -11,7 +11,6 @@
 #include "regress/lib/test.h"
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/state/state.h"
-#include "weaved/parent/state/state_write.h"
 
 static struct state *opened; /* stays open until the process ends */
 
@@ -86,33 +85,34 @@ TEST(targets_are_kept)
  * The saved neighbours can be read only once, because they are for the next
  * start only.
  */
-TEST(saved_neighbours_are_read_only_once)
+TEST(saved_neighbours_are_read_until_removed_or_old)
 {
 	const struct timespec old[2] = {{time(NULL) - 700}, {time(NULL) - 700}};
 	struct endpoint list[3] = {
 	    {IPADDR4(0x0a000001), 6783}, {IPADDR4(0xffffffff), 65535}};
 	struct state *state = open_state();
 
-	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", list, 3));
+	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", list, 3));
 	ATF_REQUIRE(state_save_neighbours(state, "key", list, 2) == 0);
 	memset(list, 0, sizeof(list));
-	ATF_REQUIRE_EQ(2, state_take_neighbours(state, "key", list, 3));
+	ATF_REQUIRE_EQ(2, state_load_neighbours(state, "key", list, 3));
 	ATF_CHECK(endpoint_equal(
 	    list[0], (struct endpoint){IPADDR4(0x0a000001), 6783}));
 	ATF_CHECK(endpoint_equal(
 	    list[1], (struct endpoint){IPADDR4(0xffffffff), 65535}));
-	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", list, 3));
+	ATF_CHECK_EQ(0, state_remove_neighbours(state));
+	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", list, 3));
 	ATF_REQUIRE(state_save_neighbours(state, "other", list, 2) == 0);
-	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", list, 3));
+	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", list, 3));
 	ATF_REQUIRE(state_save_neighbours(state, "key", list, 2) == 0);
 	ATF_REQUIRE(utimensat(AT_FDCWD, "a/b/neighbours", old, 0) == 0);
-	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", list, 3));
+	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", list, 3));
 	write_file(
 	    "a/b/neighbours", "key\n10.0.0.1:1\n10.0.0.2\n?\n10.0.0.3:3\n");
-	ATF_REQUIRE_EQ(2, state_take_neighbours(state, "key", list, 3));
+	ATF_REQUIRE_EQ(2, state_load_neighbours(state, "key", list, 3));
 	ATF_CHECK_EQ(0x0a000003, ipaddr_ipv4(list[1].addr));
 	write_file("a/b/neighbours", "key\n10.0.0.1:1\n10.0.0.2:2\n");
-	ATF_CHECK_EQ(1, state_take_neighbours(state, "key", list, 1));
+	ATF_CHECK_EQ(1, state_load_neighbours(state, "key", list, 1));
 }
 
 TEST(damaged_targets_are_skipped)
@@ -207,20 +207,15 @@ TEST(erase_removes_every_file)
 
 /*
  * If somebody else has a file in the state directory, or it is a mount point,
- * the directory stays. Nothing can be saved in it any more, because the next
- * daemon would use that.
+ * the directory stays.
  */
-TEST(nothing_is_saved_after_erase)
+TEST(erase_leaves_the_files_of_others)
 {
-	const struct endpoint neighbour = {IPADDR4(0x0a000001), 6783};
 	struct state *state = open_state();
 
 	write_file("a/b/other", "");
 	ATF_REQUIRE(state_save_name(state, 1) == 0);
-	state_erase(state, "a/b");
-	ATF_CHECK(state_save_neighbours(state, "key", &neighbour, 1) == -1);
-	ATF_CHECK(state_save_file(
-		      state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == -1);
+	ATF_CHECK_EQ(0, state_erase(state, "a/b"));
 	ATF_CHECK_EQ(PEERNAME_UNKNOWN, state_load_name(state));
 	ATF_REQUIRE(unlink("a/b/other") == 0);
 	ATF_CHECK_EQ(0, rmdir("a/b"));
@@ -325,7 +320,7 @@ TEST(neighbours_from_the_future_are_ignored)
 
 	ATF_REQUIRE(state_save_neighbours(state, "key", &neighbour, 1) == 0);
 	ATF_REQUIRE(utimensat(AT_FDCWD, "a/b/neighbours", later, 0) == 0);
-	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", &neighbour, 1));
+	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", &neighbour, 1));
 }
 
 TEST(host_key_in_quarantine_is_not_lost)
@@ -351,21 +346,26 @@ TEST(host_key_in_quarantine_is_not_lost)
 TEST(append_needs_a_file_with_room)
 {
 	const struct rlimit small = {5, RLIM_INFINITY};
-	const struct state_write more = {STATE_APPEND, AT_FDCWD, "f", "cd", 2};
+	const uint8_t more[] = {'c', 'd'};
+	struct state *state = open_state();
 	int error;
 
-	ATF_CHECK_ERRNO(ENOENT, state_write(NULL, &more) == -1);
-	write_file("f", "ab");
-	ATF_CHECK_EQ(0, state_write(NULL, &more));
-	ATF_CHECK(atf_utils_compare_file("f", "abcd"));
-	ATF_REQUIRE_EQ(0, truncate("f", STATE_FILE_MAX - 2));
-	ATF_CHECK_EQ(0, state_write(NULL, &more));
-	ATF_CHECK_ERRNO(EFBIG, state_write(NULL, &more) == -1);
+	ATF_CHECK_ERRNO(
+	    ENOENT, state_append_file(state, STATE_FILE_FLOWS, more, 2) == -1);
+	write_file("a/b/flows", "ab");
+	ATF_CHECK_EQ(0, state_append_file(state, STATE_FILE_FLOWS, more, 2));
+	ATF_CHECK(atf_utils_compare_file("a/b/flows", "abcd"));
+	ATF_REQUIRE_EQ(0, truncate("a/b/flows", STATE_FILE_MAX - 2));
+	ATF_CHECK_EQ(0, state_append_file(state, STATE_FILE_FLOWS, more, 2));
+	ATF_CHECK_ERRNO(
+	    EFBIG, state_append_file(state, STATE_FILE_FLOWS, more, 2) == -1);
 	/* Only one of the two bytes fits, as on a full disk. */
-	write_file("f", "abcd");
+	write_file("a/b/flows", "abcd");
 	signal(SIGXFSZ, SIG_IGN);
 	ATF_REQUIRE(setrlimit(RLIMIT_FSIZE, &small) == 0);
-	error = state_write(NULL, &more) == -1 ? errno : 0;
+	error = state_append_file(state, STATE_FILE_FLOWS, more, 2) == -1
+	    ? errno
+	    : 0;
 	setrlimit(RLIMIT_FSIZE, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY});
 	ATF_CHECK_EQ(ENOSPC, error);
 }
