@@ -61,6 +61,7 @@ static struct flow {
 	socklen_t peer_len;
 	unsigned pace[2]; /* mean number of ticks between two messages */
 	unsigned opened, closes; /* ticks; a lasting flow closes at 0 */
+	unsigned readable[2]; /* tick of the last message that was in clear */
 	bool urgent; /* the test waits for its messages */
 	bool given_up; /* an event may have broken it */
 	bool leaked;
@@ -433,7 +434,8 @@ receive_messages(void)
 
 /* Checks a message that was readable in this frame. */
 static void
-check_message(const uint8_t *frame, struct flow *flow, enum direction direction)
+check_message(const uint8_t *frame, struct flow *flow, enum direction direction,
+    unsigned sent)
 {
 	const uint8_t *ip = frame + ETH_HLEN;
 	const bool ipv6 = ip[0] >> 4 == 6;
@@ -446,6 +448,11 @@ check_message(const uint8_t *frame, struct flow *flow, enum direction direction)
 	    sizeof(from));
 	inet_ntop(
 	    ipv6 ? AF_INET6 : AF_INET, ip + (ipv6 ? 24 : 16), to, sizeof(to));
+	/* An ICMP error exposes nothing if the message has come in clear. */
+	if (quoted && sent <= flow->readable[direction])
+		return;
+	if (!quoted && sent > flow->readable[direction])
+		flow->readable[direction] = sent;
 	nreadable++;
 	/* Without kube-proxy's rule, a ClusterIP is outside the cluster. */
 	if (sender == OUTSIDE || strstr(to, service_prefixes[ipv6]) == to)
@@ -486,7 +493,7 @@ read_wire(void)
 		if (found != NULL && at.sll_pkttype != PACKET_OUTGOING &&
 		    (flow = parse_message(found, (size_t)(frame + len - found),
 			 &direction, &sent)) != NULL)
-			check_message((uint8_t *)frame, flow, direction);
+			check_message((uint8_t *)frame, flow, direction, sent);
 	}
 }
 
