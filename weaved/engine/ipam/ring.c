@@ -72,7 +72,7 @@ static void grant_end(struct ring *, uint32_t);
 static bool has_token_at(const struct ring *, size_t, uint32_t);
 static size_t previous_index(const struct ring *, size_t);
 static bool our_entry_in_use(const struct merge *);
-static void limit_own_free(struct ring *);
+static void limit_free(struct ring *);
 
 /*
  * Returns true if version a is newer than b. The highest version is followed by
@@ -472,15 +472,18 @@ merge_theirs_newer(struct merge *merge)
 	return NULL;
 }
 
-/* Corrects the free counts of our ranges that a new token has shortened. */
+/*
+ * Corrects the free counts of ranges that a token of the other ring has
+ * shortened, as when a host with an old ring has taken over a peer's ranges.
+ */
 static void
-limit_own_free(struct ring *ring)
+limit_free(struct ring *ring)
 {
 	for (size_t i = 0; i < ring->nentries; i++) {
 		struct ring_entry *entry = &ring->entries[i];
 		const uint32_t size = ring_entry_size(ring, i);
 
-		if (entry->peer == ring->peer && entry->free > size)
+		if (entry->free > size)
 			entry->free = size;
 	}
 }
@@ -500,7 +503,7 @@ merge_finish(struct merge *merge, struct ring *ours)
 	ring.entries = merge->result;
 	ring.nentries = merge->n;
 	ring.size = ours->nentries + merge->theirs->nentries + 1;
-	limit_own_free(&ring);
+	limit_free(&ring);
 	if ((error = ring_check(&ring)) != NULL)
 		return error;
 	if (ours->nseeds == 0)

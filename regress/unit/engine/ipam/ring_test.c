@@ -291,24 +291,25 @@ TEST(split_of_used_range_must_stay_ours)
 }
 
 /*
- * Two rings can each be valid and still contradict each other. Merging them
- * must then fail and change nothing.
+ * Peer 2 was cut off, and has taken over a range without knowing that a part of
+ * it was given to peer 3. Until we accept that, we assign the same addresses.
  */
-TEST(contradicting_merge_changes_nothing)
+TEST(takeover_by_a_peer_with_an_old_ring_is_merged)
 {
 	struct ring ours, theirs;
 	struct space space;
 	bool changed;
 
 	ring_init(&ours, (struct ip_range){START, END}, PEER1);
-	add(&ours, 0, PEER2, 5, 0x10000);
+	add(&ours, 0, PEER1, 4, 0x4000);
+	add(&ours, 0x4000, PEER3, 0, 1);
 	own(&space, &ours);
 	ring_init(&theirs, (struct ip_range){START, END}, PEER2);
-	add(&theirs, 0, PEER2, 4, 0x4000);
-	add(&theirs, 0x4000, PEER3, 0, 1);
-	ATF_CHECK(ring_merge(&ours, &theirs, &space, &changed) != NULL);
-	ATF_CHECK(!changed);
-	ATF_CHECK_EQ(1, ours.nentries);
+	add(&theirs, 0, PEER2, 100, 0x10000);
+	ATF_REQUIRE_EQ(NULL, ring_merge(&ours, &theirs, &space, &changed));
+	ATF_CHECK_EQ(PEER2, ring_owner(&ours, START));
+	ATF_CHECK_EQ(PEER3, ring_owner(&ours, START + 0x4000));
+	ATF_CHECK_EQ(NULL, ring_check(&ours));
 	ring_free(&ours);
 	ring_free(&theirs);
 	space_free(&space);
