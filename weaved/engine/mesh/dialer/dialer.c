@@ -5,13 +5,13 @@
  *   WAITING    not connected; the next dial is due at try_at
  *   DIALLING   the TCP connect or the handshake is running
  *   CONNECTED  the connection is in our topology record
- *   SUSPENDED  a target's address that we need not dial at present
+ *   SUSPENDED  we need not dial the address at present
  *
  * Each dialer_run() recomputes which addresses are wanted (dialer_wanted.c). An
  * unwanted address that is idle and has no redial pending is suspended if it
- * belongs to a target, and forgotten otherwise. Targets are dialled first, with
- * at most DIALER_DIALS_MAX dials in progress. A failed dial or an ended
- * connection leads back to WAITING:
+ * belongs to a target or is discovered, and forgotten otherwise. Targets are
+ * dialled first, with at most DIALER_DIALS_MAX dials in progress. A failed dial
+ * or an ended connection leads back to WAITING:
  *
  * 1. The pause is random, from 0.5 to 1.5 intervals. The interval starts at
  *    DIALER_BACKOFF_FIRST, and grows by half each time up to
@@ -28,9 +28,10 @@
  * 7. If no UDP came on the connection, DIALER_NO_UDP_WAIT is added.
  * 8. While we have no neighbour, the pause of targets at which nobody answered
  *    is capped (DIALER_ALONE). dialer_retry_unanswered() ends such pauses.
- * 9. If a target's peer is connected at another address, we dial the target
- *    only to identify its present peer: after DIALER_IDENTIFY_FIRST ms, and
- *    then with a pause that doubles up to DIALER_IDENTIFY_LARGEST.
+ * 9. If an address's last peer is connected at another address, we dial only to
+ *    identify its present peer: after DIALER_IDENTIFY_FIRST ms for a target, or
+ *    else DIALER_BACKOFF_FIRST, and then with a pause that doubles up to
+ *    DIALER_IDENTIFY_LARGEST.
  * 10. A reload ends all pauses (dialer_retry_all()), and the address book ends
  *    those of absent members (dialer_recall()).
  *

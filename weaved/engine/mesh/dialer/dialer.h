@@ -267,8 +267,8 @@ bool dialer_may_introduce(
 /*
  * Call this when the peer has answered at the dialled address. The address is
  * not dialled again while the peer is connected, with one exception: if the
- * address belongs to a target, but the peer is now connected at another
- * address, we sometimes dial the target's address to see which peer has it now.
+ * peer is now connected at another address, we sometimes dial the address to
+ * see which peer has it now.
  */
 void dialer_peer_answered(struct dialer *dialer, uint32_t dial, uint64_t peer);
 /*

@@ -175,7 +175,10 @@ const struct dialer_held *dialer_connection_of_peer(
 /* Recomputes which addresses should be dialled. */
 void dialer_mark_wanted(
     struct dialer *dialer, const struct dialer_view *view, uint64_t now);
-/* Forgets idle addresses that are not wanted, or suspends those of targets. */
+/*
+ * Forgets idle addresses that are not wanted. Only suspends those that a target
+ * or gossip still names, because the next run would add them without a backoff.
+ */
 void dialer_drop_unwanted(struct dialer *dialer);
 
 /* In dialer_targets.c. */

@@ -173,13 +173,16 @@ attempt_plan_identify(
 {
 	if (attempt->state == ATTEMPT_DIALLING)
 		return;
-	if (!attempt->wanted || !attempt->targeted ||
+	if (!attempt->wanted || !(attempt->targeted || attempt->discovered) ||
 	    attempt_is_self(attempt) ||
 	    ipaddr_equal(held->remote.addr, attempt->at.addr)) {
 		attempt->wanted = false;
 		attempt->identify_at = 0;
 	} else if (attempt->identify_at == 0) {
-		attempt->identify_wait = DIALER_IDENTIFY_FIRST;
+		/* Gossip says that another peer has a discovered address. */
+		attempt->identify_wait = attempt->targeted
+		    ? DIALER_IDENTIFY_FIRST
+		    : DIALER_BACKOFF_FIRST;
 		attempt->identify_at = now + attempt->identify_wait;
 	}
 }
@@ -278,7 +281,7 @@ dialer_drop_unwanted(struct dialer *dialer)
 		    attempt->state == ATTEMPT_DIALLING ||
 		    attempt->state == ATTEMPT_CONNECTED)
 			continue;
-		if (attempt->targeted)
+		if (attempt->targeted || attempt->discovered)
 			attempt->state = ATTEMPT_SUSPENDED;
 		else
 			attempt_drop(dialer, attempt);

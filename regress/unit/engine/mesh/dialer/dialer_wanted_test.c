@@ -158,20 +158,43 @@ TEST(discovered_address_displaces_no_dial_redial_or_target)
 	dialer_free(dialer);
 }
 
-/* Only at a target's address do we check which peer has it now. */
-TEST(no_check_is_planned_for_discovered_address_of_connected_peer)
+/*
+ * Gossip names another peer at the address, but a neighbour answers there, as
+ * in two sites with the same private addresses. Returns the dials in an hour.
+ */
+static unsigned
+dials_of_a_neighbour(struct ipaddr connected_from)
 {
-	struct dialer_held elsewhere = {{AT(2).addr, 40000}, false, 7};
+	struct dialer_held held = {{connected_from, 40000}, false, 7};
+	unsigned answered = 0;
 
 	setup();
 	discover(1);
 	found[0].wait = 0;
-	run();
-	dialer_peer_answered(dialer, seen.dial, 7);
-	dialer_ended(dialer, seen.dial, &ended, false, now);
-	view.held = &elsewhere;
+	view.held = &held;
 	view.nheld = 1;
-	ATF_CHECK_EQ(DIALER_NEVER, run());
-	ATF_CHECK_EQ(1, seen.count);
+	for (int second = 0; second < 3600; second++, now += 1000) {
+		run();
+		if (answered == seen.count)
+			continue;
+		answered = seen.count;
+		dialer_peer_answered(dialer, seen.dial, 7);
+		dialer_ended(dialer, seen.dial, &ended, false, now);
+	}
 	dialer_free(dialer);
+	return answered;
+}
+
+TEST(discovered_address_of_a_neighbour_is_dialled_once)
+{
+	discover(1);
+	ATF_CHECK_EQ(1, dials_of_a_neighbour(found[0].at.addr));
+}
+
+/* The neighbour may have moved, and left the address to the other peer. */
+TEST(discovered_address_of_a_neighbour_elsewhere_is_dialled_with_backoff)
+{
+	const unsigned dials = dials_of_a_neighbour(AT(2).addr);
+
+	ATF_CHECK_MSG(dials > 5 && dials < 15, "%u", dials);
 }
