@@ -475,7 +475,8 @@ REFUSAL(318, MESH_BLIND,
     "weaved does not know the peers of the mesh yet; try again")
 REFUSAL(319, MESH_MISSING, "these hosts do not take part: %s")
 REFUSAL(320, MESH_FORCE,
-    "these hosts do not take part: %s; --force continues without them")
+    "these hosts do not take part: %s; the same command with --force "
+    "continues without them")
 REFUSAL(321, NO_NFTABLES, "nftables: not supported by this kernel")
 REFUSAL(322, ADDRESS_ADD, "address %s of %s cannot be added: %s")
 REFUSAL(323, ADDRESS_REMOVE, "address %s of %s cannot be removed: %s")

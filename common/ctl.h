@@ -938,6 +938,8 @@ enum ctl_rotation_step {
 	CTL_ROTATION_FINISHED, /* only in struct ctl_rotation_node */
 	CTL_ROTATION_STEP_MAX
 };
+/* In an interim struct ctl_rotation_node: the host has not taken part. */
+#define CTL_ROTATION_LEFT_OUT 100
 
 struct ctl_rotation {
 	uint32_t step; /* enum ctl_rotation_step */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/addr.h"
+#include "common/ctl_hosts.h"
 #include "common/output/text.h"
 #include "weavectl/command.h"
 #include "weavectl/rotate.h"
@@ -189,6 +190,26 @@ rotate_parse(const struct command *command, char *const *arguments,
 	return EXIT_FAILED;
 }
 
+/*
+ * The rotation's rows have only peer IDs. The pinned keys have the nicknames of
+ * absent hosts, but an older daemon refuses that request.
+ */
+static bool
+fetch_nicknames(struct call *call, struct report *report)
+{
+	const struct ctl_show show = {CTL_SHOW_PEERS};
+	char ignored[CTLCLIENT_ERROR_MAX];
+	struct ctl_hosts page = {0};
+
+	if (!call_query(call, CTL_SHOW, &show, sizeof(show), report))
+		return false;
+	while (page.from < CTL_HOSTS_MAX &&
+	    ctlclient_query(call->link, CTL_HOSTS, &page, sizeof(page),
+		report_add, report, ignored) == 0)
+		page.from += CTL_HOSTS_PAGE;
+	return true;
+}
+
 /* Sends the request. On failure, prints an error and returns false. */
 static bool
 send_step(
@@ -196,8 +217,6 @@ send_step(
 {
 	const int seconds =
 	    request->mesh ? ROTATE_MESH_SECONDS : ROTATE_SECONDS;
-	/* Fetch nicknames too: the rotation's rows have only peer IDs. */
-	const struct ctl_show nicknames = {CTL_SHOW_PEERS};
 	char error[ROTATE_ERROR_MAX];
 
 	if (request->mesh && request->action != CTL_ROTATE_STATUS)
@@ -206,8 +225,7 @@ send_step(
 		    stderr);
 	if (call_connect(call, seconds * 1000) == NULL)
 		return false;
-	if (request->mesh &&
-	    !call_query(call, CTL_SHOW, &nicknames, sizeof(nicknames), report))
+	if (request->mesh && !fetch_nicknames(call, report))
 		return false;
 	if (ctlclient_query(call->link, CTL_ROTATE, request, sizeof(*request),
 		take_rotation_row, report, error) == -1) {

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "common/array.h"
+#include "common/ctl_hosts.h"
 #include "common/output/report.h"
 
 static bool rows_append(struct rows *, const void *, size_t);
@@ -376,6 +377,7 @@ report_nickname(const struct report *report, uint64_t name)
 {
 	const struct ctl_ipam_peer *owner;
 	const struct ctl_peer *peer;
+	const struct ctl_host *host;
 
 	REPORT_FOREACH(peer, report, CTL_PEER)
 		if (peer->name == name)
@@ -383,6 +385,9 @@ report_nickname(const struct report *report, uint64_t name)
 	REPORT_FOREACH(owner, report, CTL_IPAM_PEER)
 		if (owner->peer == name)
 			return owner->nickname;
+	REPORT_FOREACH(host, report, CTL_HOST)
+		if (host->name == name)
+			return host->nickname;
 	return "";
 }
 

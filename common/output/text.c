@@ -192,6 +192,8 @@ text_node_step(uint32_t step)
 	static const char *const names[CTL_ROTATION_STEP_MAX] = {
 	    "before", "staged", "committed", "finished"};
 
+	if (step == CTL_ROTATION_LEFT_OUT)
+		return "left out";
 	return step < CTL_ROTATION_STEP_MAX ? names[step] : "unknown";
 }
 

@@ -379,6 +379,7 @@ TEST(missing_host_is_named_and_force_skips_it)
 	ATF_CHECK_EQ(1,
 	    host_ctl(
 		&net->hosts[1], out, sizeof(out), "rotate-key status --mesh"));
+	ATF_CHECK_MSG(strstr(out, "(host5)") != NULL, "%s", out);
 	ATF_CHECK_MSG(strstr(out, cause_words(CAUSE_MESH_FORCE)) != NULL &&
 		strstr(out, net->hosts[4].name) != NULL,
 	    "%s", out);
@@ -386,6 +387,7 @@ TEST(missing_host_is_named_and_force_skips_it)
 	    host_ctl(&net->hosts[1], out, sizeof(out),
 		"rotate-key stage --mesh --force --generate"),
 	    "%s", out);
+	ATF_CHECK_MSG(strstr(out, "(host5): left out") != NULL, "%s", out);
 	for (size_t i = 0; i < HOSTS - 1; i++)
 		ATF_CHECK(is_at(&net->hosts[i], "staged"));
 	/*

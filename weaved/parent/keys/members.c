@@ -393,7 +393,7 @@ members_has(uint64_t name)
 }
 
 size_t
-members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave)
+members_list(struct rotation_peer peers[ROTATION_PEERS_MAX])
 {
 	time_t now = time(NULL);
 	size_t n = 0;
@@ -401,12 +401,29 @@ members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave)
 	for (size_t i = 0; i < members.nknown; i++) {
 		const struct known *known = &members.known[i];
 
-		if (known->up || known->listed ||
-		    (weave && known->is_weave_net) || is_remembered(known, now))
-			peers[n++] =
-			    (struct rotation_peer){known->name, known->up};
+		if (known->up || known->listed || known->is_weave_net ||
+		    is_remembered(known, now))
+			peers[n++] = (struct rotation_peer){
+			    known->name, known->up, known->is_weave_net};
 	}
 	return n;
+}
+
+/*
+ * Returns the nickname from the engine's list or, for a host that has been
+ * absent since our start, the one that it had when its key was pinned.
+ */
+static const char *
+nickname_of(uint64_t peer)
+{
+	for (size_t i = 0; i < members.nknown; i++)
+		if (members.known[i].name == peer &&
+		    members.known[i].nickname[0] != '\0')
+			return members.known[i].nickname;
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (known_hosts_at(i)->name == peer)
+			return known_hosts_at(i)->nickname;
+	return "";
 }
 
 void
@@ -414,14 +431,11 @@ members_describe(uint64_t peer, char text[ROTATION_NAME_MAX])
 {
 	char name[PEERNAME_STRLEN], nickname[ROTATION_NAME_MAX / 2];
 
-	strlcpy(text, peername_format(peer, name), ROTATION_NAME_MAX);
-	for (size_t i = 0; i < members.nknown; i++) {
-		const struct known *known = &members.known[i];
-
-		if (known->name != peer || known->nickname[0] == '\0')
-			continue;
-		encode_text(nickname, sizeof(nickname), known->nickname,
-		    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
+	encode_text(nickname, sizeof(nickname), nickname_of(peer),
+	    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
+	peername_format(peer, name);
+	if (nickname[0] == '\0')
+		strlcpy(text, name, ROTATION_NAME_MAX);
+	else
 		snprintf(text, ROTATION_NAME_MAX, "%s(%s)", name, nickname);
-	}
 }

@@ -26,8 +26,8 @@ void members_on_connect(struct session *session);
 void members_send(struct session *to);
 void members_recv(const struct session_body *missing);
 bool members_has(uint64_t name);
-/* Lists the members, with Weave Net's routers if "weave" is true. */
-size_t members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave);
+/* Lists the members, including Weave Net's routers. */
+size_t members_list(struct rotation_peer peers[ROTATION_PEERS_MAX]);
 /* Writes a peer's name and nickname for the operator. */
 void members_describe(uint64_t peer, char text[ROTATION_NAME_MAX]);
 

@@ -276,7 +276,7 @@ op_progress(const struct ctl_rotation_node *node)
 {
 	char name[PEERNAME_STRLEN];
 
-	if (node->interim)
+	if (node->interim && node->step < CTL_ROTATION_STEP_MAX)
 		log_debug(LOG_PREFIX "%s: %s",
 		    peername_format(node->peer, name),
 		    rotation_step_text((enum ctl_rotation_step)node->step));
@@ -422,7 +422,7 @@ all_have_new(enum password_kind kind)
 {
 	struct rotation_peer peers[ROTATION_PEERS_MAX];
 	uint32_t serial = keyring_slot(passwords_keyring(kind), 0).serial;
-	size_t n = members_list(peers, true);
+	size_t n = members_list(peers);
 
 	for (size_t i = 0; i < n; i++) {
 		const struct session *session =
@@ -472,8 +472,7 @@ update_view(void)
 
 	if (driver.awaits_peers || !rotation_leading(rotation))
 		return;
-	n = eviction_leading() ? eviction_view(peers)
-			       : members_list(peers, false);
+	n = eviction_leading() ? eviction_view(peers) : members_list(peers);
 	rotation_view(rotation, peers, n, proc_now());
 }
 

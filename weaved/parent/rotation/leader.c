@@ -59,7 +59,7 @@
 /* maximum length of the text that names missing hosts, bytes */
 #define MISSING_TEXT_SIZE 471
 /* room that this text must have left for one more host, bytes */
-#define MISSING_ROOM_MIN 96
+#define MISSING_ROOM_MIN (2 * ROTATION_NAME_MAX)
 
 static bool goes_forward(enum ctl_rotate_action);
 static struct member *member_find(struct rotation *, uint64_t);
@@ -85,7 +85,8 @@ static void on_deadline(struct rotation *, uint64_t);
 static void stop_leading(
     struct rotation *, const struct reason *, const char *);
 static void stop_for(struct rotation *, const struct member *, enum cause);
-static size_t put_name(char *, size_t, uint64_t, size_t);
+static size_t put_name(
+    const struct rotation *, char *, size_t, uint64_t, size_t);
 static size_t put_leader(
     const struct rotation *, const struct member *, char *, size_t);
 static bool includes_commit(enum ctl_rotate_action);
@@ -464,6 +465,12 @@ rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
 			member = &rotation->members[rotation->nmembers++];
 			memset(member, 0, sizeof(*member));
 			member->name = peers[i].name;
+			/*
+			 * Between single steps, the operator can restart a
+			 * Weave Net host with the new password.
+			 */
+			member->skipped = peers[i].is_weave_net &&
+			    rotation->goal != CTL_ROTATE_RUN;
 		}
 		if (member == NULL)
 			continue;
@@ -859,8 +866,8 @@ on_deadline(struct rotation *rotation, uint64_t now)
 		}
 		if (!skippable)
 			force_helps = false;
-		len += put_name(
-		    text + len, sizeof(text) - len, member->name, count++);
+		len += put_name(rotation, text + len, sizeof(text) - len,
+		    member->name, count++);
 		len += put_refusal(
 		    rotation, member, text + len, sizeof(text) - len);
 		if (len > sizeof(text) - MISSING_ROOM_MIN)
@@ -876,14 +883,16 @@ on_deadline(struct rotation *rotation, uint64_t now)
 		begin_asking(rotation, now);
 }
 
-/* Appends a peer ID to a list that has "before" names so far. */
+/* Appends a host to a list that has "before" names so far. */
 static size_t
-put_name(char *out, size_t size, uint64_t name, size_t before)
+put_name(const struct rotation *rotation, char *out, size_t size, uint64_t name,
+    size_t before)
 {
-	char text[PEERNAME_STRLEN];
-	int len = snprintf(out, size, "%s%s", before == 0 ? "" : ", ",
-	    peername_format(name, text));
+	char text[ROTATION_NAME_MAX];
+	int len;
 
+	rotation->ops->describe(name, text);
+	len = snprintf(out, size, "%s%s", before == 0 ? "" : ", ", text);
 	return len < 0 ? 0 : (size_t)len;
 }
 
@@ -942,6 +951,10 @@ stop_leading(
 		if (member->answered_at != 0)
 			rotation->ops->progress(&(struct ctl_rotation_node){
 			    member->name, member->step, .interim = 0});
+		if (why->cause == CAUSE_NONE &&
+		    (member->skipped || member->answered_at == 0))
+			rotation->ops->progress(&(struct ctl_rotation_node){
+			    member->name, CTL_ROTATION_LEFT_OUT, .interim = 1});
 	}
 	rotation->phase = PHASE_NONE;
 	rotation->nmembers = 0;

@@ -110,6 +110,7 @@ struct rotation_saved {
 struct rotation_peer {
 	uint64_t name;
 	bool up; /* the host is a neighbour that speaks version 3 */
+	bool is_weave_net; /* it cannot take part */
 };
 
 /*
@@ -140,8 +141,9 @@ struct rotation_ops {
 	void (*describe)(uint64_t peer, char text[ROTATION_NAME_MAX]);
 	/*
 	 * The leader calls progress() when it has learned the step of a host,
-	 * and for each of them before it calls ended(). After success, "step"
-	 * says which step all hosts have taken.
+	 * and for each of them before it calls ended(). After success it also
+	 * reports the hosts that it has left out, and "step" says which step
+	 * all others have taken.
 	 */
 	void (*progress)(const struct ctl_rotation_node *node);
 	void (*ended)(void *arg, const struct reason *why, const char *step);

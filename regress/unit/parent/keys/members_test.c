@@ -98,7 +98,7 @@ TEST(absent_host_is_awaited_for_one_day)
 	ATF_CHECK(!members_has(NAME(2)) && members_has(NAME(3)));
 }
 
-TEST(routers_of_weave_net_are_listed_only_on_request)
+TEST(routers_of_weave_net_are_listed_as_such)
 {
 	static struct imsg_peers list = {
 	    2, .peers = {{NAME(2), 3}, {NAME(3), 2}}};
@@ -110,9 +110,9 @@ TEST(routers_of_weave_net_are_listed_only_on_request)
 	members_set_up(NAME(4), false);
 	members_handle_part(NULL, &(struct imsg){.data = &list});
 	members_end_list();
-	ATF_REQUIRE_EQ(1, members_list(peers, false));
-	ATF_CHECK_EQ(NAME(2), peers[0].name);
-	ATF_CHECK_EQ(2, members_list(peers, true));
+	ATF_REQUIRE_EQ(2, members_list(peers));
+	ATF_CHECK(peers[0].name == NAME(2) && !peers[0].is_weave_net);
+	ATF_CHECK(peers[1].is_weave_net);
 }
 
 TEST(missing_host_without_a_peer_id_is_ignored)
@@ -123,5 +123,5 @@ TEST(missing_host_without_a_peer_id_is_ignored)
 	setup();
 	memset(nobody.password, 0, PEERNAME_LEN);
 	say(join(2, 2), nobody);
-	ATF_CHECK_EQ(1, members_list(peers, false));
+	ATF_CHECK_EQ(1, members_list(peers));
 }

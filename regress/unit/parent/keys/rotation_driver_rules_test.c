@@ -61,8 +61,8 @@ SPY_AS(bool, eviction_leading, false, true, void);
 SPY_AS(bool, eviction_ends_old_rotation, false, true, void);
 SPY_OK(known_hosts_may_lead, const uint8_t key[KX3_KEY_LEN]);
 SPY_AS(bool, known_hosts_pinned_only, false, true, void);
-SPY_AS(size_t, members_list, 0, 0,
-    struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave);
+SPY_AS(
+    size_t, members_list, 0, 0, struct rotation_peer peers[ROTATION_PEERS_MAX]);
 SPY(members_end_list, void);
 SPY(members_set_up, uint64_t name, bool up);
 SPY(pipe_row, struct pipe *pipe, uint32_t id, uint32_t type, const void *row,

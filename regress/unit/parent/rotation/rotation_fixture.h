@@ -202,7 +202,8 @@ static void
 op_progress(const struct ctl_rotation_node *node)
 {
 	ATF_CHECK(node->peer > 0 && node->peer <= NODES);
-	ATF_CHECK(node->step <= CTL_ROTATION_FINISHED);
+	ATF_CHECK(node->step <= CTL_ROTATION_FINISHED ||
+	    (node->step == CTL_ROTATION_LEFT_OUT && node->interim));
 }
 
 static void
