@@ -1195,7 +1195,7 @@ FINDING(668, HEALTH_PORT, WARNING, BY_NETCFG, NONE,
 FINDING(669, DNS_UPSTREAM, WARNING, BY_NETCFG, NONE,
     "queries for outside names fail, because no upstream name server answers",
     "check the setting dns-upstream or /etc/resolv.conf, and the network to "
-    "these servers")
+    "these servers. If that file has become a link, restart weaved")
 /* %s: CHAIN | TABLE */
 FINDING(670, CHAIN_MAY_DROP, NOTE, BY_NETCFG, NONE,
     "chain %s of table %s accepts packets only from some sources, which may "

@@ -47,6 +47,7 @@ struct upstream {
 static struct servers servers;
 static struct endpoint own; /* the address at which this process answers */
 static uint64_t reread_at; /* when to read RESOLV_CONF again, ms */
+static bool unreadable; /* RESOLV_CONF exists, but cannot be opened */
 
 static void read_servers(void);
 static void close_socket(struct upstream *);
@@ -97,21 +98,30 @@ upstream_init(struct endpoint fixed, struct endpoint self)
 bool
 upstream_exists(void)
 {
-	return servers.n > 0;
+	return servers.n > 0 || unreadable;
 }
 
 static void
 read_servers(void)
 {
 	char text[8192];
-	int fd = open(RESOLV_CONF, O_RDONLY | O_CLOEXEC);
-	ssize_t len = fd == -1 ? -1 : read(fd, text, sizeof(text) - 1);
+	const int fd = open(RESOLV_CONF, O_RDONLY | O_CLOEXEC);
 	static struct log_problem problem;
+	ssize_t len;
 
+	unreadable = fd == -1 && errno != ENOENT;
+	reread_at = proc_now() + REREAD_MS;
+	/* The sandbox admits only directories that existed at the start. */
+	if (unreadable) {
+		log_problem(&problem,
+		    "cannot read %s, so the earlier name servers stay: %s; if it has become a link, restart weaved",
+		    RESOLV_CONF, strerror(errno));
+		return;
+	}
+	len = fd == -1 ? -1 : read(fd, text, sizeof(text) - 1);
 	if (fd != -1)
 		close(fd);
 	text[len < 0 ? 0 : len] = '\0';
-	reread_at = proc_now() + REREAD_MS;
 	servers_parse(&servers, text, own);
 	if (servers.n > 0)
 		log_solved(&problem);

@@ -25,7 +25,7 @@ void upstream_init(struct endpoint fixed, struct endpoint self);
 struct upstream *upstream_query(
     const uint8_t *query, size_t len, bool tcp, upstream_done *done, void *arg);
 void upstream_free(struct upstream *upstream);
-/* Returns false if the last query has found no server to be configured. */
+/* Returns false if the last query has found that no server is configured. */
 bool upstream_exists(void);
 
 /*
