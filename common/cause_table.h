@@ -1142,8 +1142,9 @@ FINDING(640, ALONE, WARNING, BY_ENGINE, CONNECTION,
 FINDING(641, IPAM_RESTORED, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because this host was restored from a backup, "
     "and only its peers know which addresses it has given away since",
-    "connect it by weavectl peer add ADDRESS or, if all other hosts are gone "
-    "for good, run: weavectl peer remove --unreachable-for 1s")
+    "weavectl peer connections shows whom it dials. If they have moved, run "
+    "weavectl peer add ADDRESS with the new address or, if all are gone for "
+    "good, run: weavectl peer remove --unreachable-for 1s")
 /* %s: CHAIN | run a command of ufw, or run and save one of nft */
 FINDING(642, DNS_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops the DNS queries of Docker's containers",
@@ -1268,12 +1269,16 @@ FINDING(720, NODE_NO_ADDRESS, WARNING, BY_KUBE, NONE,
     "initialized the Node")
 
 /* Hosts that have left, or are remembered. */
-/* %s: PEER-ID | ADDRESS | CAUSE */
-FINDING(740, ALONE_REFUSED, WARNING, BY_ENGINE, PASSWORD,
-    "this host has no peers, and %s at %s refuses it: %s",
-    "if the mesh has changed its password, run weavectl join with a new token, "
-    "or copy its password file and restart weaved")
+/* %s: PEER-ID | ADDRESS | CAUSE | PEER-ID */
+FINDING(740, ABSENT_REFUSES, WARNING, BY_ENGINE, PASSWORD,
+    "%s at %s refuses this host: %s",
+    "on the host that has an old password, run weavectl join with a new token, "
+    "or copy the password file there and restart weaved. If that peer is gone "
+    "for good, run: weavectl peer remove %s")
 FINDING(741, LEFT_MESH, WARNING, BY_PARENT, CONNECTION,
     "this host has left its mesh or lost its state, and has joined none since",
     "run weavectl join, weavectl peer add ADDRESS or weavectl init; to retire "
     "the host, disable weaved")
+/* %s: PEER-ID | ADDRESS | CAUSE | PEER-ID */
+FINDING(742, ABSENT, NOTE, BY_ENGINE, CONNECTION,
+    "%s at %s is not in the mesh (%s)", "run: weavectl doctor %s")

@@ -66,10 +66,12 @@ struct ctl_evict {
 
 /*
  * Makes the daemon dial an address during the next CTL_INVITE_MS. The client
- * repeats the request. Nothing is saved, so the dials stop when the client
- * exits.
+ * repeats the request, so the dials stop when it exits. If a member is
+ * connected there, the daemon instead saves the address as a joined one: in the
+ * address book's file, below the line CTL_JOINED_LINE.
  */
 #define CTL_INVITE_MS 1500
+#define CTL_JOINED_LINE "joined"
 struct ctl_invite {
 	uint8_t addr[16]; /* as in struct ipaddr */
 	uint16_t port;

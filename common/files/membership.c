@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/ctl_hosts.h"
 #include "common/files/replace.h"
 
 #define LEFT "left"
@@ -23,6 +24,49 @@ path_of(const char *directory, const char *name, char path[PATH_MAX])
 }
 
 bool
+membership_load_range(const char *directory, struct membership_range *saved)
+{
+	char path[PATH_MAX], line[sizeof(*saved) + 1] = "", *subnet = line;
+	FILE *file = fopen(path_of(directory, MEMBERSHIP_RANGE, path), "re");
+
+	*saved = (struct membership_range){0};
+	if (file == NULL)
+		return false;
+	if (fgets(line, sizeof(line), file) != NULL)
+		strsep(&subnet, " ");
+	fclose(file);
+	if (line[0] == '\0' || subnet == NULL || strchr(subnet, '\n') == NULL)
+		return false;
+	strlcpy(saved->range, line, sizeof(saved->range));
+	strlcpy(saved->subnet, strsep(&subnet, "\n"), sizeof(saved->subnet));
+	return true;
+}
+
+int
+membership_save_range(
+    const char *directory, const struct membership_range *used)
+{
+	char path[PATH_MAX], line[sizeof(*used) + 1];
+	struct membership_range saved;
+
+	membership_load_range(directory, &saved);
+	if (strcmp(saved.range, used->range) == 0 &&
+	    strcmp(saved.subnet, used->subnet) == 0)
+		return 0;
+	snprintf(line, sizeof(line), "%s %s\n", used->range, used->subnet);
+	return replace_path(
+	    path_of(directory, MEMBERSHIP_RANGE, path), line, strlen(line));
+}
+
+bool
+membership_has_ipam(const char *directory)
+{
+	char path[PATH_MAX];
+
+	return access(path_of(directory, "ipam", path), F_OK) == 0;
+}
+
+bool
 membership_has_id(const char *directory)
 {
 	char path[PATH_MAX];
@@ -30,7 +74,7 @@ membership_has_id(const char *directory)
 	return access(path_of(directory, "name", path), F_OK) == 0;
 }
 
-/* The address book has a header line, and then one line for each host. */
+/* An address book without a host has only its header line. */
 bool
 membership_has_saved_hosts(const char *directory)
 {
@@ -44,6 +88,28 @@ membership_has_saved_hosts(const char *directory)
 		lines++;
 	fclose(file);
 	return lines == 2;
+}
+
+bool
+membership_has_joined(const char *directory, struct endpoint at)
+{
+	char path[PATH_MAX], line[128], wanted[ENDPOINT_STRLEN];
+	FILE *file = fopen(path_of(directory, "address-book", path), "re");
+	bool joined = false, found = false;
+
+	if (file == NULL)
+		return false;
+	endpoint_format(at, wanted);
+	while (!found && fgets(line, sizeof(line), file) != NULL) {
+		const char *blank = strchr(line, ' ');
+
+		line[strcspn(line, "\n")] = '\0';
+		joined |= strcmp(line, CTL_JOINED_LINE) == 0;
+		found =
+		    joined && blank != NULL && strcmp(blank + 1, wanted) == 0;
+	}
+	fclose(file);
+	return found;
 }
 
 bool

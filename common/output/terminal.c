@@ -175,7 +175,8 @@ show_connections(const struct report *report, FILE *out)
 			    path->why[0] == '\0' ? "" : ": ", CLEAN(path->why));
 	REPORT_FOREACH(absent, report, CTL_ABSENT)
 		fprintf(out, "%s\t-> %s\tabsent\t-\t%s\n",
-		    LABEL(absent->peer, ""), CLEAN(absent->address),
+		    LABEL(absent->peer, report_nickname(report, absent->peer)),
+		    CLEAN(absent->address),
 		    absent->cause[0] == '\0' ? "-" : CLEAN(absent->cause));
 }
 

@@ -19,13 +19,17 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	addrbook_print(&book, "key", out);
 	fclose(out);
 	addrbook_parse(&again, "key", text, len);
-	free(text);
 	if (again.count != book.count)
 		abort();
-	for (size_t i = 0; i < book.count; i++)
-		if (book.entries[i].peer != again.entries[i].peer ||
-		    !endpoint_equal(book.entries[i].at, again.entries[i].at) ||
-		    !ipaddr_is_dialable(book.entries[i].at.addr))
+	for (size_t i = 0; i < book.count; i++) {
+		const struct addrbook_entry *entry = &book.entries[i];
+
+		if (entry->peer != again.entries[i].peer ||
+		    entry->joined != again.entries[i].joined ||
+		    !endpoint_equal(entry->at, again.entries[i].at) ||
+		    !ipaddr_is_dialable(entry->at.addr))
 			abort();
+	}
+	free(text);
 	return 0;
 }

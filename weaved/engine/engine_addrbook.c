@@ -1,6 +1,7 @@
 /*
- * Loads, saves and shows the address book (mesh/dialer/addrbook.h), and warns
- * if none of its hosts is connected. "weavectl join" fills it by invitations.
+ * Loads, saves and shows the address book (mesh/dialer/addrbook.h), and says in
+ * the status why one of its hosts is absent. "weavectl join" fills it by
+ * invitations.
  */
 #include <stdlib.h>
 
@@ -28,8 +29,6 @@ static bool is_saved(const struct addrbook *);
 static const char *cause_of(
     const struct addrbook_entry *, char[CAUSE_TEXT_MAX]);
 static void show_absent(const struct addrbook_entry *);
-static const struct addrbook_entry *find_refusing(const struct addrbook *);
-static void explain_alone(const struct addrbook *, struct reason *);
 
 void
 engine_addrbook_load(struct evbuffer *data)
@@ -150,41 +149,67 @@ engine_addrbook_show(uint32_t parts)
 	}
 }
 
-/* Returns the first host that refuses our password, or NULL. */
-static const struct addrbook_entry *
-find_refusing(const struct addrbook *book)
+/* A host that has shown no known ID at a learned address is an outsider. */
+static bool
+refuses_password(const struct addrbook_entry *entry)
 {
-	for (size_t i = 0; i < book->count; i++)
-		if (book->entries[i].identified &&
-		    cause_topic(book->entries[i].cause) == TOPIC_PASSWORD)
-			return &book->entries[i];
-	return NULL;
+	return (entry->identified || entry->joined) &&
+	    cause_topic(entry->cause) == TOPIC_PASSWORD;
 }
 
-/* Names a host that refuses our password, or else the latest host. */
+/* A refused password tells most, then a failure at a joined address. */
+static int
+rank_of(const struct addrbook_entry *entry)
+{
+	if (refuses_password(entry))
+		return 3;
+	if (entry->cause == CAUSE_NONE)
+		return 0;
+	return entry->joined ? 2 : 1;
+}
+
+/*
+ * Returns the absent host that the status shall name, or NULL. The connection
+ * of a target has its own warning.
+ */
+static const struct addrbook_entry *
+choose_absent(const struct addrbook *book, bool alone)
+{
+	const struct addrbook_entry *best = NULL;
+
+	for (size_t i = 0; i < book->count; i++) {
+		const struct addrbook_entry *entry = &book->entries[i];
+
+		if (!alone &&
+		    (mesh_peer_known(engine.mesh, entry->peer) ||
+			mesh_is_target(engine.mesh, entry->at)))
+			continue;
+		if (best == NULL || rank_of(entry) > rank_of(best))
+			best = entry;
+	}
+	return best;
+}
+
 static void
-explain_alone(const struct addrbook *book, struct reason *why)
+explain_absent(
+    const struct addrbook_entry *entry, bool alone, struct reason *why)
 {
 	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN], text[CAUSE_TEXT_MAX];
-	const struct addrbook_entry *entry = find_refusing(book);
-	const bool refused = entry != NULL;
 
-	if (!refused)
-		entry = &book->entries[0];
 	peername_format(entry->peer, name);
 	endpoint_format(entry->at, at);
 	cause_of(entry, text);
-	/* In a finding, the advice begins after the first semicolon. */
+	/* The finding has its own advice. */
 	text[strcspn(text, ";")] = '\0';
-	/* Tabs separate the arguments of the cause's text. */
-	if (refused)
+	if (refuses_password(entry))
+		reason_set(why, CAUSE_ABSENT_REFUSES, name, at,
+		    DETAIL("%.120s", text), name);
+	else if (alone)
+		reason_set(why, CAUSE_ALONE, name, at,
+		    text[0] == '\0' ? "" : DETAIL(" (%.150s)", text));
+	else if (text[0] != '\0')
 		reason_set(
-		    why, CAUSE_ALONE_REFUSED, name, at, DETAIL("%.200s", text));
-	else if (text[0] == '\0')
-		reason_set(why, CAUSE_ALONE, name, at, "");
-	else
-		reason_set(
-		    why, CAUSE_ALONE, name, at, DETAIL(" (%.150s)", text));
+		    why, CAUSE_ABSENT, name, at, DETAIL("%.150s", text), name);
 }
 
 void
@@ -192,12 +217,14 @@ engine_addrbook_findings(uint64_t now)
 {
 	static struct finding_slot slot;
 	static uint64_t connected; /* when we last had a neighbour */
-	const struct addrbook *book = mesh_addrbook(engine.mesh);
+	const bool alone = RB_EMPTY(mesh_paths(engine.mesh)->neighbours);
+	const struct addrbook_entry *entry =
+	    choose_absent(mesh_addrbook(engine.mesh), alone);
 	struct reason why = {0};
 
-	if (connected == 0 || !RB_EMPTY(mesh_paths(engine.mesh)->neighbours))
+	if (connected == 0 || !alone)
 		connected = now;
-	if (book->count > 0 && now >= connected + ALONE_MS)
-		explain_alone(book, &why);
+	if (entry != NULL && (!alone || now >= connected + ALONE_MS))
+		explain_absent(entry, alone, &why);
 	finding_set(&slot, &why);
 }

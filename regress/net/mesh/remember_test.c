@@ -117,9 +117,9 @@ TEST(host_that_is_alone_names_the_refusal)
 	SAYS(c, "password finish", 0, "");
 	host_start(b);
 	NET_WAIT(
-	    exits_saying(b, "status", 0, cause_words(CAUSE_ALONE_REFUSED)));
-	ATF_CHECK(
-	    strstr(printed, "10.77.0.3:6783 refuses it: password") != NULL);
+	    exits_saying(b, "status", 0, cause_words(CAUSE_ABSENT_REFUSES)));
+	ATF_CHECK(strstr(printed,
+		      "10.77.0.3:6783 refuses this host: password") != NULL);
 }
 
 TEST(member_that_finds_a_host_full_is_no_warning)

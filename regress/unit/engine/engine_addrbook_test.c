@@ -104,33 +104,6 @@ TEST(host_that_had_peers_warns_after_ten_seconds_alone)
 	ATF_CHECK_EQ(0, findings_after(0));
 	ATF_CHECK_EQ(0, findings_after(ALONE_MS - 1));
 	ATF_CHECK_EQ(1, findings_after(1));
-	RB_ROOT(&neighbours) = (struct connection *)&book;
-	ATF_CHECK_EQ(0, findings_after(1));
-	RB_INIT(&neighbours);
-	ATF_CHECK_EQ(0, findings_after(ALONE_MS - 1));
 	book.count = 0;
 	ATF_CHECK_EQ(0, findings_after(ALONE_MS));
-}
-
-TEST(warning_names_a_host_that_refuses_the_password_or_else_the_latest)
-{
-	start();
-	book.entries[0].peer = PEER;
-	book.entries[1].peer = OTHER;
-	endpoint_parse("192.0.2.2:1", &book.entries[0].at);
-	findings_after(0);
-	findings_after(ALONE_MS);
-	ATF_CHECK_STREQ(
-	    "02:00:00:00:00:02\t192.0.2.2:1", finding_detail(CAUSE_ALONE));
-	book.entries[0].cause = CAUSE_NO_MEMORY;
-	book.entries[0].identified = true;
-	/* A host that has not shown its ID may belong to another mesh. */
-	book.entries[1].cause = CAUSE_PASSWORD;
-	findings_after(0);
-	ATF_CHECK_MATCH("^02:00:00:00:00:02.* \\(.*memory.*\\)$",
-	    finding_detail(CAUSE_ALONE));
-	book.entries[1].identified = true;
-	ATF_CHECK_EQ(1, findings_after(0));
-	ATF_CHECK_MATCH("^02:00:00:00:00:03.*password",
-	    finding_detail(CAUSE_ALONE_REFUSED));
 }

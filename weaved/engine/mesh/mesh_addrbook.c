@@ -19,6 +19,12 @@ mesh_addrbook(struct mesh *mesh)
 	return &mesh->addrbook;
 }
 
+bool
+mesh_is_target(const struct mesh *mesh, struct endpoint at)
+{
+	return dialer_is_target(mesh->dialer, at);
+}
+
 /* Kubernetes keeps the list of nodes, so a node needs no address book. */
 void
 mesh_addrbook_record(struct mesh *mesh, struct connection *conn)
@@ -41,12 +47,13 @@ mesh_addrbook_record(struct mesh *mesh, struct connection *conn)
 void
 mesh_addrbook_drop(struct mesh *mesh, uint64_t peer)
 {
-	const struct addrbook_entry *entry =
-	    addrbook_find(&mesh->addrbook, peer);
+	const struct addrbook *book = &mesh->addrbook;
 
-	if (entry != NULL)
-		dialer_remember(mesh->dialer, entry->at, peer);
-	addrbook_drop(&mesh->addrbook, peer, (struct endpoint){0});
+	for (size_t i = 0; i < book->count; i++)
+		if (book->entries[i].peer == peer)
+			dialer_remember(
+			    mesh->dialer, book->entries[i].at, peer);
+	addrbook_drop_peer(&mesh->addrbook, peer);
 	failover_cancel(&mesh->paths, peer);
 }
 
@@ -62,6 +69,8 @@ mesh_is_outsider(struct mesh *mesh, struct connection *conn, uint64_t peer,
 
 	if (!conn->outbound || conn->shortcut ||
 	    dialer_may_introduce(mesh->dialer, conn->dial, peer) ||
+	    (conn->encrypted &&
+		addrbook_has_joined(&mesh->addrbook, conn->remote)) ||
 	    path_of(conn)->replaces_peer == peer ||
 	    topology_find(mesh->topology, peer) != NULL ||
 	    addrbook_find(&mesh->addrbook, peer) != NULL)
@@ -72,11 +81,23 @@ mesh_is_outsider(struct mesh *mesh, struct connection *conn, uint64_t peer,
 	return true;
 }
 
+/*
+ * "weavectl join" repeats its invitation once the address is connected, which
+ * makes that a joined address.
+ */
 void
 mesh_invite(struct mesh *mesh, struct endpoint at, bool anybody, uint64_t now)
 {
+	const struct addrbook_entry *entry =
+	    addrbook_find_at(&mesh->addrbook, at);
+	const bool connected =
+	    entry != NULL && mesh_connection_to(mesh, entry->peer) != NULL;
+
 	mesh->invited = true;
-	dialer_invite(mesh->dialer, at, anybody, now);
+	if (connected && anybody)
+		addrbook_join(&mesh->addrbook, at);
+	else
+		dialer_invite(mesh->dialer, at, anybody, now);
 	mesh_wake(mesh);
 }
 
@@ -84,17 +105,16 @@ mesh_invite(struct mesh *mesh, struct endpoint at, bool anybody, uint64_t now)
 uint64_t
 mesh_addrbook_tick(struct mesh *mesh, uint64_t now)
 {
-	const struct addrbook_entry *entry;
-	uint64_t due = UINT64_MAX;
+	uint64_t due;
+	const struct addrbook_entry *entry =
+	    addrbook_next(&mesh->addrbook, mesh->nneighbours == 0,
+		mesh->conf.discovery, is_absent, mesh, now, &due);
 
-	if (!mesh->conf.discovery ||
-	    (entry = addrbook_next(&mesh->addrbook, mesh->nneighbours == 0,
-		 is_absent, mesh, now, &due)) == NULL)
+	if (entry == NULL)
 		return due;
 	/* The stored address book may still list an evicted peer. */
 	if (nameset_has(&mesh->evicted_peers, entry->peer))
-		addrbook_drop(
-		    &mesh->addrbook, entry->peer, (struct endpoint){0});
+		addrbook_drop_peer(&mesh->addrbook, entry->peer);
 	else
 		dialer_recall(mesh->dialer, entry->at, entry->peer, now);
 	mesh->dialer_dirty = true;

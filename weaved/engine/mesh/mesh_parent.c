@@ -112,12 +112,27 @@ redial_previous(struct mesh *mesh, struct endpoint at, uint64_t now)
 	mesh->dial_last = 0;
 }
 
+/*
+ * Also stops the address book from dialling the target's addresses. A joined
+ * address ends only by "peer forget", not by a change of the setting peers.
+ */
+static void
+remove_target(struct mesh *mesh, uint32_t id)
+{
+	const bool forgotten = dialer_target_is_added(mesh->dialer, id);
+	struct endpoint at;
+
+	for (size_t i = 0; dialer_target_address(mesh->dialer, id, i, &at); i++)
+		addrbook_drop_address(&mesh->addrbook, at, forgotten);
+	dialer_target_remove(mesh->dialer, id);
+	failovers_cancel_unconnected(&mesh->paths);
+}
+
 static void
 handle_dialling(struct mesh *mesh, uint32_t type,
     const union parent_msg *parent_msg, uint64_t now)
 {
 	const struct imsg_resolved *found = &parent_msg->resolved;
-	struct endpoint at;
 
 	mesh_wake(mesh);
 	switch (type) {
@@ -132,13 +147,7 @@ handle_dialling(struct mesh *mesh, uint32_t type,
 			    mesh->dialer, parent_msg->target.target);
 		break;
 	case IMSG_TARGET_REMOVE:
-		for (size_t i = 0; dialer_target_address(
-			 mesh->dialer, parent_msg->target_id.target, i, &at);
-		    i++)
-			addrbook_drop(&mesh->addrbook, PEERNAME_UNKNOWN, at);
-		dialer_target_remove(
-		    mesh->dialer, parent_msg->target_id.target);
-		failovers_cancel_unconnected(&mesh->paths);
+		remove_target(mesh, parent_msg->target_id.target);
 		break;
 	case IMSG_RESOLVED:
 		dialer_resolved(mesh->dialer, found->target, found->addrs,

@@ -5,23 +5,9 @@
 
 #include <sys/param.h>
 
+#include "common/ctl_hosts.h"
+
 #define LINE_SIZE (PEERNAME_STRLEN + ENDPOINT_STRLEN)
-
-static size_t index_of(const struct addrbook *, uint64_t);
-static void drop_at(struct addrbook *, size_t);
-static void parse_line(struct addrbook *, char *);
-static void drop_oldest(struct addrbook *, addrbook_absent *, const void *);
-
-/* Returns book->count if the peer has no entry. */
-static size_t
-index_of(const struct addrbook *book, uint64_t peer)
-{
-	size_t i = 0;
-
-	while (i < book->count && book->entries[i].peer != peer)
-		i++;
-	return i;
-}
 
 static void
 drop_at(struct addrbook *book, size_t i)
@@ -33,37 +19,55 @@ drop_at(struct addrbook *book, size_t i)
 	book->changes++;
 }
 
-/* Drops the oldest absent host, or else the oldest host. */
+/*
+ * Drops the oldest learned entry of an absent host, or else the oldest learned
+ * entry, or else the oldest entry.
+ */
 static void
 drop_oldest(struct addrbook *book, addrbook_absent *absent, const void *arg)
 {
-	for (size_t i = book->count; i-- > 0;)
+	size_t oldest = book->count - 1;
+
+	for (size_t i = book->count; i-- > 0;) {
+		if (book->entries[i].joined)
+			continue;
 		if (absent(arg, book->entries[i].peer)) {
-			drop_at(book, i);
-			return;
+			oldest = i;
+			break;
 		}
-	drop_at(book, book->count - 1);
+		if (book->entries[oldest].joined)
+			oldest = i;
+	}
+	drop_at(book, oldest);
 }
 
 void
 addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
     addrbook_absent *absent, const void *arg)
 {
-	size_t i;
+	bool recorded = false;
 
-	for (i = book->count; i-- > 0;)
-		if (endpoint_equal(book->entries[i].at, at) &&
-		    absent(arg, book->entries[i].peer))
+	for (size_t i = book->count; i-- > 0;) {
+		struct addrbook_entry *entry = &book->entries[i];
+		const bool same_address = endpoint_equal(entry->at, at);
+
+		if (entry->peer != peer) {
+			if (same_address && !entry->joined &&
+			    absent(arg, entry->peer))
+				drop_at(book, i);
+		} else if (same_address || entry->joined) {
+			/* Its last failure is out of date. */
+			*entry = (struct addrbook_entry){
+			    peer, entry->at, entry->joined};
+			recorded |= same_address;
+		} else {
 			drop_at(book, i);
-	if ((i = index_of(book, peer)) < book->count) {
-		if (endpoint_equal(book->entries[i].at, at)) {
-			book->entries[i] = (struct addrbook_entry){peer, at};
-			return;
 		}
-		drop_at(book, i);
-	} else if (book->count == ADDRBOOK_MAX) {
-		drop_oldest(book, absent, arg);
 	}
+	if (recorded)
+		return;
+	if (book->count == ADDRBOOK_MAX)
+		drop_oldest(book, absent, arg);
 	memmove(book->entries + 1, book->entries,
 	    book->count++ * sizeof(book->entries[0]));
 	book->entries[0] = (struct addrbook_entry){peer, at};
@@ -72,21 +76,70 @@ addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
 	book->changes++;
 }
 
+bool
+addrbook_has_joined(const struct addrbook *book, struct endpoint at)
+{
+	for (size_t i = 0; i < book->count; i++)
+		if (book->entries[i].joined &&
+		    endpoint_equal(book->entries[i].at, at))
+			return true;
+	return false;
+}
+
 void
-addrbook_drop(struct addrbook *book, uint64_t peer, struct endpoint at)
+addrbook_join(struct addrbook *book, struct endpoint at)
+{
+	const struct addrbook_entry *entry = addrbook_find_at(book, at);
+
+	if (entry == NULL || addrbook_has_joined(book, at))
+		return;
+	book->entries[entry - book->entries].joined = true;
+	book->changes++;
+}
+
+void
+addrbook_answered(struct addrbook *book, uint64_t peer, struct endpoint at)
+{
+	if (!addrbook_has_joined(book, at))
+		return;
+	for (size_t i = book->count; i-- > 0;) {
+		struct addrbook_entry *entry = &book->entries[i];
+
+		if (!endpoint_equal(entry->at, at))
+			continue;
+		if (entry->joined && entry->peer != peer) {
+			*entry = (struct addrbook_entry){peer, at, true};
+			book->changes++;
+		} else if (!entry->joined && entry->peer == peer) {
+			drop_at(book, i);
+		}
+	}
+}
+
+void
+addrbook_drop_peer(struct addrbook *book, uint64_t peer)
 {
 	for (size_t i = book->count; i-- > 0;)
-		if (book->entries[i].peer == peer ||
-		    endpoint_equal(book->entries[i].at, at))
+		if (book->entries[i].peer == peer)
+			drop_at(book, i);
+}
+
+void
+addrbook_drop_address(struct addrbook *book, struct endpoint at, bool all)
+{
+	for (size_t i = book->count; i-- > 0;)
+		if (endpoint_equal(book->entries[i].at, at) &&
+		    (all || !book->entries[i].joined))
 			drop_at(book, i);
 }
 
 const struct addrbook_entry *
 addrbook_find(const struct addrbook *book, uint64_t peer)
 {
-	const size_t i = index_of(book, peer);
-
-	return i < book->count ? &book->entries[i] : NULL;
+	for (size_t i = 0; i < book->count; i++)
+		if (book->entries[i].peer == peer)
+			return &book->entries[i];
+	return NULL;
 }
 
 const struct addrbook_entry *
@@ -106,7 +159,8 @@ void
 addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
     const struct reason *why, uint64_t now)
 {
-	const bool refused = cause_topic(why->cause) == TOPIC_PASSWORD ||
+	const bool refused = why->cause == CAUSE_NAME_UNKNOWN ||
+	    cause_topic(why->cause) == TOPIC_PASSWORD ||
 	    cause_topic(why->cause) == TOPIC_VERSIONS;
 
 	for (size_t i = 0; i < book->count; i++) {
@@ -117,12 +171,7 @@ addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
 		entry->cause = why->cause;
 		strlcpy(entry->detail, why->detail, sizeof(entry->detail));
 		entry->identified = addrbook_find(book, peer) != NULL;
-		if (refused && peer == PEERNAME_UNKNOWN)
-			entry->refusals++;
-		if (why->cause == CAUSE_NAME_UNKNOWN ||
-		    entry->refusals >= ADDRBOOK_REFUSALS_MAX)
-			entry->paused_until = UINT64_MAX;
-		else if (refused)
+		if (refused)
 			entry->paused_until = now + ADDRBOOK_REFUSED;
 	}
 }
@@ -130,10 +179,8 @@ addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
 void
 addrbook_reset_backoff(struct addrbook *book)
 {
-	for (size_t i = 0; i < book->count; i++) {
+	for (size_t i = 0; i < book->count; i++)
 		book->entries[i].paused_until = 0;
-		book->entries[i].refusals = 0;
-	}
 	book->round_at = 0;
 }
 
@@ -142,8 +189,8 @@ addrbook_reset_backoff(struct addrbook *book)
  * book->next equals book->count between two rounds, and is 0 when one begins.
  */
 const struct addrbook_entry *
-addrbook_next(struct addrbook *book, bool alone, addrbook_absent *absent,
-    const void *arg, uint64_t now, uint64_t *due)
+addrbook_next(struct addrbook *book, bool alone, bool discovery,
+    addrbook_absent *absent, const void *arg, uint64_t now, uint64_t *due)
 {
 	const uint64_t step = alone ? ADDRBOOK_STEP_ALONE : ADDRBOOK_STEP;
 	const uint64_t round = alone ? ADDRBOOK_ROUND_ALONE : ADDRBOOK_ROUND;
@@ -160,7 +207,8 @@ addrbook_next(struct addrbook *book, bool alone, addrbook_absent *absent,
 		const struct addrbook_entry *entry =
 		    &book->entries[book->next++];
 
-		if (now >= entry->paused_until && absent(arg, entry->peer)) {
+		if ((discovery || entry->joined) &&
+		    now >= entry->paused_until && absent(arg, entry->peer)) {
 			book->dial_at = now;
 			*due = now + step;
 			return entry;
@@ -171,15 +219,18 @@ addrbook_next(struct addrbook *book, bool alone, addrbook_absent *absent,
 }
 
 static void
-parse_line(struct addrbook *book, char *line)
+parse_entry(struct addrbook *book, char *line, bool joined)
 {
-	struct addrbook_entry entry = {0};
+	struct addrbook_entry entry = {.joined = joined};
 	const char *name = strsep(&line, " ");
 
-	if (line != NULL && peername_parse(name, &entry.peer) &&
-	    entry.peer != PEERNAME_UNKNOWN && endpoint_parse(line, &entry.at) &&
-	    entry.at.port != 0 && ipaddr_is_dialable(entry.at.addr) &&
-	    index_of(book, entry.peer) == book->count)
+	if (line == NULL || !peername_parse(name, &entry.peer) ||
+	    entry.peer == PEERNAME_UNKNOWN ||
+	    !endpoint_parse(line, &entry.at) || entry.at.port == 0 ||
+	    !ipaddr_is_dialable(entry.at.addr))
+		return;
+	if (joined ? !addrbook_has_joined(book, entry.at)
+		   : addrbook_find(book, entry.peer) == NULL)
 		book->entries[book->count++] = entry;
 }
 
@@ -187,30 +238,54 @@ void
 addrbook_parse(
     struct addrbook *book, const char *key, const char *text, size_t len)
 {
-	for (size_t at = 0, n; at < len && book->count < ADDRBOOK_MAX;
-	    at += n + 1) {
+	bool had_peers = false, joined = false;
+
+	for (size_t at = 0, n; at < len; at += n + 1) {
 		const char *end = memchr(text + at, '\n', len - at);
 		char line[LINE_SIZE] = "";
 
 		if (end == NULL) /* truncated, perhaps in a port number */
-			return;
+			break;
 		if ((n = (size_t)(end - text) - at) < sizeof(line))
 			memcpy(line, text + at, n);
-		if (at > 0)
-			parse_line(book, line);
-		else if (key[0] != '\0' && strcmp(line, key) != 0)
-			return;
+		if (at == 0) {
+			had_peers = n > 0;
+			if (key[0] != '\0' && strcmp(line, key) != 0)
+				return;
+		} else if (strcmp(line, CTL_JOINED_LINE) == 0) {
+			joined = true;
+		} else if (book->count < ADDRBOOK_MAX) {
+			parse_entry(book, line, joined);
+		}
 	}
+	/*
+	 * The files of 0.6 and 0.7 have no joined entries. A host without
+	 * configured peers has joined at its oldest entry, unless that peer has
+	 * moved since.
+	 */
+	if (!joined && !had_peers && book->count > 0)
+		book->entries[book->count - 1].joined = true;
+}
+
+static void
+print_entries(const struct addrbook *book, bool joined, FILE *out)
+{
+	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN];
+
+	for (size_t i = 0; i < book->count; i++)
+		if (book->entries[i].joined == joined)
+			fprintf(out, "%s %s\n",
+			    peername_format(book->entries[i].peer, name),
+			    endpoint_format(book->entries[i].at, at));
 }
 
 void
 addrbook_print(const struct addrbook *book, const char *key, FILE *out)
 {
-	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN];
-
 	fprintf(out, "%s\n", key);
-	for (size_t i = 0; i < book->count; i++)
-		fprintf(out, "%s %s\n",
-		    peername_format(book->entries[i].peer, name),
-		    endpoint_format(book->entries[i].at, at));
+	if (book->count == 0)
+		return;
+	print_entries(book, false, out);
+	fprintf(out, "%s\n", CTL_JOINED_LINE);
+	print_entries(book, true, out);
 }

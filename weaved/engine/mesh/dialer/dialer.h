@@ -187,6 +187,7 @@ void dialer_target_remove(struct dialer *dialer, uint32_t id);
  * can remove it permanently.
  */
 void dialer_target_mark_added(struct dialer *dialer, uint32_t id);
+bool dialer_target_is_added(const struct dialer *dialer, uint32_t id);
 /*
  * Writes the ids of up to "max" targets at which this peer answered last. If no
  * peer has answered at a target, it counts if it has the address "at", or that

@@ -125,6 +125,14 @@ dialer_target_mark_added(struct dialer *dialer, uint32_t id)
 		target->added = true;
 }
 
+bool
+dialer_target_is_added(const struct dialer *dialer, uint32_t id)
+{
+	const struct dialer_target *target = target_find(dialer, id);
+
+	return target != NULL && target->added;
+}
+
 /* Returns the target's i-th address, with our own port if it gives none. */
 static struct endpoint
 target_endpoint(

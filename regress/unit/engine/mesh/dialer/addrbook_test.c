@@ -40,7 +40,7 @@ run_hour(bool alone, unsigned *dials)
 
 	for (uint64_t now = 1, due; now <= HOUR; now = due, calls++)
 		if ((entry = addrbook_next(
-			 &book, alone, odd, NULL, now, &due)) != NULL)
+			 &book, alone, true, odd, NULL, now, &due)) != NULL)
 			dials[entry->peer]++;
 	return calls;
 }
@@ -70,26 +70,111 @@ TEST(few_dead_hosts_are_dialled_once_a_round)
 	    ADDRBOOK_REFUSED / ADDRBOOK_ROUND_ALONE, alone[1] - alone[3]);
 }
 
-TEST(outsider_is_not_dialled_again)
+TEST(no_refusal_ends_the_dials)
 {
-	unsigned dials[8] = {0};
+	const struct reason *const refusals[] = {
+	    REASON(PASSWORD_THERE), REASON(NAME_UNKNOWN, "")};
+	unsigned dials[2] = {0};
 
-	fill(7);
-	addrbook_failed(&book, AT(1), 9, REASON(NAME_UNKNOWN, ""), 0);
-	for (int i = 0; i < ADDRBOOK_REFUSALS_MAX; i++) {
-		addrbook_failed(
-		    &book, AT(3), PEERNAME_UNKNOWN, REASON(PASSWORD_THERE), 0);
-		addrbook_failed(&book, AT(5), 5, REASON(PASSWORD), 0);
-		addrbook_failed(
-		    &book, AT(7), PEERNAME_UNKNOWN, REASON(DIAL, ""), 0);
+	fill(1);
+	for (uint64_t now = 1, due; now <= HOUR; now = due)
+		if (addrbook_next(&book, true, true, odd, NULL, now, &due) !=
+		    NULL)
+			addrbook_failed(&book, AT(1), PEERNAME_UNKNOWN,
+			    refusals[dials[1]++ % 2], now);
+	ATF_CHECK_EQ(HOUR / ADDRBOOK_REFUSED, dials[1]);
+}
+
+static const char *
+printed(const char *key)
+{
+	static char text[1024];
+	FILE *out = fmemopen(text, sizeof(text), "w");
+
+	addrbook_print(&book, key, out);
+	fclose(out);
+	return text;
+}
+
+static void
+parse(const char *key, const char *text)
+{
+	book.count = 0;
+	addrbook_parse(&book, key, text, strlen(text));
+}
+
+#define LINE(peer, host) "00:00:00:00:00:0" #peer " 10.0.0." #host ":6783\n"
+
+TEST(learned_address_never_replaces_a_joined_one)
+{
+	fill(1);
+	addrbook_join(&book, AT(1));
+	/* The peer moves twice, and another one behind its NAT dials us. */
+	addrbook_record(&book, 1, AT(7), odd, NULL);
+	addrbook_record(&book, 1, AT(8), odd, NULL);
+	addrbook_record(&book, 2, AT(1), odd, NULL);
+	ATF_CHECK_STREQ(
+	    "\n" LINE(2, 1) LINE(1, 8) "joined\n" LINE(1, 1), printed(""));
+	for (uint32_t i = 3; i < 2 * ADDRBOOK_MAX; i++)
+		addrbook_record(&book, i, AT(100 + i), odd, NULL);
+	addrbook_drop_address(&book, AT(1), false);
+	ATF_CHECK(addrbook_has_joined(&book, AT(1)));
+}
+
+TEST(joined_address_ends_with_the_peer_that_answered_last)
+{
+	fill(1);
+	addrbook_join(&book, AT(1));
+	addrbook_answered(&book, 2, AT(1));
+	addrbook_drop_peer(&book, 1);
+	ATF_CHECK_STREQ("\njoined\n" LINE(2, 1), printed(""));
+	addrbook_drop_peer(&book, 2);
+	ATF_CHECK_STREQ("\n", printed(""));
+}
+
+TEST(oldest_entry_of_an_earlier_release_is_joined_unless_it_had_peers)
+{
+	parse("", "\n" LINE(2, 2) LINE(1, 1));
+	ATF_CHECK_STREQ("\n" LINE(2, 2) "joined\n" LINE(1, 1), printed(""));
+	parse("key", "key\n" LINE(2, 2) LINE(1, 1));
+	ATF_CHECK(!addrbook_has_joined(&book, AT(1)));
+	/* The first host of a mesh has joined nowhere. */
+	parse("", "\n" LINE(2, 2) "joined\n");
+	ATF_CHECK(!addrbook_has_joined(&book, AT(2)));
+}
+
+/* Host 1 joins at host 0, which is reinstalled after a long time. */
+static void
+reinstall_joined_host(bool discovery)
+{
+	log_set_level(LOGLEVEL_ERROR);
+	sim_init(&sim, 2, 1);
+	sim.hosts[1].conf.discovery = discovery;
+	sim_start(&sim, 0);
+	sim_start(&sim, 1);
+	for (int i = 0; i < 10; i++) {
+		mesh_invite(sim.hosts[1].mesh, AT(1), true, sim.now);
+		mesh_tick(sim.hosts[1].mesh, sim.now);
+		sim_run(&sim, 1000);
 	}
-	run_hour(false, dials);
-	ATF_CHECK(dials[1] == 0 && dials[3] == 0);
-	ATF_CHECK(dials[5] > 0 && dials[7] > dials[5]);
-	addrbook_reset_backoff(&book);
-	book.dial_at = 0;
-	run_hour(false, dials);
-	ATF_CHECK(dials[1] > 0 && dials[3] > 0);
+	ATF_REQUIRE(sim_is_formed(&sim));
+	sim_stop(&sim, 0);
+	sim_run(&sim, HOUR);
+	sim.hosts[0].conf.name += 100;
+	sim_start(&sim, 0);
+	sim_run(&sim, 2 * ADDRBOOK_ROUND_ALONE);
+	ATF_CHECK(sim_is_formed(&sim));
+	sim_free(&sim);
+}
+
+TEST(new_peer_is_accepted_at_a_joined_address)
+{
+	reinstall_joined_host(true);
+}
+
+TEST(joined_address_is_dialled_without_discovery)
+{
+	reinstall_joined_host(false);
 }
 
 TEST(full_book_drops_oldest_absent_host)
@@ -166,7 +251,7 @@ TEST(host_of_another_mesh_at_a_remembered_address_stays_apart)
 	sim_run(&sim, HOUR);
 	ATF_CHECK_EQ(1, sim_hops(&sim, 1, 2));
 	ATF_CHECK_EQ(0, sim.hosts[0].mesh->nneighbours);
-	ATF_CHECK(sim.hosts[1].mesh->failed <= 3);
+	ATF_CHECK(sim.hosts[1].mesh->failed <= 3 + HOUR / ADDRBOOK_REFUSED);
 	ATF_CHECK_EQ(0, sim.hosts[1].mesh->terminations);
 	sim_free(&sim);
 }
