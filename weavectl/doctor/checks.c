@@ -138,9 +138,20 @@ doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 static enum cause
 cause_of(const struct doctor *doctor)
 {
-	return doctor->connection == NULL
+	if (doctor->connection != NULL)
+		return report_cause(doctor->report, doctor->connection);
+	return doctor->absent == NULL
 	    ? CAUSE_NONE
-	    : report_cause(doctor->report, doctor->connection);
+	    : cause_from_v1_text(doctor->absent->cause);
+}
+
+/* Returns the text of cause_of(), unless that is CAUSE_NONE. */
+static const char *
+cause_text_of(const struct doctor *doctor, char buf[TEXT_CLEAN_MAX])
+{
+	return text_clean(doctor->connection != NULL ? doctor->connection->cause
+						     : doctor->absent->cause,
+	    buf);
 }
 
 static bool
@@ -235,7 +246,7 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 		    at);
 	else if (doctor->gone != NULL)
 		examine_absent_owner(doctor, at, check);
-	else if (doctor->target)
+	else if (doctor->target || (row != NULL && row->outbound))
 		doctor_set_result(
 		    check, DOCTOR_OK, "%s, which this host dials", at);
 	else if (ipaddr_is_set(doctor->at.addr)) {
@@ -314,6 +325,13 @@ examine_connection(const struct doctor *doctor,
 
 	if (needless != NULL) {
 		doctor_set_result(check, DOCTOR_OK, "%s", needless);
+		return;
+	}
+	if (row == NULL && doctor->absent != NULL) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "not connected, but this host keeps dialling%s%s",
+		    cause_of(doctor) == CAUSE_NONE ? "" : ": ",
+		    cause_text_of(doctor, cause));
 		return;
 	}
 	if (row == NULL) {
@@ -542,7 +560,7 @@ examine_versions(const struct doctor *doctor, const struct ctl_connection *row,
 		compare_offered_versions(doctor, ours, check);
 	else if (cause_topic(cause_of(doctor)) == TOPIC_VERSIONS)
 		doctor_set_result(
-		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
+		    check, DOCTOR_PROBLEM, "%s", cause_text_of(doctor, cause));
 	else
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "this host supports versions %s, those of the peer are "
@@ -590,7 +608,7 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
 		    text_age(row->auth_age, age), output_keys_slot(row));
 	else if (cause_topic(cause_of(doctor)) == TOPIC_PASSWORD) {
 		doctor_set_result(
-		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
+		    check, DOCTOR_PROBLEM, "%s", cause_text_of(doctor, cause));
 		findings_advice(
 		    doctor->report, cause_of(doctor), check->advice);
 	} else if (doctor_punched(doctor) || path_is(doctor, CTL_PATH_SEALED))

@@ -10,6 +10,7 @@
  *   peer         find_peer() by ID or nickname, find_peer_at() by address
  *   gone         find_gone_peer(), if no peer of the mesh matches
  *   connection   find_connection()
+ *   absent       find_absent(), which also sets an unknown address
  *   at           take_advertised_address(), find_address()
  */
 #include <sys/socket.h>
@@ -217,7 +218,37 @@ is_target(const struct doctor *doctor)
 			endpoint_parse(row->address, &at) &&
 			ipaddr_equal(at.addr, doctor->at.addr)))
 			return true;
-	return doctor->connection != NULL && doctor->connection->targeted;
+	return doctor->absent != NULL ||
+	    (doctor->connection != NULL && doctor->connection->targeted);
+}
+
+/*
+ * Finds the absent host that has the examined peer ID or, if an address is
+ * known, that address. Takes address and port from its entry.
+ */
+static void
+find_absent(struct doctor *doctor)
+{
+	uint64_t name =
+	    doctor->gone != NULL ? doctor->gone->peer : PEERNAME_UNKNOWN;
+	const struct ctl_absent *row;
+	struct endpoint at;
+
+	if (doctor->peer != NULL || doctor->absent != NULL)
+		return;
+	peername_parse(doctor->text, &name);
+	REPORT_FOREACH(row, doctor->report, CTL_ABSENT) {
+		if (!endpoint_parse(row->address, &at))
+			continue;
+		if (ipaddr_is_set(doctor->at.addr)
+			? ipaddr_equal(at.addr, doctor->at.addr) &&
+			    (doctor->at.port == 0 || doctor->at.port == at.port)
+			: row->peer == name) {
+			doctor->absent = row;
+			doctor->at = at;
+			return;
+		}
+	}
 }
 
 /*
@@ -306,9 +337,11 @@ doctor_find(
 		take_advertised_address(doctor);
 	else if (!endpoint_parse(text, &doctor->at))
 		find_gone_peer(doctor);
+	find_absent(doctor);
 	find_connection(doctor);
 	find_address(doctor);
 	/* Search again, because a host name may have become an address. */
+	find_absent(doctor);
 	if (doctor->connection == NULL && ipaddr_is_set(doctor->at.addr))
 		find_connection(doctor);
 	/* The peer at this address may be connected at another one. */

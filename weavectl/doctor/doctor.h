@@ -91,7 +91,9 @@ struct doctor {
 	const struct ctl_path *path; /* path to the peer, or NULL */
 	/* the peer if it left the mesh but still owns addresses, or NULL */
 	const struct ctl_ipam_peer *gone;
-	bool target; /* the peer is one of weaved's targets */
+	/* its entry in the address book while it is dialled there, or NULL */
+	const struct ctl_absent *absent;
+	bool target; /* weaved dials it, as a target or as an absent host */
 	/* address to test; its addr is unset if the address is unknown */
 	struct endpoint at;
 	struct doctor_probe probe;

@@ -222,6 +222,8 @@ has_other_port(const struct trace *trace, const struct doctor *host)
 
 	if (host->connection != NULL)
 		endpoint_parse(host->connection->address, &connected);
+	else if (host->absent != NULL)
+		connected = host->at;
 	return trace->at.port != 0 &&
 	    trace->at.port != trace->report->status.port &&
 	    trace->at.port != connected.port;
