@@ -1219,6 +1219,11 @@ FINDING(673, UPLINK_NO_FORWARDING, WARNING, BY_NETCFG, NONE,
 FINDING(674, ANSWERS_DIVERTED, WARNING, BY_NETCFG, NONE,
     "answers from %s do not reach pods, because they take %s",
     "change ip rule or ip route so that they go to the bridge")
+/* %s: RANGE | ROUTE */
+FINDING(675, RANGE_OVERLAPS, WARNING, BY_NETCFG, NONE,
+    "the pods' range %s overlaps this host's route %s, so a pod and a machine "
+    "there can have the same address",
+    "move that network, or use another ipalloc-range, the same on all hosts")
 
 /* Multicast. */
 /* %s: POD */

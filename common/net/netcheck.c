@@ -13,62 +13,87 @@
 #define ROUTE_PREFIX_MIN 8
 
 struct search {
-	struct ipnet range;
+	struct netcheck_overlap *overlap;
 	uint8_t shortest; /* routes with a shorter prefix do not count */
 	int bridge; /* bridge's interface index, or 0 without a bridge */
-	bool found;
-	struct ipnet route;
 };
-
-static void route_cb(void *, const struct netlink_route *);
-static bool is_free(
-    struct netlink *, struct ipnet, uint8_t, const char *, char *, size_t);
 
 static void
 route_cb(void *arg, const struct netlink_route *route)
 {
-	struct search *search = arg;
+	const struct search *search = arg;
+	struct netcheck_overlap *overlap = search->overlap;
 
-	if (search->found || route->table != RT_TABLE_MAIN ||
+	overlap->routes_read++;
+	if (overlap->route.family != 0 || route->table != RT_TABLE_MAIN ||
 	    route->dst.len < search->shortest ||
 	    (search->bridge != 0 && route->index == search->bridge))
 		return;
-	if (!ipnet_contains(&search->range, &route->dst) &&
-	    !ipnet_contains(&route->dst, &search->range))
-		return;
-	search->found = true;
-	search->route = route->dst;
+	if (ipnet_contains(&overlap->range, &route->dst) ||
+	    ipnet_contains(&route->dst, &overlap->range))
+		overlap->route = route->dst;
+}
+
+static int
+search_routes(struct netlink *netlink, struct ipnet range, uint8_t shortest,
+    const char *bridge, struct netcheck_overlap *overlap)
+{
+	struct search search = {overlap, shortest};
+	struct netlink_link link;
+
+	overlap->range = range;
+	if (netlink_get_link(netlink, bridge, &link) == 0)
+		search.bridge = link.index;
+	return netlink_list_routes(netlink, route_cb, &search);
+}
+
+int
+netcheck_find_overlap(struct netlink *netlink, struct subnet range,
+    const struct ip6map *ip6map, const char *bridge,
+    struct netcheck_overlap *overlap)
+{
+	*overlap = (struct netcheck_overlap){0};
+	if (!ip6map->only &&
+	    search_routes(netlink, ipnet_from_ipv4(range.addr, range.len),
+		ROUTE_PREFIX_MIN, bridge, overlap) == -1)
+		return -1;
+	if (overlap->route.family != 0 || ip6map->prefix.family == 0)
+		return 0;
+	/*
+	 * For IPv6, ignore shorter prefixes: a route to the whole site often
+	 * covers ours.
+	 */
+	return search_routes(netlink, ip6map_subnet(ip6map), ip6map->prefix.len,
+	    bridge, overlap);
 }
 
 static bool
-is_free(struct netlink *netlink, struct ipnet range, uint8_t shortest,
-    const char *bridge, char *error, size_t size)
+is_free(struct netlink *netlink, struct subnet range,
+    const struct ip6map *ip6map, const char *bridge, char *error, size_t size)
 {
-	struct search search = {.range = range, .shortest = shortest};
 	char text[IPNET_STRLEN], ours[IPNET_STRLEN];
-	struct netlink_link link;
+	struct netcheck_overlap overlap;
 
-	if (netlink_get_link(netlink, bridge, &link) == 0)
-		search.bridge = link.index;
-	if (netlink_list_routes(netlink, route_cb, &search) == -1) {
+	if (netcheck_find_overlap(netlink, range, ip6map, bridge, &overlap) ==
+	    -1) {
 		snprintf(error, size, "cannot read the routes of this host: %s",
 		    strerror(errno));
 		return false;
 	}
-	if (search.found)
+	if (overlap.route.family != 0)
 		snprintf(error, size,
 		    "Network %s overlaps with existing route %s on host",
-		    ipnet_format(&search.range, ours),
-		    ipnet_format(&search.route, text));
-	return !search.found;
+		    ipnet_format(&overlap.range, ours),
+		    ipnet_format(&overlap.route, text));
+	return overlap.route.family == 0;
 }
 
 bool
 netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
     char *error, size_t size)
 {
-	return is_free(netlink, ipnet_from_ipv4(range.addr, range.len),
-	    ROUTE_PREFIX_MIN, bridge, error, size);
+	return is_free(
+	    netlink, range, &(struct ip6map){0}, bridge, error, size);
 }
 
 bool
@@ -76,18 +101,8 @@ netcheck_configured(struct netlink *netlink, struct subnet range,
     const struct ip6map *ip6map, const char *bridge, char *error, size_t size)
 {
 	char why[256];
-	bool ok = true;
 
-	if (!ip6map->only)
-		ok = netcheck(netlink, range, bridge, why, sizeof(why));
-	/*
-	 * For IPv6, ignore shorter prefixes: a route to the whole site often
-	 * covers ours.
-	 */
-	if (ok && ip6map->prefix.family != 0)
-		ok = is_free(netlink, ip6map_subnet(ip6map), ip6map->prefix.len,
-		    bridge, why, sizeof(why));
-	if (ok)
+	if (is_free(netlink, range, ip6map, bridge, why, sizeof(why)))
 		return true;
 	snprintf(error, size,
 	    "ipalloc-range: %s; use another range, the same on all hosts", why);

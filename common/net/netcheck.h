@@ -14,11 +14,23 @@
 
 #define NETCHECK_BRIDGE "weave" /* default name of the bridge */
 
+struct netcheck_overlap {
+	struct ipnet range; /* the IPv4 range, or its mapped IPv6 subnet */
+	struct ipnet route; /* its family is 0 if no route overlaps */
+	size_t routes_read;
+};
+
 /*
- * Returns false, with the reason in error, if a route of the main table
- * overlaps the range, or if the routes cannot be read. Default routes, their
- * parts and routes over the bridge do not count. The error is worded as in
- * Weave Net.
+ * Looks for a route of the main table that overlaps the range. Default routes,
+ * their parts and routes over the bridge do not count. Returns -1 with errno if
+ * the routes cannot be read.
+ */
+int netcheck_find_overlap(struct netlink *netlink, struct subnet range,
+    const struct ip6map *ip6map, const char *bridge,
+    struct netcheck_overlap *overlap);
+/*
+ * Returns false, with the reason in error, if there is such a route or the
+ * routes cannot be read. The error is worded as in Weave Net.
  */
 bool netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
     char *error, size_t size);

@@ -87,6 +87,8 @@ parse_route(struct nlmsghdr *hdr, void *arg)
 	}
 	if (in[RTA_OIF] != NULL)
 		route.index = (int)nla_get_u32(in[RTA_OIF]);
+	if (in[RTA_PRIORITY] != NULL)
+		route.priority = nla_get_u32(in[RTA_PRIORITY]);
 	route.table = in[RTA_TABLE] != NULL ? nla_get_u32(in[RTA_TABLE])
 					    : head->rtm_table;
 	list->found(list->arg, &route);

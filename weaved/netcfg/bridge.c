@@ -77,6 +77,32 @@ bridge_set_route_mtu(struct netlink *netlink, int bridge,
 }
 
 int
+bridge_delete_route(struct netlink *netlink, const struct netlink_route *route)
+{
+	const struct rtmsg head = {.rtm_family = route->dst.family,
+	    .rtm_dst_len = route->dst.len,
+	    .rtm_table = RT_TABLE_MAIN,
+	    .rtm_scope = RT_SCOPE_NOWHERE};
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_DELROUTE, 0, head);
+
+	netlink_put(msg, RTA_DST, route->dst.bytes, ipnet_size(&route->dst));
+	NETLINK_PUT(msg, RTA_OIF, uint32_t, route->index);
+	NETLINK_PUT(msg, RTA_PRIORITY, uint32_t, route->priority);
+	return netlink_request(netlink, msg);
+}
+
+int
+bridge_delete_neighbour(struct netlink *netlink, int bridge, uint32_t addr)
+{
+	const struct ndmsg head = {
+	    .ndm_family = AF_INET, .ndm_ifindex = bridge};
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_DELNEIGH, 0, head);
+
+	NETLINK_PUT(msg, NDA_DST, uint32_t, htonl(addr));
+	return netlink_request(netlink, msg);
+}
+
+int
 bridge_stop_flooding(struct netlink *netlink, int port)
 {
 	struct nl_msg *msg = netlink_link_message(RTM_SETLINK, AF_BRIDGE, port);

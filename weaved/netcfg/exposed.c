@@ -1,10 +1,15 @@
 /*
  * The "exposed" addresses, which are this host's own on the bridge, and their
  * routes; see links.h. Each has an IPv4 form, a mapped IPv6 form, or both.
+ *
+ * If their subnets cover only a part of the pods' range, a "range route" leads
+ * the rest to the bridge, too. Packets for containers of other subnets would
+ * otherwise follow the default route, in clear.
  */
 #include <sys/socket.h>
 
 #include <errno.h>
+#include <linux/rtnetlink.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,6 +19,8 @@
 
 /* 169.254/16: automatic addresses, which no operator chose */
 #define LINK_LOCAL_HIGH16 0xa9fe
+#define RANGE_METRIC 6783 /* tells range routes from the operator's */
+#define STALE_MAX 4
 
 struct present {
 	/*
@@ -21,6 +28,11 @@ struct present {
 	 * bridge has
 	 */
 	size_t count[CTL_EXPOSE_MAX];
+};
+
+struct stale_routes {
+	struct netlink_route list[STALE_MAX];
+	size_t n;
 };
 
 static void set_route_mtu(void);
@@ -50,6 +62,77 @@ set_route_mtu(void)
 		bridge_set_route_mtu(links.netlink, links.bridge,
 		    &links.conf.exposed[i - 1], needed ? links.conf.mtu : 0);
 	links.routes_have_mtu = needed;
+}
+
+/* Returns how many range routes are needed, and their destinations. */
+static size_t
+list_range_routes(struct ipnet nets[2])
+{
+	const struct subnet range = links.conf.range;
+
+	if (range.len == 0 || links.conf.nexposed == 0)
+		return 0;
+	for (size_t i = 0; i < links.conf.nexposed; i++) {
+		const struct ctl_expose *exposed = &links.conf.exposed[i];
+		const struct ipnet own =
+		    ipnet_from_ipv4(exposed->addr, exposed->len);
+		const struct ipnet all = ipnet_from_ipv4(range.addr, range.len);
+
+		if (own.len <= all.len && ipnet_contains(&own, &all))
+			return 0;
+	}
+	return ip6map_expand(&links.conf.ip6map, range.addr, range.len, nets);
+}
+
+/* In a VRF, the bridge's routes are not in the main table. */
+static bool
+uses_main_table(void)
+{
+	struct netlink_link bridge;
+
+	return netlink_get_link(links.netlink, links.conf.bridge, &bridge) ==
+	    0 &&
+	    bridge.master == 0;
+}
+
+static void
+add_range_routes(void)
+{
+	struct ipnet nets[2];
+	const size_t n = list_range_routes(nets);
+
+	for (size_t i = 0; i < n && uses_main_table(); i++)
+		netlink_add_route(links.netlink,
+		    &(struct netlink_route){.dst = nets[i],
+			.index = links.bridge,
+			.scope = -1,
+			.priority = RANGE_METRIC});
+}
+
+static void
+collect_stale_route(void *arg, const struct netlink_route *route)
+{
+	struct stale_routes *stale = arg;
+	struct ipnet nets[2];
+
+	if (route->index != links.bridge || route->table != RT_TABLE_MAIN ||
+	    route->priority != RANGE_METRIC || stale->n == STALE_MAX)
+		return;
+	for (size_t n = list_range_routes(nets); n-- > 0;)
+		if (memcmp(&route->dst, &nets[n], sizeof(nets[n])) == 0)
+			return;
+	stale->list[stale->n++] = *route;
+}
+
+void
+exposed_update_range_routes(void)
+{
+	struct stale_routes stale = {0};
+
+	add_range_routes();
+	netlink_list_routes(links.netlink, collect_stale_route, &stale);
+	for (size_t i = 0; i < stale.n; i++)
+		bridge_delete_route(links.netlink, &stale.list[i]);
 }
 
 /* Adds the address to the bridge, in its IPv4 and mapped IPv6 forms. */
@@ -156,6 +239,7 @@ links_expose(const struct ctl_expose *address, struct reason *why)
 	if (known == NULL)
 		known = &links.conf.exposed[links.conf.nexposed++];
 	*known = *address;
+	add_range_routes();
 	return true;
 }
 
@@ -168,6 +252,7 @@ hide_all(struct reason *why)
 			return false;
 		links.conf.nexposed--;
 	}
+	exposed_update_range_routes();
 	return true;
 }
 
@@ -187,6 +272,7 @@ links_hide(const struct ctl_expose *address, struct reason *why)
 	if (!drop_address(known, why))
 		return false;
 	*known = links.conf.exposed[--links.conf.nexposed];
+	exposed_update_range_routes();
 	return true;
 }
 
@@ -238,36 +324,45 @@ count_present(void *arg, const struct ipnet *net)
 	}
 }
 
-bool
-exposed_restore(char error[CTL_CAUSE_MAX])
+/* "present" counts the forms of the address that the bridge has. */
+static void
+restore_address(const struct ctl_expose *address, size_t present)
 {
-	struct present present = {0};
+	char text[CAUSE_TEXT_MAX];
 	struct ipnet nets[2];
 	struct reason why;
 
-	if (netlink_list_addresses(links.netlink, NETLINK_NSID_NONE,
-		links.bridge, count_present, &present) == -1) {
-		snprintf(error, CTL_CAUSE_MAX,
-		    "cannot list the addresses of %s: %s", links.conf.bridge,
-		    strerror(errno));
-		return false;
-	}
-	for (size_t i = 0; i < links.conf.nexposed; i++) {
-		const size_t forms = ip6map_expand(
-		    &links.conf.ip6map, links.conf.exposed[i].addr, 0, nets);
-
-		if (present.count[i] == forms)
-			continue;
-		if (!put_address(&links.conf.exposed[i], &why)) {
-			reason_text(&why, error);
-			return false;
-		}
+	if (present ==
+	    ip6map_expand(
+		&links.conf.ip6map, address->addr, address->len, nets))
+		return;
+	if (put_address(address, &why)) {
 		if (links.setup_done)
 			log_warn("%s had lost an address; added it again",
 			    links.conf.bridge);
+		return;
 	}
+	log_error("%s", reason_text(&why, text));
+	/* IPv4 can work although IPv6 has been switched off. */
+	if (present == 0 && nets[0].family == AF_INET)
+		netlink_add_address(links.netlink, links.bridge, &nets[0]);
+}
+
+void
+exposed_restore(void)
+{
+	struct present present = {0};
+
+	if (netlink_list_addresses(links.netlink, NETLINK_NSID_NONE,
+		links.bridge, count_present, &present) == -1) {
+		log_warn_errno(
+		    "cannot list the addresses of %s", links.conf.bridge);
+		return;
+	}
+	for (size_t i = 0; i < links.conf.nexposed; i++)
+		restore_address(&links.conf.exposed[i], present.count[i]);
 	set_route_mtu();
-	return true;
+	add_range_routes();
 }
 
 /* Returns true if the route for this address of the bridge was missing. */
@@ -286,14 +381,12 @@ restore_route(const struct ipnet *address)
 void
 links_restore_routes(void)
 {
-	struct netlink_link bridge;
 	struct ipnet nets[2];
 	bool restored = false;
 
-	/* In a VRF, the bridge's routes are not in the main table. */
-	if (netlink_get_link(links.netlink, links.conf.bridge, &bridge) == -1 ||
-	    bridge.master != 0)
+	if (!uses_main_table())
 		return;
+	add_range_routes();
 	for (size_t i = 0; i < links.conf.nexposed; i++) {
 		const struct ctl_expose *exposed = &links.conf.exposed[i];
 		size_t n = ip6map_expand(

@@ -30,7 +30,6 @@
 #include "common/array.h"
 #include "common/addr.h"
 #include "common/log.h"
-#include "common/net/netcheck.h"
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
 #include "common/net/shaper.h"
@@ -549,6 +548,7 @@ scan_port(void *arg, const struct netlink_link *link)
 		return;
 	if (is_port && !health_is_port(link) &&
 	    strcmp(link->name, links.conf.tap) != 0) {
+		current->has_pods = true;
 		current->mtu = MAX(current->mtu, MIN(link->mtu, MTU_MAX));
 		if (current->smallest.mtu == 0 ||
 		    link->mtu < current->smallest.mtu)
@@ -643,10 +643,6 @@ links_check(char error[CTL_CAUSE_MAX])
 bool
 links_setup(char error[CTL_CAUSE_MAX])
 {
-	if (links.conf.range.len > 0 &&
-	    !netcheck_configured(links.netlink, links.conf.range,
-		&links.conf.ip6map, links.conf.bridge, error, CTL_CAUSE_MAX))
-		return false;
 	if (!ensure_bridge(error))
 		return false;
 	remove_weave_net_links();
@@ -656,8 +652,8 @@ links_setup(char error[CTL_CAUSE_MAX])
 		return false;
 	if (links.conf.adopt)
 		exposed_adopt();
-	if (!exposed_restore(error))
-		return false;
+	exposed_restore();
+	exposed_update_range_routes();
 	/* The TAP is a port now, too. */
 	scan_ports();
 	links.setup_done = true;
@@ -713,6 +709,12 @@ links_count_ports(void)
 }
 
 bool
+links_has_pods(void)
+{
+	return links.ports.has_pods;
+}
+
+bool
 links_erase(struct reason *why)
 {
 	struct ports pods = {0};
@@ -745,7 +747,8 @@ links_repair(void)
 
 	if (!links.setup_done)
 		return;
-	if (!ensure_bridge(error) || !attach_tap(error) ||
-	    !exposed_restore(error))
+	if (ensure_bridge(error) && attach_tap(error))
+		exposed_restore();
+	else
 		log_error("%s", error);
 }

@@ -27,10 +27,7 @@ struct links_conf {
 	char tap[16];
 	struct ctl_expose exposed[CTL_EXPOSE_MAX];
 	size_t nexposed;
-	/*
-	 * IPAM's range, to check for overlapping routes; len is 0 for no check
-	 */
-	struct subnet range;
+	struct subnet range; /* IPAM's range; len is 0 without one */
 	struct ip6map ip6map;
 	bool adopt; /* expose the addresses that the bridge already has */
 	/* called once for the bridge and for each of its ports */
@@ -88,6 +85,8 @@ bool links_find_exposed(
 const struct ctl_expose *links_exposed(size_t *n);
 /* Returns the number of the bridge's ports. */
 uint32_t links_count_ports(void);
+/* Returns true if a pod or a virtual machine is attached. */
+bool links_has_pods(void);
 /*
  * Fills in the members that describe the bridge, and zeroes the others. Returns
  * false if the bridge is not set up.

@@ -16,6 +16,7 @@ struct ports {
 	size_t n;
 	uint32_t mtu; /* largest MTU of a pod's port, at most MTU_MAX */
 	struct netlink_link smallest, largest; /* ports by their MTU, if any */
+	bool has_pods; /* a port is none of weaved's own */
 	bool has_weave_mtu; /* the MTU of some pod is POD_MTU_WEAVE */
 };
 
@@ -37,9 +38,11 @@ extern struct links links;
 /* Exposes the addresses that the bridge has, and tells conf.adopted(). */
 void exposed_adopt(void);
 /*
- * Adds each exposed address of which the bridge lacks a form. Returns false
- * with a message in "error".
+ * Adds each exposed address of which the bridge lacks a form. Only logs a
+ * failure, because the health check warns of the missing route.
  */
-bool exposed_restore(char error[CTL_CAUSE_MAX]);
+void exposed_restore(void);
+/* Adds the range routes, and deletes stale ones. Reads all routes for that. */
+void exposed_update_range_routes(void);
 
 #endif

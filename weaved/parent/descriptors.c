@@ -29,6 +29,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/files/membership.h"
 #include "common/log.h"
 #include "common/sockaddr.h"
 #include "weaved/shared/offload.h"
@@ -156,6 +157,17 @@ descriptors_socket(struct endpoint at, int type)
 	return fd;
 }
 
+/* The setting listen, if the host lacked that address at the start. */
+static struct ipaddr missing_listen;
+
+static void
+descriptors_allow_missing(int fd, struct endpoint at)
+{
+	if (ipaddr_is_set(missing_listen) &&
+	    ipaddr_equal(at.addr, missing_listen))
+		descriptors_set_option(fd, IPPROTO_IP, IP_FREEBIND, 1);
+}
+
 /*
  * Binds fd. Retries for a while if the port is busy, or if an IPv6 address is
  * not usable yet.
@@ -186,14 +198,12 @@ descriptors_open_tcp(struct endpoint at, char *error)
 {
 	int fd, on = 1;
 
-	/* descriptors_bind() waits only for IPv6 addresses. */
-	if (ipaddr_is_ipv4(at.addr))
-		descriptors_await_address(at.addr);
 	fd = descriptors_socket(at, SOCK_STREAM);
 	if (fd == -1)
 		return descriptors_fail(error, "TCP", "socket");
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	descriptors_setup_stream(fd);
+	descriptors_allow_missing(fd, at);
 	if (descriptors_bind(fd, at) == -1 ||
 	    listen(fd, LISTEN_BACKLOG) == -1) {
 		char address[IPADDR_STRLEN];
@@ -393,6 +403,7 @@ descriptors_await_udp(struct endpoint at, char *error)
 
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
+	descriptors_allow_missing(fd, at);
 	if (descriptors_bind_udp(fd, at, error) == -1)
 		return -1;
 	close(fd);
@@ -446,6 +457,7 @@ descriptors_unbound_udp(
 
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
+	descriptors_allow_missing(fd, at);
 	if (send_only)
 		ok = descriptors_drop_input(fd);
 	if (ok)
@@ -609,6 +621,11 @@ descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
 		!descriptors_family_exists(at)))
 		at.addr = ipaddr_from_ipv4(0);
 	fds->listen = at.addr;
+	/* A host that has run before serves its pods, and warns. */
+	if (!conf->set.listen.automatic &&
+	    !descriptors_await_address(at.addr) &&
+	    membership_has_id(conf->state_directory))
+		missing_listen = at.addr;
 	if ((fds->tcp = descriptors_open_tcp(at, error)) == -1 ||
 	    descriptors_await_udp(at, error) == -1 ||
 	    descriptors_open_lanes(

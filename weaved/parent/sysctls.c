@@ -42,6 +42,7 @@ static struct {
 	 */
 	struct reason drop;
 	bool exposed; /* the host has an address on the bridge */
+	bool has_pods;
 	/*
 	 * whether packets between pods bypass the firewall rules, as last sent
 	 * to the netcfg process
@@ -197,14 +198,24 @@ warn_if_read_only(void)
 	finding_set(&slot, &warning);
 }
 
-/* Only a host with an address on the bridge needs to forward packets. */
+/*
+ * A host without pods uses its address on the bridge only for itself, unless
+ * the operator has made it a gateway for others. A node will get pods.
+ */
+static bool
+is_gateway(void)
+{
+	return sysctls.exposed &&
+	    (sysctls.has_pods || parent.conf->set.kubernetes);
+}
+
 static void
 warn_if_not_forwarding(void)
 {
 	static struct finding_slot ipv4, ipv6;
 	const struct ip6map *ip6map = &parent.conf->set.ip6map;
-	const bool needs_ipv4 = sysctls.exposed && !ip6map->only;
-	const bool needs_ipv6 = sysctls.exposed && ip6map->prefix.family != 0;
+	const bool needs_ipv4 = is_gateway() && !ip6map->only;
+	const bool needs_ipv6 = is_gateway() && ip6map->prefix.family != 0;
 	struct reason warning = {0};
 
 	if (needs_ipv4)
@@ -226,7 +237,7 @@ warn_of_firewall(void)
 	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
 		reason_set(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
 	finding_set(&not_bridged, &warning);
-	sees_pods = sysctls.exposed || is_on(BRIDGED, false);
+	sees_pods = is_gateway() || is_on(BRIDGED, false);
 	finding_set(&drop, sees_pods ? &sysctls.drop : REASON(NONE));
 }
 
@@ -255,6 +266,12 @@ parent_record_drop(const struct reason *drop)
 	sysctls.drop = *drop;
 	if (sysctls.timer != NULL)
 		poll_host(-1, 0, NULL);
+}
+
+void
+parent_record_pods(bool has_pods)
+{
+	sysctls.has_pods = has_pods;
 }
 
 void

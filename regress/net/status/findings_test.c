@@ -623,6 +623,7 @@ attachment_fails(bool on)
 
 #define SYSCTL(name) {"sysctl -qw " name "=0", "sysctl -qw " name "=1"}
 #define EXPOSE "ctl expose 10.32.0.1/16 && "
+#define ADD_POD "ip link add pod mtu 1376 master weave up type veth && "
 #define NFT(table, chains)                              \
 	{EXPOSE "nft 'table " table " { " chains " }'", \
 	    "nft delete table " table}
@@ -660,7 +661,7 @@ static const struct fault faults[] = {
 	RANGE " ipalloc-default-subnet=10.32.200.0/30 ipalloc-init=consensus=2",
 	.change = peer_fills_subnet},
     {"no_forwarding", CAUSE_NO_FORWARDING, ALONE,
-	.shell = {EXPOSE "sysctl -qw net.ipv4.ip_forward=0",
+	.shell = {EXPOSE ADD_POD "sysctl -qw net.ipv4.ip_forward=0",
 	    "sysctl -qw net.ipv4.ip_forward=1"}},
     {"not_bridged", CAUSE_NOT_BRIDGED, NODE,
 	.shell = SYSCTL("net.bridge.bridge-nf-call-iptables")},
@@ -728,7 +729,8 @@ static const struct fault faults[] = {
 	    "ip link add p2 mtu 1000 master weave up type veth",
 	    "ip link delete p2"}},
     {"no_forwarding6", CAUSE_NO_FORWARDING6, ALONE, RANGE ",fd00:32::/64",
-	.shell = {"ctl expose && sysctl -qw net.ipv6.conf.all.forwarding=0",
+	.shell = {ADD_POD "ctl expose && "
+	    "sysctl -qw net.ipv6.conf.all.forwarding=0",
 	    "sysctl -qw net.ipv6.conf.all.forwarding=1"}},
     {"cluster_family", CAUSE_CLUSTER_FAMILY, NODE,
 	.node = {CIDRS("\"10.32.0.0/24\",\"fd00:1::/64\""),
@@ -900,7 +902,7 @@ static const enum cause exempt[] = {
     /* results_test.c has these notes about operations that succeed. */
     CAUSE_PASSWORD_PROVING, CAUSE_DEPARTED, CAUSE_DEPARTED_OWNER,
     /* net/mesh/remember_test and setup/setup_test have these. */
-    CAUSE_ALONE_REFUSED, CAUSE_LEFT_MESH,
+    CAUSE_ABSENT_REFUSES, CAUSE_ABSENT, CAUSE_RANGE_OVERLAPS, CAUSE_LEFT_MESH,
     /* net/kube/policy_names_test has these. */
     CAUSE_DOMAINS_KERNEL, CAUSE_DOMAINS_NO_SERVER, CAUSE_DOMAINS_UNGUARDED,
     CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST, CAUSE_DOMAINS_OTHER_SERVER,

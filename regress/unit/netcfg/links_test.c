@@ -71,10 +71,11 @@ FAKE(bool, health_is_port, const struct netlink_link *link)
 	return strcmp(link->name, "health") == 0;
 }
 
-FAKE(bool, netcheck_configured, struct netlink *netlink, struct subnet range,
-    const struct ip6map *ip6map, const char *name, char *text, size_t size)
+/* regress/setup/cases.py tests the range routes. */
+FAKE(int, netlink_list_routes, struct netlink *netlink,
+    void (*found)(void *, const struct netlink_route *), void *arg)
 {
-	return query("check range") == 0;
+	return 0;
 }
 
 FAKE(bool, in_use_list, const struct in_use *in_use)
@@ -224,8 +225,6 @@ TEST(failed_step_of_setup_is_named)
 	    {"up weave", "cannot set weave up"},
 	    {"get tap", "cannot find out whether tap exists"},
 	    {"attach tap", "cannot make tap a port of weave"},
-	    {"list addresses", "cannot list the addresses of weave"},
-	    {"add", "10.32.0.1/12"},
 	};
 
 	for (size_t i = 0; i < LENGTH(cases); i++) {
@@ -249,14 +248,11 @@ TEST(failed_step_of_setup_is_named)
 	CHECK_HAS(error, "there is no device tap");
 }
 
-TEST(setup_refuses_other_device_and_overlapping_range)
+TEST(setup_refuses_another_kind_of_device)
 {
 	begin();
-	fail_calls("check range", EEXIST);
 	ATF_CHECK(set_up() && links_check(error));
 	conf.range = settings.ipalloc_range;
-	ATF_CHECK(!set_up());
-	fail_calls(NULL, 0);
 	ATF_CHECK(set_up() && links_list_in_use(conf.range, true, NULL));
 	fail_calls("list in use", EIO);
 	ATF_CHECK(!links_list_in_use(conf.range, true, NULL));

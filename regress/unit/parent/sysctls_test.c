@@ -34,6 +34,7 @@ set(const char *name, const char *value)
 	if (parent.base == NULL)
 		parent.base = event_base_new();
 	atf_utils_create_file(name, "%s\n", value);
+	parent_record_pods(true);
 	parent_watch_host(true);
 	return findings();
 }

@@ -231,6 +231,9 @@ check_routes(void)
 	if (is_enabled() && links_describe(&host))
 		health.routes =
 		    health_check_routes(host.bridge, &health.conf.set);
+	if (health.routes.pod.cause == CAUSE_NONE &&
+	    health.routes.part.cause == CAUSE_NONE)
+		health.routes.part = *health_check_overlap(&health.conf.set);
 	finding_set(&diverted, &health.routes.part);
 }
 
@@ -284,6 +287,7 @@ static void
 handle_result(void *arg, struct imsg *imsg)
 {
 	const struct imsg_health_result *result = imsg->data;
+	struct in_use host;
 
 	if (result->lost >= BIT(HEALTH_PROBES)) {
 		child_protocol_error(PROC_HEALTH);
@@ -291,6 +295,14 @@ handle_result(void *arg, struct imsg *imsg)
 	}
 	health.result = *result;
 	health.has_result = true;
+	/*
+	 * The host has learned our MAC address for the borrowed address. A
+	 * container that gets the address next may not announce its own.
+	 */
+	if ((health.round.probes & BIT(PROBE_ARP)) != 0 &&
+	    links_describe(&host))
+		bridge_delete_neighbour(
+		    host.netlink, host.bridge, health.round.spare.addrs[0]);
 }
 
 /* Updates "failures" and "passed" from the result of the last round. */
@@ -339,7 +351,7 @@ forwarding_is_proven(void)
 	links_exposed(&exposed);
 	if (bridged == 0 || (health.passed & bridged) != bridged)
 		return false;
-	if (exposed == 0)
+	if (exposed == 0 || !links_has_pods())
 		return true;
 	return (health.passed & BIT(PROBE_TARGET)) != 0 &&
 	    (bridged & BIT(PROBE_TCP6)) == 0;

@@ -6,6 +6,7 @@
 #include <linux/netconf.h>
 #include <linux/rtnetlink.h>
 
+#include "common/net/netcheck.h"
 #include "common/net/netlink_message.h"
 #include "common/net/pod.h"
 #include "common/net/route_lookup.h"
@@ -13,9 +14,9 @@
 #include "weaved/netcfg/links.h"
 
 /*
- * The search for diverted parts reads all routes. It skips one round for every
- * ROUTES_PER_ROUND routes, so that a large table costs no more CPU time than a
- * small one.
+ * The searches for diverted parts and for overlaps read all routes. They skip
+ * one round for every ROUTES_PER_ROUND routes, so that a large table costs no
+ * more CPU time than a small one.
  */
 #define ROUTES_PER_ROUND 10000
 /* stands for any host beyond the default route: 203.0.113.1 (RFC 5737) */
@@ -277,4 +278,29 @@ health_check_routes(int bridge, const struct settings *set)
 		find_diverted_part(&search, &faults.part);
 	}
 	return faults;
+}
+
+const struct reason *
+health_check_overlap(const struct settings *set)
+{
+	static struct reason found;
+	static size_t rounds_to_skip;
+	char range[IPNET_STRLEN], route[IPNET_STRLEN];
+	struct netcheck_overlap overlap;
+
+	if (rounds_to_skip > 0) {
+		rounds_to_skip--;
+		return &found;
+	}
+	if (set->ipalloc_range.len == 0 ||
+	    netcheck_find_overlap(links_netlink(), set->ipalloc_range,
+		&set->ip6map, set->bridge, &overlap) == -1)
+		return &found;
+	reason_set(&found, CAUSE_NONE);
+	if (overlap.route.family != 0)
+		reason_set(&found, CAUSE_RANGE_OVERLAPS,
+		    ipnet_format(&overlap.range, range),
+		    ipnet_format(&overlap.route, route));
+	rounds_to_skip = overlap.routes_read / ROUTES_PER_ROUND;
+	return &found;
 }

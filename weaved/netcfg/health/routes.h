@@ -19,5 +19,10 @@ struct route_faults {
  * an address. Call this once for each round.
  */
 struct route_faults health_check_routes(int bridge, const struct settings *set);
+/*
+ * Returns a finding if a route overlaps the pods' range, even on a host without
+ * an address there. Call this at most once for each round.
+ */
+const struct reason *health_check_overlap(const struct settings *set);
 
 #endif

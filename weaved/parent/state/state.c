@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/files/membership.h"
 #include "common/files/replace.h"
 #include "weaved/parent/state/state_internal.h"
 
@@ -360,7 +361,7 @@ state_erase(const struct state *state, const char *directory)
 	    STATE_IPAM, STATE_IPAM_DAMAGED, STATE_HAD_PEERS, STATE_LIST,
 	    STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS,
 	    STATE_ADDRBOOK, STATE_ANSWERS, STATE_RESTORED, STATE_SECRET,
-	    STATE_LOCK};
+	    MEMBERSHIP_RANGE, STATE_LOCK};
 	char temporary[64];
 	int error = 0;
 

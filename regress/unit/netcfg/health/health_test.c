@@ -37,6 +37,23 @@ FAKE(uint32_t, links_count_ports, void)
 	return nports;
 }
 
+FAKE(bool, links_has_pods, void)
+{
+	return true;
+}
+
+FAKE(int, netlink_list_routes, struct netlink *netlink,
+    void (*found)(void *, const struct netlink_route *), void *arg)
+{
+	return 0;
+}
+
+FAKE(int, bridge_delete_neighbour, struct netlink *netlink, int bridge,
+    uint32_t addr)
+{
+	return 0;
+}
+
 FAKE(uint32_t, links_mtu, struct reason *warning)
 {
 	return MTU;
