@@ -100,6 +100,8 @@ bool setup_refuses_token(char *const *argv);
  */
 void setup_leave(const struct call *call, const struct ctl_status *status,
     const struct json_t *settings);
+/* Returns true if the service has no socket, peer ID or bridge. */
+bool setup_has_left(const struct call *call);
 
 /* doctor/selftest.c */
 command_run selftest_run;

@@ -107,7 +107,8 @@ docker_networks_warn(void)
 		if (n++ == 0)
 			fputs("weavectl: " DELAY_WARNING
 			      " until its networks are gone; remove "
-			      "their containers, and run: docker network rm",
+			      "their containers, and run (each takes a minute "
+			      "once weaved has ended): docker network rm",
 			    stderr);
 		fprintf(stderr, " %s", shell_safe_name(network));
 	}

@@ -22,6 +22,8 @@
 
 #define LEAVE_SECONDS 70 /* timeout of the requests of "leave" */
 #define ERASE_TRIES 30 /* attempts of erase(), one a second */
+#define CUT_OFF \
+	"This host reaches no other, so it may be the one that is cut off."
 
 static bool take_over(struct call *, const char *);
 static void add_host(struct report *, uint64_t, const char *);
@@ -88,6 +90,26 @@ reclaim_peer(struct call *call, const char *text)
 	return done;
 }
 
+/* Warns if the hosts that seem dead may only be unreachable from here. */
+static bool
+warn_if_cut_off(struct call *call)
+{
+	const struct ctl_show show = {CTL_SHOW_MESH};
+	struct report report = {0};
+	const bool done =
+	    call_query(call, CTL_SHOW, &show, sizeof(show), &report);
+
+	if (done && report.rows[CTL_PEER].count <= 1)
+		fprintf(stderr,
+		    "%s If the others still run, their addresses will be assigned twice.\n",
+		    CUT_OFF);
+	report_free(&report);
+	/* The daemon may close the connection during a prompt. */
+	ctlclient_close(call->link);
+	call->link = NULL;
+	return done;
+}
+
 int
 reclaim_run(struct call *call)
 {
@@ -96,6 +118,8 @@ reclaim_run(struct call *call)
 	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (strncmp(*arg, "--", 2) == 0)
 			return remove_unreachable(call);
+	if (!warn_if_cut_off(call))
+		return EXIT_FAILED;
 	for (char *const *peer = call->arguments; *peer != NULL; peer++)
 		if (!reclaim_peer(call, *peer))
 			result = EXIT_FAILED;
@@ -240,9 +264,7 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 		fputs(
 		    "No host is known to be unreachable for that long.\n", out);
 	else if (report->rows[CTL_PEER].count <= 1)
-		fputs(
-		    "This host reaches no other, so it may be the one that is cut off.\n",
-		    out);
+		fprintf(out, "%s\n", CUT_OFF);
 	fflush(out);
 	return n;
 }
@@ -378,7 +400,8 @@ remove_run(struct call *call)
 			return remove_unreachable(call);
 	if (!has_peers)
 		return remove_unreachable(call);
-	if (!confirm(call,
+	if (!warn_if_cut_off(call) ||
+	    !confirm(call,
 		"If such a host still runs, other pods can get the addresses of its pods."))
 		return EXIT_FAILED;
 	for (char *const *arg = call->arguments; *arg != NULL; arg++) {
@@ -515,6 +538,10 @@ leave_run(struct call *call)
 		print_error(
 		    "leave: unexpected argument: %.100s", call->arguments[0]);
 		return EXIT_USAGE;
+	}
+	if (setup_has_left(call)) {
+		print_error("nothing changed: this host is in no mesh");
+		return EXIT_DONE;
 	}
 	if (call_connect(call, LEAVE_SECONDS * 1000) == NULL ||
 	    !call_query(call, CTL_SHOW, &show, sizeof(show), &report)) {

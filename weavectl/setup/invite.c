@@ -1,7 +1,8 @@
 /*
  * "weavectl init" starts a new mesh: it chooses an address range, generates a
- * password and starts the service. Both it and "weavectl peer token" print the
- * token (token.h) with which other hosts join.
+ * password and starts the service. Repeated, it restores what is missing. Both
+ * it and "weavectl peer token" print the token (token.h) with which other hosts
+ * join.
  */
 #include <fnmatch.h>
 #include <ifaddrs.h>
@@ -10,6 +11,7 @@
 #include <sodium.h>
 #include <unistd.h>
 
+#include "common/client/ctlip.h"
 #include "common/files/membership.h"
 #include "common/net/netcheck.h"
 #include "common/sockaddr.h"
@@ -18,6 +20,8 @@
 #include "weavectl/setup/service.h"
 
 #define PASSWORD_BYTES 32
+#define FIRST_ID "weavectl-init" /* holds the first address of a new mesh */
+#define SUBNET_LEN 16 /* of the default subnet in a larger range */
 /*
  * maximum number of own addresses in a token, which leaves room for two peers
  */
@@ -123,7 +127,8 @@ choose_password(struct service *service)
 	if (!service_has_password(service))
 		return generate_password(service);
 	if (!membership_has_left(service->state_directory, path)) {
-		print_error("keeping the password in %s", path);
+		if (service->conf_changed || !service->was_running)
+			print_error("keeping the password in %s", path);
 		return true;
 	}
 	print_error("%s has the password of the mesh that this host has left. "
@@ -134,33 +139,100 @@ choose_password(struct service *service)
 }
 
 /*
- * Configures and starts the daemon. Chooses a range only if none is given or
- * configured, and the daemon was not running before.
+ * Chooses the range of a mesh that has none yet. Its default subnet leaves the
+ * rest to further networks of Docker and podman.
  */
+static bool
+choose_addresses(const struct service *service, const char *given,
+    struct membership_range *chosen)
+{
+	const char *range = given != NULL
+	    ? given
+	    : choose_range(service_get(service->settings, "bridge"));
+	struct subnet subnet;
+
+	if (range == NULL)
+		return false;
+	strlcpy(chosen->range, range, sizeof(chosen->range));
+	/* A password may be that of a mesh whose pods use the whole range. */
+	if (subnet_parse(range, &subnet) && subnet.len < SUBNET_LEN &&
+	    !service_has_password(service))
+		subnet_format(
+		    (struct subnet){subnet.addr, SUBNET_LEN}, chosen->subnet);
+	return true;
+}
+
+/*
+ * Writes range and default subnet. The first of these decides on the range: the
+ * argument, weaved.conf, the daemon's last run, and a new choice. A member that
+ * has never had a range gets one only by the argument.
+ */
+static bool
+set_addresses(struct service *service, const char *given)
+{
+	const char *state = service->state_directory;
+	const char *const *keys = &token_keys[TOKEN_KEY_RANGE];
+	const char *configured = service_get(service->settings, keys[0]);
+	const char *range =
+	    given != NULL || configured[0] == '\0' ? given : configured;
+	const bool needs_range = given != NULL || membership_has_ipam(state) ||
+	    !membership_has_saved_hosts(state);
+	struct membership_range used;
+
+	if (!membership_load_range(state, &used) && configured[0] == '\0' &&
+	    needs_range && !choose_addresses(service, given, &used))
+		return false;
+	if (range == NULL && used.range[0] != '\0')
+		range = used.range;
+	if (range == NULL || strcmp(range, used.range) != 0)
+		used.subnet[0] = '\0';
+	if (!service_set(service, keys,
+		(const char *[]){
+		    range, service_unless_set(keys[1], used.subnet)},
+		2))
+		return false;
+	if (service->conf_changed && service->call->terminal)
+		printf("Pods get addresses from %s.\n", range);
+	return true;
+}
+
+/*
+ * Makes the first host of a new mesh own the range, by taking an address for a
+ * moment. Each host that joins then gets a part of the default subnet from it.
+ * If the first two hosts divided the range, one could get all of that subnet,
+ * and the other no address while that one is down.
+ */
+static void
+begin_ring(const struct service *service)
+{
+	struct ctlclient *link = service->call->link;
+	char ignored[CTLCLIENT_ERROR_MAX];
+	struct ipnet address;
+
+	if (service->password_written &&
+	    service_has_key("ipalloc-default-subnet") &&
+	    !service_has_key("peers") && !service_has_key("ipalloc-init") &&
+	    ctlip_allocate(link, FIRST_ID, CTL_IP_PORT_UNKNOWN,
+		(struct subnet){0}, &address, ignored) == 0)
+		ctlip_release(link, FIRST_ID, 0, ignored);
+}
+
 static bool
 start_mesh(struct service *service, const char *range)
 {
-	const char *key = "ipalloc-range", *state = service->state_directory;
+	const char *state = service->state_directory;
 	const bool left = membership_has_left(state, NULL);
 
-	if (range == NULL && !service->was_running &&
-	    service_get(service->settings, key)[0] == '\0') {
-		range = choose_range(service_get(service->settings, "bridge"));
-		if (range == NULL)
-			return false;
-	}
-	if (!service_set(service, &key, &range, 1) || !choose_password(service))
+	if (!set_addresses(service, range) || !choose_password(service))
 		return false;
 	membership_unmark_left(state);
-	if (!service_start(service, left)) {
-		if (left)
-			membership_mark_left(state);
-		return false;
+	if (service_start(service, left)) {
+		begin_ring(service);
+		return true;
 	}
-	if (range != NULL && service->call->terminal)
-		printf(
-		    "weaved runs, and gives pods addresses from %s.\n", range);
-	return true;
+	if (left)
+		membership_mark_left(state);
+	return false;
 }
 
 int
@@ -174,12 +246,14 @@ setup_init(struct call *call)
 		return EXIT_USAGE;
 	done = service_open(&service, call) && start_mesh(&service, range);
 	if (done)
-		service_enable();
+		service_enable(&service);
 	else
 		service_undo(&service);
 	done = done && print_token(call, address);
-	if (done)
+	if (done && service_has_changed(&service))
 		service_print_next(&service);
+	else if (done && fflush(stdout) == 0)
+		print_error("nothing changed: this host is in a mesh");
 	service_close(&service);
 	return done ? EXIT_DONE : EXIT_FAILED;
 }

@@ -1,8 +1,8 @@
 /*
  * "weavectl join" sets this host up from a token. It writes the settings and
  * the password, starts the daemon, and makes it dial the token's addresses
- * until one is connected. It adds no address as a target, because the daemon
- * keeps the members in its address book.
+ * until one is connected. The daemon keeps that as a joined address in its
+ * address book (weaved/engine/mesh/dialer/addrbook.h).
  *
  * A member that has missed a password rotation also uses "join", to catch up.
  * It stages the token's password beside its own, and drops its own only after a
@@ -13,8 +13,9 @@
  *
  *   PASSWORD_OTHER   may_catch_up(), catch_up(): stage, await_mesh(), commit
  *                    and finish
- *   all others       nothing if the host is connected; otherwise configure(),
- *                    await_mesh() and persist_membership()
+ *   all others       await_mesh(), unless the host is connected
+ *
+ * configure() begins both, and keep_address() ends them.
  */
 #include <signal.h>
 #include <sodium.h>
@@ -48,6 +49,7 @@ struct join {
 	struct token token;
 	enum relation relation;
 	bool member; /* the host remembers other hosts */
+	bool changed; /* it was not connected, or has a new joined address */
 	struct report report; /* the daemon's latest status */
 	/* for each address of the token: the last failure */
 	struct failure {
@@ -76,7 +78,6 @@ static bool take_rotation_step(struct join *, enum ctl_rotate_action, char *);
 static bool recheck_caught_up(struct join *);
 static bool password_is_known(const struct join *);
 static bool invite(struct join *, size_t);
-static bool is_final(enum cause);
 static size_t record_failures(struct join *);
 static bool is_own_token(const struct join *);
 static bool is_name_collision(enum cause);
@@ -84,8 +85,6 @@ static void print_failures(const struct join *);
 static bool invite_due(struct join *, uint64_t);
 static bool await_mesh(struct join *);
 static bool catch_up(struct join *);
-static bool add_target(struct join *, const char *);
-static bool persist_membership(struct join *);
 static void keep_dns_name(struct join *);
 static bool join_mesh(struct join *);
 static void run_selftest(struct call *);
@@ -140,7 +139,8 @@ compare_password(struct join *join)
 static bool
 refresh_report(struct join *join)
 {
-	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS};
+	const struct ctl_show show = {
+	    CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS | CTL_SHOW_TARGETS};
 
 	report_free(&join->report);
 	join->report = (struct report){0};
@@ -237,20 +237,47 @@ may_catch_up(const struct join *join)
 }
 
 /*
- * Writes the token's settings and password. A member keeps its own settings,
- * which may be newer than the token.
+ * A member's own settings may be newer than the token. So it takes only those
+ * that its file lacks, and prefers the range with which it has last run.
  */
+static void
+keep_own_settings(
+    const struct join *join, const char **values, struct membership_range *used)
+{
+	const char *configured =
+	    service_get(join->service.settings, token_keys[TOKEN_KEY_RANGE]);
+
+	if (membership_load_range(join->service.state_directory, used)) {
+		if (used->subnet[0] != '\0' ||
+		    strcmp(used->range, values[TOKEN_KEY_RANGE]) != 0)
+			values[TOKEN_KEY_SUBNET] = used->subnet;
+		values[TOKEN_KEY_RANGE] = used->range;
+	}
+	if (configured[0] != '\0' &&
+	    strcmp(configured, values[TOKEN_KEY_RANGE]) != 0)
+		values[TOKEN_KEY_SUBNET] = "";
+	for (size_t i = 0; i < TOKEN_KEYS; i++)
+		values[i] = service_unless_set(token_keys[i], values[i]);
+}
+
+/* Writes the token's settings, and its password if this host has none. */
 static bool
 configure(struct join *join)
 {
+	const bool is_current = join->relation == PASSWORD_MISSING ||
+	    join->relation == PASSWORD_SAME;
 	const char *values[TOKEN_KEYS];
+	struct membership_range used;
 
+	/* A token with another password is old, or that of another mesh. */
 	for (size_t i = 0; i < TOKEN_KEYS; i++)
-		values[i] = join->token.values[i];
-	if (values[TOKEN_KEY_SUBNET][0] == '\0')
+		values[i] =
+		    join->member && !is_current ? "" : join->token.values[i];
+	if (join->member)
+		keep_own_settings(join, values, &used);
+	else if (values[TOKEN_KEY_SUBNET][0] == '\0')
 		values[TOKEN_KEY_SUBNET] = NULL;
-	if (!join->member &&
-	    !service_set(&join->service, token_keys, values, TOKEN_KEYS))
+	if (!service_set(&join->service, token_keys, values, TOKEN_KEYS))
 		return false;
 	if (join->relation != PASSWORD_MISSING)
 		return true;
@@ -313,11 +340,26 @@ invite(struct join *join, size_t i)
 	    join->call, CTL_INVITE, &request, sizeof(request), NULL);
 }
 
-/* Returns true if another dial would fail in the same way. */
+/*
+ * Returns true if the token may be this host's own, from before it was
+ * reinstalled. The members that have joined here then dial it.
+ */
 static bool
-is_final(enum cause cause)
+may_be_reinstalled(const struct join *join)
 {
-	return cause_kind(cause) == CAUSE_PASSWORD || cause == CAUSE_OURSELF ||
+	for (size_t i = 0; i < join->token.naddresses; i++)
+		if (join->failures[i].cause == CAUSE_OURSELF)
+			return join->relation == PASSWORD_MISSING;
+	return false;
+}
+
+/* Returns true if it is useless to wait after this failure. */
+static bool
+is_final(const struct join *join, enum cause cause)
+{
+	if (cause == CAUSE_OURSELF)
+		return !may_be_reinstalled(join);
+	return cause_kind(cause) == CAUSE_PASSWORD ||
 	    cause == CAUSE_NAME_UNKNOWN;
 }
 
@@ -342,7 +384,7 @@ record_failures(struct join *join)
 				continue;
 			failure->cause = report_cause(&join->report, row);
 			strlcpy(failure->text, row->cause, CTL_CAUSE_MAX);
-			failure->final = is_final(failure->cause);
+			failure->final = is_final(join, failure->cause);
 		}
 		if (!failure->final)
 			nretry++;
@@ -431,6 +473,9 @@ await_mesh(struct join *join)
 	for (uint64_t age = 0; !interrupted; age = now_ms() - begun) {
 		/* A member's address book may still lead to the mesh. */
 		const bool recalling = join->member && age < RECALL_MS;
+		/* Members dial an absent host only every 30 s. */
+		const uint64_t timeout = (uint64_t)join->call->seconds *
+		    (may_be_reinstalled(join) ? 2000 : 1000);
 		size_t nretry;
 
 		if (!invite_due(join, age))
@@ -441,7 +486,7 @@ await_mesh(struct join *join)
 		if (find_proving_connection(join) != NULL ||
 		    recheck_caught_up(join) || is_own_token(join))
 			return true;
-		if (age >= (uint64_t)join->call->seconds * 1000) {
+		if (age >= timeout) {
 			print_failures(join);
 			return false;
 		}
@@ -482,55 +527,65 @@ catch_up(struct join *join)
 	return false;
 }
 
-static bool
-add_target(struct join *join, const char *text)
+/* Returns the index of the token's first address that is connected, or -1. */
+static int
+find_connected_address(const struct join *join)
 {
-	struct ctl_target target = {0};
+	const struct ctl_connection *row;
 
-	return call_copy_argument(
-		   text, target.address, sizeof(target.address)) &&
-	    call_query(join->call, CTL_CONNECT, &target, sizeof(target), NULL);
-}
-
-/*
- * Makes sure that the host finds the mesh after a power cut: waits until the
- * address book is on disk. With "discovery: no" the daemon dials only targets,
- * so also adds the peer as a target.
- */
-static bool
-persist_membership(struct join *join)
-{
-	const struct ctl_connection *row = find_proving_connection(join);
-	const uint64_t end = now_ms() + SETTLE_MS;
-
-	if (row == NULL)
-		return true;
-	while (!membership_has_saved_hosts(join->service.state_directory) &&
-	    now_ms() < end)
-		usleep(POLL_MS * 1000);
-	return join->report.status.discovery || !row->outbound ||
-	    add_target(join, row->address);
+	for (size_t i = 0; i < join->token.naddresses; i++)
+		REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
+			if (row->state == CTL_ESTABLISHED &&
+			    is_at(row, join->token.addresses[i]))
+				return (int)i;
+	return -1;
 }
 
 /*
  * The address book has only addresses, and that of a DNS name may change. So a
- * name that the operator has given becomes a target, if it leads to a member. A
- * failure is only printed, because the host has joined.
+ * name that the operator has given becomes a target.
  */
 static void
 keep_dns_name(struct join *join)
 {
 	const char *given = join->call->arguments[0];
-	const struct ctl_connection *row;
+	const struct ctl_target *row;
+	struct ctl_target target = {0};
 	struct endpoint literal;
 
 	if (given == NULL || endpoint_parse(given, &literal))
 		return;
-	REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
-		if (connects_to_token(join, row)) {
-			add_target(join, given);
+	REPORT_FOREACH(row, &join->report, CTL_TARGET)
+		if (strcmp(row->address, given) == 0)
 			return;
-		}
+	join->changed = true;
+	if (call_copy_argument(given, target.address, sizeof(target.address)))
+		call_query(
+		    join->call, CTL_CONNECT, &target, sizeof(target), NULL);
+}
+
+/*
+ * Makes the daemon keep the token's address that is connected, and waits until
+ * that is on disk, so that the host finds the mesh after a power cut. A failure
+ * is only printed, because the host has joined.
+ */
+static void
+keep_address(struct join *join)
+{
+	const char *directory = join->service.state_directory;
+	const uint64_t end = now_ms() + SETTLE_MS;
+	const int i = find_connected_address(join);
+
+	if (i == -1)
+		return;
+	keep_dns_name(join);
+	if (membership_has_joined(directory, join->token.addresses[i]) ||
+	    !invite(join, (size_t)i))
+		return;
+	join->changed = true;
+	while (!membership_has_joined(directory, join->token.addresses[i]) &&
+	    now_ms() < end)
+		usleep(POLL_MS * 1000);
 }
 
 /*
@@ -558,13 +613,14 @@ join_mesh(struct join *join)
 	if (join->relation == PASSWORD_OUTDATED)
 		print_error("the token has an earlier password of this mesh; "
 			    "keeping the current one");
+	if ((join->relation == PASSWORD_OTHER && !may_catch_up(join)) ||
+	    !configure(join) || !service_start(service, false))
+		return false;
+	join->changed =
+	    service->started || find_proving_connection(join) == NULL;
 	if (join->relation == PASSWORD_OTHER)
-		return may_catch_up(join) && service_start(service, false) &&
-		    catch_up(join);
-	if (find_proving_connection(join) != NULL)
-		return true;
-	return configure(join) && service_start(service, false) &&
-	    await_mesh(join) && persist_membership(join);
+		return catch_up(join);
+	return !join->changed || await_mesh(join);
 }
 
 /* Runs "weavectl test". A failure only warns, and does not undo the join. */
@@ -578,6 +634,20 @@ run_selftest(struct call *call)
 		print_error(
 		    "warning: this host has joined, but the test has "
 		    "found a problem; to repeat it, run: weavectl test");
+}
+
+/* With -j, the result of the test is the output, so the test always runs. */
+static void
+finish(struct join *join)
+{
+	service_enable(&join->service);
+	if (!join->changed && !service_has_changed(&join->service)) {
+		print_error("nothing changed: this host is in the mesh");
+		if (!join->call->json)
+			return;
+	}
+	run_selftest(join->call);
+	service_print_next(&join->service);
 }
 
 bool
@@ -612,17 +682,14 @@ setup_join(struct call *call)
 	catch_signals(on_signal);
 	done = done && prompt_token(&join.token) && join_mesh(&join);
 	if (done)
-		keep_dns_name(&join);
+		keep_address(&join);
 	else
 		service_undo(&join.service);
 	catch_signals(SIG_DFL);
 	sodium_memzero(&join.token, sizeof(join.token));
 	report_free(&join.report);
-	if (done) {
-		service_enable();
-		run_selftest(call);
-		service_print_next(&join.service);
-	}
+	if (done)
+		finish(&join);
 	service_close(&join.service);
 	return done ? EXIT_DONE : EXIT_FAILED;
 }

@@ -7,9 +7,11 @@
 #include <errno.h>
 #include <jansson.h>
 #include <limits.h>
+#include <net/if.h>
 #include <unistd.h>
 
 #include "common/files/history.h"
+#include "common/files/membership.h"
 #include "weavectl/command.h"
 #include "weavectl/setup/programs.h"
 #include "weavectl/setup/service.h"
@@ -60,6 +62,24 @@ remove_password(const char *path)
 	}
 	history_remove(path);
 	return true;
+}
+
+bool
+setup_has_left(const struct call *call)
+{
+	json_t *settings;
+	bool left;
+
+	if (geteuid() != 0 || access(call->path, F_OK) == 0 ||
+	    (settings = programs_settings((const char *[]){NULL}, true)) ==
+		NULL)
+		return false;
+	left =
+	    strcmp(service_get(settings, "control-socket"), call->path) == 0 &&
+	    !membership_has_id(service_get(settings, "state-directory")) &&
+	    if_nametoindex(service_get(settings, "bridge")) == 0;
+	json_decref(settings);
+	return left;
 }
 
 void

@@ -22,7 +22,10 @@ struct json_t *programs_settings(const char *const *arguments, bool quiet);
 struct json_t *programs_daemon_settings(const char *socket);
 /* Checks the configuration and the password. Prints what is wrong. */
 bool programs_check(void);
-/* "verb" is start, stop or restart, or for systemd also enable or disable. */
+/*
+ * "verb" is start, stop or restart, or for systemd also enable, disable or
+ * is-enabled.
+ */
 bool programs_control(const char *verb);
 bool programs_have_systemd(void);
 

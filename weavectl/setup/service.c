@@ -29,7 +29,6 @@
 static bool begin_history(const char *);
 static bool uses_password_file(const struct service *, const struct report *);
 static bool probe_daemon(struct service *, const struct call *);
-static bool conf_has_key(const char *);
 static void add_line(char[LINES_MAX], const char *, const char *);
 static bool append(struct service *, const char *, const json_t *);
 static bool lock_conf(struct service *);
@@ -101,6 +100,24 @@ lock_conf(struct service *service)
 	return service->conf_size != -1;
 }
 
+/*
+ * Reads the settings. Two of them are invalid without ipalloc-range, which init
+ * or join may be about to add, so a second attempt leaves them out.
+ */
+static json_t *
+read_settings(void)
+{
+	json_t *settings = programs_settings((const char *[]){NULL}, true);
+
+	if (settings != NULL)
+		return settings;
+	if (service_has_key("ipalloc-range"))
+		return programs_settings((const char *[]){NULL}, false);
+	return programs_settings((const char *[]){"-o", "docker=no", "-o",
+				     "ipalloc-default-subnet=", NULL},
+	    false);
+}
+
 bool
 service_open(struct service *service, struct call *call)
 {
@@ -115,7 +132,7 @@ service_open(struct service *service, struct call *call)
 		print_error("%s: %s", SERVICE_CONF, strerror(errno));
 		return false;
 	}
-	service->settings = programs_settings((const char *[]){NULL}, false);
+	service->settings = read_settings();
 	if (service->settings == NULL)
 		return false;
 	service->password_file = service_password_file(service->settings);
@@ -146,9 +163,8 @@ service_close(struct service *service)
 		close(service->conf);
 }
 
-/* Returns true if weaved.conf has a line that begins with "key:". */
-static bool
-conf_has_key(const char *key)
+bool
+service_has_key(const char *key)
 {
 	FILE *file = fopen(SERVICE_CONF, "re");
 	char line[256];
@@ -209,6 +225,26 @@ append(struct service *service, const char *lines, const json_t *wanted)
 	return done;
 }
 
+/* Prints an error if the file gives one of the keys another value. */
+static bool
+has_values(const json_t *settings, const char *const *keys,
+    const char *const *values, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		const char *current = service_get(settings, keys[i]);
+
+		if (values[i] == NULL || !service_has_key(keys[i]) ||
+		    strcmp(current, values[i]) == 0)
+			continue;
+		print_error("%s sets %s to \"%s\", but this command "
+			    "needs \"%.100s\"; unless the host is in a "
+			    "mesh, remove that line",
+		    SERVICE_CONF, keys[i], current, values[i]);
+		return false;
+	}
+	return true;
+}
+
 bool
 service_set(struct service *service, const char *const *keys,
     const char *const *values, size_t n)
@@ -219,28 +255,28 @@ service_set(struct service *service, const char *const *keys,
 	bool done;
 
 	for (size_t i = 0; i < n; i++) {
-		const char *current = service_get(service->settings, keys[i]);
-
-		if (values[i] == NULL || strcmp(current, values[i]) == 0)
+		if (values[i] == NULL || service_has_key(keys[i]) ||
+		    strcmp(service_get(service->settings, keys[i]),
+			values[i]) == 0)
 			continue;
-		if (conf_has_key(keys[i])) {
-			print_error("%s sets %s to \"%s\", but this command "
-				    "needs \"%.100s\"; unless the host is in a "
-				    "mesh, remove that line",
-			    SERVICE_CONF, keys[i], current, values[i]);
-			return false;
-		}
 		add_line(lines, keys[i], values[i]);
 		snprintf(options[i], OPTION_MAX, "%s=%s", keys[i], values[i]);
 		*next++ = "-o";
 		*next++ = options[i];
 	}
 	if (next == arguments)
-		return true;
+		return has_values(service->settings, keys, values, n);
 	wanted = programs_settings(arguments, false);
-	done = wanted != NULL && append(service, lines, wanted);
+	done = wanted != NULL && has_values(wanted, keys, values, n) &&
+	    append(service, lines, wanted);
 	json_decref(wanted);
 	return done;
+}
+
+const char *
+service_unless_set(const char *key, const char *value)
+{
+	return value[0] == '\0' || service_has_key(key) ? NULL : value;
 }
 
 bool
@@ -345,10 +381,20 @@ service_start(struct service *service, bool restart)
 }
 
 void
-service_enable(void)
+service_enable(struct service *service)
 {
-	if (programs_have_systemd() && !programs_control("enable"))
+	if (!programs_have_systemd())
+		return;
+	service->enabled = !programs_control("is-enabled");
+	if (!programs_control("enable"))
 		print_error("warning: weaved will not start at the next boot");
+}
+
+bool
+service_has_changed(const struct service *service)
+{
+	return service->conf_changed || service->password_written ||
+	    service->started || service->enabled;
 }
 
 /*
@@ -380,16 +426,20 @@ service_undo(struct service *service)
 void
 service_print_next(const struct service *service)
 {
+	json_t *settings;
+
 	if (service->call->json || fflush(stdout) != 0)
 		return;
+	settings = programs_settings((const char *[]){NULL}, true);
 	fprintf(stderr,
 	    "\nTo reach this host from the others through the mesh, give it an "
 	    "address there:\n"
 	    "    weavectl ip expose\n"
 	    "For a Docker network, %s:\n"
 	    "    docker network create -d weave --ipam-driver weave weave\n",
-	    strcmp(service_get(service->settings, "docker"), "yes") == 0
+	    strcmp(service_get(settings, "docker"), "yes") == 0
 		? "run"
 		: "add \"docker: yes\" to " SERVICE_CONF ",\n"
 		  "restart weaved, and run");
+	json_decref(settings);
 }

@@ -28,6 +28,7 @@ struct service {
 	bool was_running; /* the daemon was running before any change */
 	bool pristine; /* there was neither a peer ID nor a bridge */
 	bool started; /* service_start() has started or restarted the daemon */
+	bool enabled; /* service_enable() has found the service disabled */
 };
 
 /*
@@ -45,6 +46,10 @@ const char *service_password_file(const struct json_t *settings);
  */
 bool service_set(struct service *service, const char *const *keys,
     const char *const *values, size_t n);
+/* Returns true if weaved.conf has a line that begins with "key:". */
+bool service_has_key(const char *key);
+/* Returns the value, or NULL if it is empty or weaved.conf has the key. */
+const char *service_unless_set(const char *key, const char *value);
 bool service_has_password(const struct service *service);
 bool service_read_password(
     const char *path, char password[TOKEN_PASSWORD_MAX + 1]);
@@ -57,7 +62,9 @@ bool service_write_password(struct service *service, const char *password);
  */
 bool service_start(struct service *service, bool restart);
 /* Makes the service start at each boot. */
-void service_enable(void);
+void service_enable(struct service *service);
+/* Returns true if one of these functions has changed anything. */
+bool service_has_changed(const struct service *service);
 /* Returns the files and the daemon to their state before service_open(). */
 void service_undo(struct service *service);
 /* Prints on standard error what most operators do after init or join. */

@@ -19,6 +19,7 @@
 #define TOKEN_ADDRESSES 6 /* maximum number of addresses */
 #define TOKEN_KEYS 6
 #define TOKEN_KEY_PORT 0 /* index of the key "port" */
+#define TOKEN_KEY_RANGE 1 /* index of the key "ipalloc-range" */
 #define TOKEN_KEY_SUBNET 2 /* index of the key "ipalloc-default-subnet" */
 #define TOKEN_VALUE_MAX 128 /* bytes, with NUL */
 #define TOKEN_PASSWORD_MAX 1024 /* bytes, as in the daemon */

@@ -117,7 +117,6 @@ TEST(removal_at_a_terminal_needs_consent)
 	ATF_CHECK_STREQ("", played.changes);
 	ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "remove", "--yes", "host3"));
 	ATF_CHECK_STREQ(HOST3_REMOVED, played.changes);
-	ATF_CHECK_STREQ("", played.err);
 }
 
 TEST(removal_needs_either_peers_or_a_time)
@@ -125,8 +124,9 @@ TEST(removal_needs_either_peers_or_a_time)
 	begin();
 	ATF_CHECK_EQ(EXIT_USAGE, RUN("peer", "remove", "--yes"));
 	ATF_CHECK_EQ(EXIT_USAGE, RUN("peer", "remove", "--force", "host3"));
-	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "reclaim", long_word()));
 	ATF_CHECK_EQ(0, played.connects);
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "reclaim", long_word()));
+	ATF_CHECK_STREQ("", played.changes);
 }
 
 TEST(removal_with_host_ranges_names_the_remaining_step)

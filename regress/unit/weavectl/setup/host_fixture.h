@@ -168,7 +168,7 @@ FAKE(json_t *, programs_settings, const char *const *arguments, bool quiet)
 			  "password-file: " PASSWORD "\nbridge: weave\n"
 			  "port: 6783\nhost-ranges: no\n";
 
-	if (program_fails("settings"))
+	if (quiet ? step_fails("settings") : program_fails("settings"))
 		return NULL;
 	strlcat(text, contents(CONF), sizeof(text));
 	for (; *arguments != NULL; arguments += 2)
@@ -285,6 +285,9 @@ FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
 	case CTL_CONNECT:
 		return step_result(
 		    step_fails("target %s", (const char *)data), error);
+	case CTL_IP_ALLOCATE:
+		strlcpy(error, "no IPAM", CTLCLIENT_ERROR_MAX);
+		return -1;
 	case CTL_ERASE:
 		return step_result(step_fails("erase"), error);
 	}

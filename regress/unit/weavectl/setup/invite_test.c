@@ -123,7 +123,7 @@ TEST(init_avoids_ranges_with_routes_or_name_servers)
 	CHECK_HAS(steps.list, "enable;");
 }
 
-TEST(init_chooses_no_range_if_there_is_one_or_weaved_runs)
+TEST(init_chooses_no_range_if_there_is_one_or_the_mesh_has_none)
 {
 	new_host();
 	ATF_CHECK_EQ(EXIT_DONE, RUN("init", "10.9.0.0/16"));
@@ -136,25 +136,24 @@ TEST(init_chooses_no_range_if_there_is_one_or_weaved_runs)
 	CHECK_LACKS(steps.list, "netlink");
 
 	running_host("secret");
+	put_file("state/address-book", "w", "header\nhost\n");
 	host.terminal = true;
 	ATF_CHECK_EQ(EXIT_DONE, RUN("init"));
 	CHECK_TEXT(CONF_BEFORE, contents(CONF));
 	CHECK_LACKS(steps.list, "restart");
 	CHECK_LACKS(printed.out, "addresses from");
-	CHECK_HAS(printed.err, "keeping the password");
+	CHECK_HAS(printed.err, "nothing changed");
 }
 
 TEST(failed_step_undoes_init_until_weaved_runs)
 {
-	for (unsigned n = 1; !failed_at("enable"); n++) {
-		int result;
+	static const char *const fatal[] = {
+	    "lock", "netlink", "fsync", "check", "restart"};
 
+	for (size_t i = 0; i < NROWS(fatal); i++) {
 		new_host();
-		steps_begin("", n);
-		result = RUN("init");
-		ATF_REQUIRE(failed_at(""));
-		if (!failed_at("enable"))
-			check_undone(result);
+		steps_begin(fatal[i], 0);
+		check_undone(RUN("init"));
 		CHECK_HAS_IF(failed_at("netlink"), printed.err, "a free one");
 		ATF_CHECK(!membership_has_left("state", NULL));
 	}

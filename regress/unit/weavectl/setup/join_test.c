@@ -35,7 +35,7 @@ join(const char *address)
 static void
 save_address_book(void)
 {
-	put_file("state/address-book", "w", "header\nhost\n");
+	put_file("state/address-book", "w", "\njoined\nhost " FIRST "\n");
 }
 
 static void
@@ -69,9 +69,8 @@ TEST(new_host_joins_and_waits_for_its_address_book)
 	    CONF_BEFORE "\nipalloc-range: 10.48.0.0/12\n", contents(CONF));
 	CHECK_TEXT("new\n", contents(PASSWORD));
 	ATF_CHECK(service_owns_password(PASSWORD));
-	CHECK_HAS(steps.list, "check;restart;connect;");
-	CHECK_HAS(
-	    steps.list, "invite anybody at " FIRST ";show;enable;selftest;");
+	CHECK_HAS(steps.list, "invite anybody at " FIRST);
+	CHECK_HAS(steps.list, ";enable;selftest;");
 	ATF_CHECK_EQ(1000, host.now);
 	CHECK_TEXT("", printed.out);
 	CHECK_LACKS(printed.err, "weavectl: ");
@@ -81,30 +80,33 @@ TEST(new_host_joins_and_waits_for_its_address_book)
 	host.terminal = true;
 	steps_begin(NULL, 0);
 	ATF_CHECK_EQ(EXIT_DONE, join(NULL));
-	CHECK_LACKS(steps.list, "check");
+	CHECK_LACKS(steps.list, "restart");
 	CHECK_LACKS(steps.list, "invite");
-	CHECK_HAS(printed.out, "has joined");
+	CHECK_TEXT("", printed.out);
+	CHECK_HAS(printed.err, "nothing changed");
 }
 
-TEST(failed_step_undoes_the_join)
+TEST(failed_step_undoes_the_join_until_the_host_is_connected)
 {
-	for (unsigned n = 1;; n++) {
+	static const struct {
+		const char *step;
+		bool joins;
+	} rows[] = {{"fsync"}, {"check"}, {"restart"}, {"invite"}, {"show"},
+	    {"enable", true}, {"selftest", true}};
+
+	for (size_t i = 0; i < NROWS(rows); i++) {
 		int result;
 
 		new_host();
 		host.dials[0] = (struct dial){FIRST};
-		host.status.discovery = 0;
-		steps_begin("", n);
+		steps_begin(rows[i].step, 0);
 		result = join(NULL);
-		if (!failed_at(""))
-			break;
-		if (failed_at("enable") || failed_at("selftest")) {
+		if (rows[i].joins) {
 			ATF_CHECK_EQ(EXIT_DONE, result);
 			CHECK_HAS(printed.err, "warning");
 		} else
 			check_undone(result);
 	}
-	CHECK_HAS(steps.list, "target " FIRST ";");
 }
 
 TEST(bad_input_changes_nothing)
@@ -135,30 +137,26 @@ TEST(bad_input_changes_nothing)
 	CHECK_LACKS(steps.list, "target");
 }
 
-TEST(only_a_name_or_a_dialled_peer_without_discovery_becomes_a_target)
+TEST(only_a_name_becomes_a_target)
 {
 	static const struct {
 		const char *argument, *target;
-		bool discovery;
 		struct dial dials[2];
 	} rows[] = {
-	    {NULL, NULL, true, {{FIRST}}},
-	    {NULL, "target " FIRST, false, {{FIRST}}},
-	    {NULL, NULL, false, {{FIRST, .inbound = true}}},
-	    {FIRST, NULL, true, {{FIRST}}},
-	    {"member.test", "target member.test", true, {{FIRST}}},
-	    {"member.test", "target member.test", true,
+	    {NULL, NULL, {{FIRST}}},
+	    {FIRST, NULL, {{FIRST}}},
+	    {"member.test", "target member.test", {{FIRST}}},
+	    {"member.test", "target member.test",
 		{{"192.0.2.1:40000", .inbound = true}}},
-	    {"member.test", NULL, true, {{"192.0.2.1:40000"}}},
-	    {"member.test", NULL, true, {{SECOND}}},
-	    {"member.test", NULL, true, {{FIRST, CTL_PENDING}, {ELSEWHERE}}},
-	    {"member.test", NULL, true, {{FIRST, CTL_PENDING}, {"other"}}},
+	    {"member.test", NULL, {{"192.0.2.1:40000"}}},
+	    {"member.test", NULL, {{SECOND}}},
+	    {"member.test", NULL, {{FIRST, CTL_PENDING}, {ELSEWHERE}}},
+	    {"member.test", NULL, {{FIRST, CTL_PENDING}, {"other"}}},
 	};
 
 	for (size_t i = 0; i < NROWS(rows); i++) {
 		new_host();
 		memcpy(host.dials, rows[i].dials, sizeof(rows[i].dials));
-		host.status.discovery = rows[i].discovery;
 		ATF_CHECK_EQ_MSG(EXIT_DONE, join(rows[i].argument), "%zu", i);
 		if (rows[i].target != NULL)
 			CHECK_HAS(steps.list, rows[i].target);
@@ -183,7 +181,7 @@ TEST(failure_is_explained_and_only_a_refusal_ends_the_wait)
 	    {CAUSE_NAME_PEER, false, "this host's peer ID"},
 	    {CAUSE_NAME_TWICE, false, "this host's peer ID"},
 	    {CAUSE_NAME_UNKNOWN, true, "knows no host of the token"},
-	    {CAUSE_OURSELF, true, "no member answers"},
+	    {CAUSE_OURSELF, false, "no member answers"},
 	};
 
 	for (size_t i = 0; i < NROWS(rows); i++) {
@@ -305,7 +303,7 @@ TEST(member_commits_only_after_the_new_password_has_worked)
 		host.warning = rows[i].warning;
 		ATF_CHECK_EQ_MSG(EXIT_DONE, join(NULL), "%s", printed.err);
 		CHECK_HAS(steps.list, "stage new;invite members at " FIRST);
-		CHECK_HAS(steps.list, "show;commit;finish;enable;");
+		CHECK_HAS(steps.list, "show;commit;finish;");
 		CHECK_TEXT("new", contents(PASSWORD));
 		ATF_CHECK_EQ(1000, host.now);
 	}

@@ -181,7 +181,7 @@ TEST(last_steps_suit_the_host)
 {
 	new_host();
 	host.systemd = false;
-	service_enable();
+	service_enable(&(struct service){0});
 	CHECK_TEXT("", steps.list);
 	print_next();
 	CHECK_HAS(printed.err, "add \"docker: yes\"");
