@@ -175,17 +175,17 @@ hosts_guide_works_body() {
 	holds host1 'ip netns exec pod sh -c "grep -x 1 /proc/sys/net/ipv4/conf/eth*/arp_ignore"'
 	follow hosts 'Reach the Internet'
 	reaches host1 198.51.100.1
-	holds host1 'ping -c 1 10.32.0.2'
+	holds host1 'ping -c 1 10.32.0.202'
 	follow hosts 'Reach a LAN'
 	reaches host2 192.168.5.1
-	holds router 'ping -c 1 10.32.0.2'
+	holds router 'ping -c 1 10.32.0.202'
 	follow hosts 'Attach a virtual machine'
 	follow hosts 'Change a setting'
 	holds host1 'weavectl ip list vm1 | grep 10.32.0.50'
-	reaches host1 10.32.0.2
+	reaches host1 10.32.0.202
 	follow hosts 'Back up and restore a host'
 	holds host1 'weavectl ip list vm1 | grep 10.32.0.50'
-	reaches host1 10.32.0.2
+	reaches host1 10.32.0.202
 
 	kill -KILL "$(cat host2.pid)"
 	await "host2 is gone" on host1 'weavectl status ipam | grep unreachable'
@@ -207,7 +207,7 @@ recipes_for_hosts_work_body() {
 	reaches host2 198.51.100.1
 
 	follow hosts 'Reach a LAN'
-	syn='curl -s --noproxy "*" 10.32.0.2'
+	syn='curl -s --noproxy "*" 10.32.0.202'
 	holds host2 'ip netns exec pod tcpdump --immediate-mode -lni ethwe tcp >../syns &'
 	await "the LAN's MSS" on router "$syn; grep 'mss 1460' ../syns"
 	follow hosts 'Clamp the MSS between LANs'
@@ -215,10 +215,10 @@ recipes_for_hosts_work_body() {
 
 	wire host1 eth2 172.20.0.11/24 host2 eth2 172.20.0.12/24
 	follow paths 'Prefer a private link'
-	holds host2 'ip netns exec pod ping -q -i 0.1 -s 1000 10.32.0.1 &'
+	holds host2 'ip netns exec pod ping -q -i 0.1 -s 1000 10.32.0.201 &'
 	holds host2 'tcpdump --immediate-mode -c 10 -ni eth2 udp and greater 1000 and less 1200'
 	holds host2 'ip link set eth2 down'
-	reaches host1 10.32.0.2
+	reaches host1 10.32.0.202
 }
 recipes_for_hosts_work_cleanup() { end; }
 
@@ -601,22 +601,22 @@ faq_answers_are_true_head() {
 }
 faq_answers_are_true_body() {
 	two_pods
-	connects='ip netns exec pod curl -s -m 1 10.32.0.2:5432; [ $? = 7 ]'
+	connects='ip netns exec pod curl -s -m 1 10.32.0.202:5432; [ $? = 7 ]'
 	holds host1 'ip netns add other && weavectl pod attach 10.32.0.3/12 other'
 	await "the other pod connects" on host1 "$(echo "$connects" | sed s/pod/other/)"
 	follow faq 'How do I restrict access between pods on plain hosts.'
 	await "the allowed pod connects" on host1 "$connects"
-	holds host1 'ip netns exec other curl -s -m 1 10.32.0.2:5432; [ $? = 28 ]'
+	holds host1 'ip netns exec other curl -s -m 1 10.32.0.202:5432; [ $? = 28 ]'
 
-	holds host1 'ip netns exec pod ping -q -i 0.05 10.32.0.2 >/dev/null &'
+	holds host1 'ip netns exec pod ping -q -i 0.05 10.32.0.202 >/dev/null &'
 	follow faq "How do I capture a pod's traffic."
 
 	# shellcheck disable=SC2016
 	holds host1 'kill -KILL $(cat /run/main.pid) && : >/run/main.pid'
 	reaches host1 10.32.0.3
-	await "other hosts are cut off" on host1 '! ip netns exec pod ping -c 1 -W 1 10.32.0.2'
+	await "other hosts are cut off" on host1 '! ip netns exec pod ping -c 1 -W 1 10.32.0.202'
 	holds host1 'systemctl start weaved'
-	reaches host1 10.32.0.2
+	reaches host1 10.32.0.202
 }
 faq_answers_are_true_cleanup() { end; }
 
