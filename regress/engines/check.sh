@@ -5,8 +5,8 @@
 #
 #   check.sh BUILD PACKAGE [STEP...]
 #
-# Each step needs the hosts as the steps before it leave them; "readme", "first_host"
-# and "move" start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
+# Each step needs the hosts as the steps before it leave them; "readme", "reinstall",
+# "first_host" and "move" start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
 # Net's router in WEAVER. With KEEP=yes the hosts stay at the end.
 set -euo pipefail
 
@@ -239,12 +239,37 @@ follow_docker() {
 	done
 	for n in 1 2; do on $n env -C /app docker compose up -d; done
 	both_ways "the commands for Docker"
+	on 1 sh -ec "$(commands containers Docker)"
+	both_ways "the same commands again"
 	[ "$(on 1 cat /etc/weaved/password)" = "$password" ] || fail "a guide has replaced the password"
 }
 
 step_readme() {
 	WEAVED='' begin trixie
 	follow_readme
+}
+
+attach_pod() { on "$1" sh -c 'ip netns add pod && weavectl pod attach pod' | cut -d/ -f1; }
+
+# Host 2 accepts no connection, as behind NAT, so it must dial the new host 1.
+step_reinstall() {
+	local address token
+
+	WEAVED='' begin trixie
+	on 2 nft 'table inet nat { chain c { type filter hook input priority 0; th dport 6783 ct state new drop; }; }'
+	follow_readme
+	token=$(on 1 weavectl peer token)
+	address=$(attach_pod 2)
+	attach_pod 1
+	eventually on 1 ip netns exec pod ping -c 1 -W 1 "$address"
+	hosts stop 1
+	rm -r "$HOSTS/1"
+	hosts start 1
+	! on 1 test -e /var/lib/weaved || fail "host 1 is not new"
+	paste_into 1 "$token"
+	attach_pod 1
+	eventually on 1 ip netns exec pod ping -c 1 -W 1 "$address"
+	echo "ok: the first host is reinstalled"
 }
 
 step_first_host() {
@@ -287,6 +312,9 @@ step_first_host() {
 }
 
 step_hosts() {
+	local n
+
+	for n in 1 2; do on $n sh -ec "$(commands hosts 'Connect two hosts' | grep 'ip expose')"; done
 	follow 'Attach a network namespace'
 	follow 'Reach the Internet'
 	eventually on 1 ip netns exec pod ping -c 1 -W 1 10.0.1.1
@@ -435,7 +463,13 @@ step_remove() {
 }
 
 step_containers() {
+	local n address
+
 	follow_docker
+	for address in $(on 1 sh -c 'weavectl dns lookup db; weavectl dns lookup web'); do
+		for n in 1 2; do eventually on $n ping -c 1 -W 1 "$address"; done
+	done
+	echo "ok: exposed hosts reach the containers"
 	on 1 docker restart app-db-1
 	both_ways "restart of the container"
 	on 1 systemctl restart docker
@@ -518,7 +552,7 @@ step_move() {
 	done
 }
 
-[ $# -gt 0 ] || set -- readme hosts libvirt lxc containers nomad attach remove first_host ${WEAVER:+move}
+[ $# -gt 0 ] || set -- readme hosts libvirt lxc containers nomad attach remove reinstall first_host ${WEAVER:+move}
 [ -n "${WEAVER:-}" ] || echo "WEAVER is not set, so the move from Weave Net is not tested"
 [ "${KEEP:-}" = yes ] || trap 'hosts down' EXIT
 for step; do

@@ -57,6 +57,7 @@ garbage	net/security/garbage_test	mutated_udp_packets_are_harmless	ten million m
 policies	net/kube/policy_cluster_test	allowed_connections_lose_no_packet	allowed connections notice nothing while the API server is away
 chaos	chaos/chaos_test	random_faults_violate_no_invariant	operators, disks and networks do their worst to five hosts
 membership	setup/setup_test	random_sequences_keep_membership_consistent	a hundred random sequences of init, join, leave and removal in two meshes
+recovery	setup/setup_test	random_events_leave_the_mesh_whole	hosts behind NAT are rebooted, reinstalled, restored and moved
 addresses	net/pods/ipam_live_test	restarting_hosts_give_no_address_twice	random requests for addresses
 cni	net/soak/cni_soak_test	add_and_del_leak_nothing	pods come and go while plugins and daemons are killed
 memory	net/soak/memory_soak_test	memory_stays_level	no process grows while pods come and go for hours, by quick clocks

@@ -27,7 +27,6 @@ def advice(host, beginning):
 def join_adds_no_target(a, b, c):
     mesh(a, b, c)
     check(not b.must('weavectl peer targets'), 'join has left a target')
-    b.must('grep "2 peers must agree" /var/lib/log')
     a.must('weavectl leave')
     for host in b, c:
         host.power_off()
@@ -36,10 +35,55 @@ def join_adds_no_target(a, b, c):
     await_ok(b, c)
 
 
-def join_keeps_a_target_without_discovery(a, b):
-    b.must(f'echo "discovery: no" >>{CONF}')
+def joined_address_is_dialled_without_discovery(a, b):
     mesh(a, b)
-    b.must('weavectl peer targets', says=a.address)
+    for host in a, b:
+        host.must(f'echo "discovery: no" >>{CONF}')
+        host.power_off()
+    for host in a, b:
+        host.boot()
+    await_ok(a, b)
+
+
+def reinstalled_first_host_joins_with_its_own_token(a, b):
+    token = mesh(a, b)
+    a.power_off()
+    a.install()
+    a.boot()
+    a.must('weavectl join', token)
+    check(b.neighbours() == {a.id()}, b.verdict())
+
+
+def repeated_join_keeps_the_address_of_a_connected_member(a, b):
+    token = mesh(a, b)
+    b.must('systemctl stop weaved && sed -i "/^joined/d; \\$a joined" /var/lib/weaved/address-book && systemctl start weaved')
+    await_ok(b, a)
+    b.must('weavectl join', token)
+    check(b.state('address-book') == f'\njoined\n{a.id()} {a.address}:6783\n', b.state('address-book'))
+
+
+def host_with_other_peers_names_an_absent_one(a, b, c):
+    mesh(a, b, c)
+    a.must('systemctl stop weaved')
+    for host in b, c:
+        host.must('systemctl restart weaved')
+    wait(lambda: f'the cause: {b.must("weavectl status")}',
+         lambda: b.neighbours() and f'at {a.address}:6783 is not in the mesh (connection refused)' in b.must('weavectl status'))
+    for name in a.address, f'{a.address}:6783', a.id(), 'host1':
+        said = b.must(f'weavectl doctor {name}', status=1, says='check that weaved runs there')
+        check('peer add' not in said and 'not dial' not in said, said)
+    a.must(f'rm {PASSWORD}*; umask 077; cat >{PASSWORD}; systemctl start weaved', OPERATORS)
+    wait(lambda: f'the refusal: {b.verdict()}', lambda: f'at {a.address}:6783 refuses this host: password' in b.verdict())
+    b.must(f'weavectl doctor {a.address} | grep "^problem *password"')
+
+
+def remove_on_a_host_without_peers_warns(a, b, c):
+    mesh(a, b, c)
+    for host, says in (b, False), (c, True):
+        host.must('systemctl stop weaved')
+        wait(f'{host} is missed', lambda: host.name not in a.must('weavectl peer topology'))
+        said = a.must(f'weavectl peer remove {host.name} 2>&1')
+        check(said.startswith('This host reaches no other') == says, said)
 
 
 def join_keeps_a_dns_name(a, b):
@@ -137,15 +181,19 @@ def join_tries_all_addresses_and_waits(a, b, stranger):
 
 
 def member_without_its_state_warns(a, b):
+    lose = 'systemctl stop weaved && rm -r /var/lib/weaved && ip link delete weave && systemctl start weaved'
     mesh(a, b)
-    for host, other in (b, a), (a, b):
-        host.must('systemctl stop weaved && rm -r /var/lib/weaved && ip link delete weave && systemctl start weaved')
-        wait(lambda: f'a warning: {host.verdict()}', lambda: 'lost its state' in host.verdict())
-        host.must('systemctl restart weaved')
-        host.must('weavectl -w 3 ip allocate early', status=1)
-        host.must('weavectl join', other.must('weavectl peer token'))
-        check('lost its state' not in host.verdict(), host.verdict())
-        host.must('weavectl ip allocate late')
+    b.must(lose)
+    wait(lambda: f'a warning: {b.verdict()}', lambda: 'lost its state' in b.verdict())
+    b.must('systemctl restart weaved')
+    b.must('weavectl -w 3 ip allocate early', status=1)
+    b.must('weavectl join', a.must('weavectl peer token'))
+    check('lost its state' not in b.verdict(), b.verdict())
+    b.must('weavectl ip allocate late')
+    # The first host needs no command, because the other has joined there.
+    a.must(lose)
+    a.must('weavectl ip allocate late')
+    check('lost its state' not in a.verdict(), a.verdict())
 
 
 def join_succeeds_beside_a_dead_host(a, b, c):
@@ -153,6 +201,118 @@ def join_succeeds_beside_a_dead_host(a, b, c):
     b.must('systemctl stop weaved')
     wait('host2 is missed', lambda: 'host2' not in a.must('weavectl peer topology'))
     c.must('weavectl join', token, says='warning: this host has joined')
+
+
+def addresses(host):
+    return [line.split()[1] for line in host.must('weavectl status').splitlines() if 'Range:' in line or 'Subnet:' in line]
+
+
+def repeated_commands_restore_the_settings_or_change_nothing(a, b):
+    def play():
+        token = a.must('weavectl init')
+        b.must('weavectl join', token)
+        for host in a, b:
+            check(addresses(host) == ['10.112.0.0/12', '10.112.0.0/16'], f'{host} has {addresses(host)}')
+        return token
+
+    for host in a, b:
+        host.must(f'echo "docker: yes" >{CONF}')
+    a.must('ip route add 10.32.0.0/11 dev eth0')
+    play()
+    a.must('ip route delete 10.32.0.0/11')
+    for after in ':', 'systemctl stop weaved', 'systemctl restart weaved':
+        for host in a, b:
+            host.must(f'echo "guard: yes" >{CONF} && {after}')
+        token = play()
+    await_ok(a, b)
+    b.must('systemctl disable weaved')
+    b.must('weavectl join', token, says='weavectl ip expose')
+    said = a.must('weavectl init 2>&1 >/dev/null'), b.must('weavectl join 2>&1', token)
+    b.must('weavectl leave')
+    wait('the daemon has ended', lambda: not b.runs())
+    for text in *said, b.must('weavectl leave 2>&1'):
+        check(text.startswith('weavectl: nothing changed') and text.count('\n') == 1, text)
+
+
+def each_of_two_hosts_has_a_part_of_the_default_subnet(a, b):
+    """The lower peer ID would get the lower half of the range."""
+    a.must(f'echo "name: 5a:00:00:00:00:02" >>{CONF}')
+    b.must(f'echo "name: 5a:00:00:00:00:01" >>{CONF}')
+    mesh(a, b)
+    for up, down in (a, b), (b, a):
+        down.must('systemctl stop weaved')
+        up.must('weavectl ip allocate x', says='10.32.')
+        down.must('systemctl start weaved')
+
+
+def existing_mesh_keeps_its_subnet(a, b):
+    a.must(f'echo "ipalloc-range: 10.32.0.0/12" >>{CONF}')
+    token = mesh(a, b)
+    for host, command in (a, 'init'), (b, 'join'):
+        host.must(f': >{CONF} && weavectl {command}', token)
+        check(addresses(host) == 2 * ['10.32.0.0/12'], f'{host} has {addresses(host)}')
+
+
+def exposed_host_sends_the_whole_range_into_the_mesh(a):
+    def in_mesh(address):
+        return 'dev weave' in a.must(f'ip route get {address}')
+
+    a.must('ip route add default via 10.77.0.254')
+    mesh(a)
+    a.must('weavectl ip expose')
+    check(in_mesh('10.33.1.5'), 'another subnet is routed to the LAN')
+    a.must('ip route delete 10.32.0.0/12')
+    wait('the route is back', lambda: in_mesh('10.33.1.5'))
+    a.must(f'sed -i s,/12,/14, {CONF} && systemctl restart weaved')
+    check(in_mesh('10.33.1.5') and not in_mesh('10.40.0.1'), a.must('ip route'))
+    a.must('weavectl ip hide')
+    check(not in_mesh('10.33.1.5'), a.must('ip route'))
+
+
+def member_starts_in_changed_surroundings_and_warns(a):
+    a.must(f'printf "listen: {a.address}\\nipalloc-range: 10.32.0.0/12,fd00:32::/64\\n" >>{CONF}')
+    a.must('sysctl -qw net.ipv6.conf.default.disable_ipv6=0')
+    mesh(a)
+    address = a.must('weavectl ip expose').split('/')[0]
+    for harm, says, cure in (
+            ('ip route add 10.0.0.0/8 dev eth0', 'route 10.0.0.0/8', 'ip route delete 10.0.0.0/8'),
+            ('ip address flush eth0', f'no longer has the address {a.address}', f'ip address add {a.address}/24 dev eth0'),
+            ('sysctl -qw net.ipv6.conf.all.disable_ipv6=1', 'fd00:32::', 'sysctl -qw net.ipv6.conf.all.disable_ipv6=0')):
+        for step in harm, 'systemctl stop weaved && ip link delete weave && systemctl start weaved':
+            a.must(step)
+            wait(lambda: f'{says}: {a.verdict()}', lambda: says in a.verdict())
+        a.must('ip address show weave', says=address)
+        a.must(cure)
+        await_ok(a)
+    a.must(f'sed -i s,10.32.0.0/12,10.64.0.0/12, {CONF} && weaved -n', status=1, says='overlaps')
+
+
+def only_a_host_with_pods_is_told_to_forward(a):
+    mesh(a)
+    a.must('sysctl -qw net.ipv4.ip_forward=0 && weavectl ip expose && weavectl doctor && weavectl test')
+    await_ok(a)
+    a.must('ip netns add pod && weavectl pod attach pod')
+    wait(lambda: f'a warning: {a.verdict()}', lambda: 'ip_forward' in a.verdict())
+    a.must('weavectl pod detach pod')
+    await_ok(a)
+
+
+def health_check_leaves_no_neighbour_entry(a):
+    mesh(a)
+    a.must('weavectl ip expose')
+    monitor = a.start('ip monitor neigh dev weave | { grep -m 1 "^Deleted 10.32" && pkill -P $$ -x ip; }')
+    a.must('systemctl restart weaved')
+    wait('an entry is made and deleted', lambda: monitor.poll() is not None)
+    check('lladdr' not in a.must('ip -4 neighbour show dev weave'), 'the host has an entry')
+
+
+def unreadable_resolv_conf_is_reported(a):
+    a.must(f'echo "dns: {a.address}:53" >>{CONF}')
+    mesh(a)
+    a.must('mkdir /run/resolvconf && echo nameserver 127.0.0.53 >/run/resolvconf/resolv.conf &&'
+           'ln -sf /run/resolvconf/resolv.conf /etc/resolv.conf')
+    wait(lambda: f'a warning: {a.verdict()}',
+         lambda: a.run(f'dig +tries=1 +time=1 @{a.address} example.test') and 'restart weaved' in a.verdict())
 
 
 def repeated_join_keeps_later_settings(a, b):
@@ -227,7 +387,7 @@ def host_with_peers_rejoins_after_reset(a, b):
 def leave_of_a_second_daemon_spares_the_service(a):
     mesh(a)
     a.must('weaved -o port=6793 -o bridge=blue -o ipalloc-range=10.48.0.0/12 -o control-socket=/run/blue '
-           '-o state-directory=/var/lib/blue >/dev/null 2>&1')
+           '-o ipalloc-default-subnet= -o state-directory=/var/lib/blue >/dev/null 2>&1')
     a.must('weavectl -s /run/blue peer token', says='weaved1_')
     a.must('weavectl -s /run/blue leave')
     check(a.password() and a.runs(), 'the service has suffered')
@@ -274,7 +434,7 @@ def join_names_settings_that_it_cannot_append(a, b):
     write(f'{b.disk}/etc/weaved.conf', json.dumps({'guard': 'yes'}))
     b.refuses('weavectl init', says='\nipalloc-range: 10.32.0.0/12\n')
     b.refuses('weavectl init 10.32', says='ipalloc-range')
-    write(f'{b.disk}/etc/weaved.conf', json.dumps({'guard': 'yes', 'ipalloc-range': '10.32.0.0/12'}))
+    write(f'{b.disk}/etc/weaved.conf', json.dumps({'ipalloc-range': '10.32.0.0/12', 'ipalloc-default-subnet': '10.32.0.0/16'}))
     b.must('weavectl join', token)
 
 

@@ -3,7 +3,7 @@
 A host is a set of namespaces with its own /etc/weaved, /var/lib, /run and processes. A small script stands in for
 systemctl. The disk outlives a power cut.
 """
-import json, os, shutil, subprocess, time
+import json, os, shutil, subprocess, sys, time
 
 BUILD = os.environ['BUILD']
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..')
@@ -15,6 +15,7 @@ runs() { [ -e "/proc/$(cat /run/main.pid 2>/dev/null || echo none)/ns/net" ]; }
 case $1 in
 enable) exec rm -f /var/lib/disabled ;;
 disable) exec touch /var/lib/disabled ;;
+is-enabled) exec test ! -e /var/lib/disabled ;;
 is-active) runs; exit ;;
 stop | restart)
 	! runs || kill "$(cat /run/main.pid)"
@@ -28,7 +29,7 @@ echo $! >/run/main.pid
 until weavectl peer targets >/dev/null 2>&1; do runs || exit 1; sleep 0.1; done
 '''
 BOOT = '''
-mount -t overlay -o lowerdir=$0/top:/etc none /etc
+mount -t overlay -o lowerdir=/etc,upperdir=$0/top,workdir=$0/work none /etc
 mount --bind $0/etc /etc/weaved
 mount --bind $0/var /var/lib
 mount --bind $0/../bin /mnt
@@ -89,7 +90,7 @@ class Host:
 
     def install(self):
         shutil.rmtree(self.disk, ignore_errors=True)
-        for directory in 'etc', 'var', 'top/weaved':
+        for directory in 'etc', 'var', 'work', 'top/weaved', 'top/sysctl.d':
             os.makedirs(f'{self.disk}/{directory}')
         shutil.copy(f'{SOURCE}/etc/weaved.conf', f'{self.disk}/etc')
         write(f'{self.disk}/top/resolv.conf', 'nameserver 127.0.0.1\n')
@@ -101,14 +102,24 @@ class Host:
         said = self.process.stdout.readline()
         check(said == 'booted\n', f'{self} does not boot: {said}')
         self.pid = subprocess.check_output(['pgrep', '-P', str(self.process.pid)], text=True).strip()
-        here(f'ip link add {self.name} master wire up type veth peer name eth0 netns {self.pid}')
-        # The MAC address follows the IP address, so that no ARP cache is stale.
-        self.must(f'ip link set eth0 address 02:00:00:00:00:{int(self.address.split(".")[3]):02x} up &&'
-                  f'ip address add {self.address}/24 dev eth0')
+        self.plug()
         self.run('[ -e /var/lib/disabled ] || systemctl start weaved')
 
+    def plug(self):
+        here(f'ip link add {self.name} master wire up type veth peer name eth0 netns {self.pid}')
+        self.configure('eth0', self.address)
+
+    def configure(self, link, address):
+        """The MAC address follows the IP address, so that no ARP cache is stale."""
+        self.must(f'ip link set {link} address 02:00:00:00:00:{int(address.split(".")[3]):02x} up &&'
+                  f'ip address add {address}/24 dev {link}')
+
+    def unplug(self):
+        here(f'ip link delete {self.name}')
+
     def power_off(self):
-        here(f'ip link delete {self.name}; kill -KILL {self.pid}')
+        self.unplug()
+        here(f'kill -KILL {self.pid}')
         self.process.communicate()
         self.process = None
 
@@ -195,6 +206,23 @@ def begin(count):
     return hosts
 
 
+def run_seeds(world_of):
+    """Runs the seeds that the arguments name: SEED [COUNT]. A world has "hosts" and run()."""
+    first, count, failures = int(sys.argv[1]), int(sys.argv[2]) if len(sys.argv) > 2 else 1, 0
+    for seed in range(first, first + count):
+        print(f'seed {seed}')
+        world, failed = world_of(seed), False
+        try:
+            world.run()
+            print(f'seed {seed} passed')
+        except Failure as failure:
+            print(f'seed {seed} FAILED: {failure}')
+            failed = True
+        end(world.hosts, failed)
+        failures += failed
+    sys.exit(failures > 0)
+
+
 def end(hosts, failed):
     for host in hosts:
         log = read(f'{host.disk}/var/log') or ''
@@ -203,4 +231,4 @@ def end(hosts, failed):
         if host.process is not None:
             host.power_off()
         check('killed by signal' not in log and 'sent an invalid' not in log, f'a process of {host} has crashed: {log}')
-    here('ip link delete wire')
+    here('ip link delete wire && ip -all netns delete')

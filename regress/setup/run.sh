@@ -4,6 +4,7 @@
 #
 #   run.sh cases.py CASE
 #   run.sh printed.py
+#   run.sh recovery.py SEED [COUNT]
 #   run.sh sequences.py SEED [COUNT]
 #
 # BUILD (build) is the directory with the programs.

@@ -7,13 +7,26 @@ A small model says who is in which mesh, and which exit status a command has. Af
   ok        a mesh that misses nothing has no warning
 At the end the operator does what the guides say about absent hosts, and then no warning may last.
 
+Then the hosts of one mesh take steps of the guides, in any order and repeated. Functions of the shell stand in for
+docker and podman, and namespaces for their containers. After each step:
+  reached   every exposed host and every container reach each other
+
 Usage: run.sh sequences.py SEED [COUNT]. A seed repeats its steps.
 """
-import random, sys, time
-from machines import PATIENCE, Failure, begin, check, end, expect, wait
+import random, re, time
+from machines import PATIENCE, SOURCE, begin, check, expect, read, run_seeds, wait
 
-STEPS = 8
+STEPS = GUIDE_STEPS = 8
 WARNING_LIFE = 130  # seconds for which the status may list a failed connection
+CONF = '/etc/weaved/weaved.conf'
+ENGINES = '''
+set -e
+docker() { # remembers the subnet of "network create"
+	[ "$2" = create ] || { test -e /run/docker-subnet; return; }
+	echo "$*" | sed 's/.*--subnet //; s/ .*//' >/run/docker-subnet
+}
+podman() { :; }
+'''
 
 
 class Mesh:
@@ -26,6 +39,77 @@ class Mesh:
     def add_ghost(self, id):
         self.ghosts.add(id)
         self.had_ghosts = True
+
+
+class Guides:
+    """Steps of the guides on the hosts of one mesh. "ends" has (host, command that enters its namespace, address)."""
+
+    def __init__(self, world, hosts):
+        self.world, self.hosts, self.ends, self.routed = world, hosts, set(), set()
+
+    def follow(self, host, title, text=''):
+        """Runs the first commands of this section of containers.md."""
+        section = read(f'{SOURCE}/docs/containers.md').split(f'\n## {title}\n')[1]
+        commands = re.search(r'(^    .*\n)+', section, re.M)[0]
+        host.must(ENGINES + commands.replace('10.0.1.13', host.address), text)
+
+    def token(self):
+        return self.world.pick(self.hosts).must('weavectl peer token')
+
+    def add_container(self, host, attach):
+        """"attach" is a command that prints the address; $pod names the namespace."""
+        name = f'c{len(self.ends)}'
+        said = host.must(f'pod={name} && ip netns add $pod && {attach}')
+        self.ends.add((host, f'ip netns exec {name}', re.search(r'([0-9.]+)/[0-9]+', said)[1]))
+
+    def expose(self, host):
+        self.ends.add((host, '', host.must('weavectl ip expose').split('/')[0]))
+
+    def docker(self, host):
+        host.must('ip link show docker0 || { ip link add docker0 up type bridge && ip address add 172.17.0.1/16 dev docker0; }')
+        self.follow(host, 'Docker')
+        self.add_container(host, 'weavectl pod attach net:$(cat /run/docker-subnet) $pod')
+
+    def podman(self, host):
+        self.follow(host, 'podman', self.token())
+        self.add_container(host, """echo '{"cniVersion": "1.0.0", "name": "weave", "type": "weave-net"}' |"""
+                           'CNI_COMMAND=ADD CNI_CONTAINERID=$pod CNI_NETNS=/run/netns/$pod CNI_IFNAME=eth0 CNI_PATH=/ weave-net')
+
+    def replace_conf(self, host):
+        """A playbook copies its file, may restart the service, and repeats init or join."""
+        token = self.token()
+        host.must(f'cp {SOURCE}/etc/weaved.conf {CONF} && echo "{self.world.pick(["", "docker: yes"])}" >>{CONF}')
+        host.run(self.world.pick([':', 'systemctl stop weaved', 'systemctl restart weaved']))
+        host.must('weavectl ' + self.world.pick(['init', 'join']), token)
+        self.add_container(host, 'weavectl pod attach $pod')
+
+    def route(self, host):
+        host.must('ip route replace 10.45.117.0/24 dev eth0')
+        wait(lambda: f'{host} names the route: {host.verdict()}', lambda: '10.45.117.0/24' in host.verdict())
+        self.routed.add(host)
+        self.restart(host)
+
+    def restart(self, host):
+        host.must('systemctl restart weaved')
+
+    def check_reached(self):
+        for host, enter, source in self.ends:
+            pings = ' && '.join(f'{enter} ping -q -c 1 -W 1 {end[2]}' for end in self.ends if end[2] != source) or ':'
+            wait(lambda: f'{source} on {host} reaches {self.ends}: {host.verdict()}', lambda: host.run(pings).status == 0)
+
+    def run(self):
+        for host in self.hosts:
+            host.must('weavectl ip hide')  # the address of World.enter()
+        steps = [self.expose, self.expose, self.docker, self.docker, self.podman, self.replace_conf, self.route, self.restart]
+        for _ in range(GUIDE_STEPS):
+            step, host = self.world.pick(steps), self.world.pick(self.hosts)
+            self.world.say(step.__name__, 'on', host)
+            step(host)
+            self.check_reached()
+        for host in self.routed:
+            host.must('ip route delete 10.45.117.0/24')
+        for host in self.hosts:
+            wait(lambda: f'{host} is ok: {host.verdict()}', host.is_ok, WARNING_LIFE + PATIENCE)
 
 
 class World:
@@ -186,7 +270,8 @@ class World:
         self.say('leave on', host)
         mesh, id, alone = host.mesh, host.id(), not self.is_current(host) or len(self.current(host.mesh)) == 1
         said = host.must('weavectl leave 2>&1', says='the password is removed')
-        host.must('weavectl leave', status=1)
+        wait(f'the daemon of {host} has ended', lambda: not host.runs())
+        host.must('weavectl leave', says='nothing changed')
         self.reset(host)
         if alone or 'peer remove' in said or self.current(mesh) != self.of(mesh):
             mesh.add_ghost(id)
@@ -344,6 +429,15 @@ class World:
             mesh.ghosts.clear()
         self.settle()
 
+    def follow_guides(self):
+        if not self.meshes():
+            self.init()
+        hosts = max((self.of(mesh) for mesh in self.meshes()), key=len)
+        for host in self.free()[:max(0, 3 - len(hosts))]:
+            host.must('weavectl join', self.token(hosts[0]))
+            hosts.append(host)
+        Guides(self, hosts).run()
+
     def run(self):
         steps = [self.init, self.join, self.join, self.repeat, self.mistype, self.mistype, self.leave, self.leave,
                  self.power_off, self.power_on, self.reboot, self.power_cut, self.swap_addresses, self.swap_addresses,
@@ -357,23 +451,7 @@ class World:
                 pass
             self.settle()
         self.heal()
+        self.follow_guides()
 
 
-def main():
-    first, count, failures = int(sys.argv[1]), int(sys.argv[2]) if len(sys.argv) > 2 else 1, 0
-    for seed in range(first, first + count):
-        print(f'seed {seed}')
-        world, failed = World(seed), False
-        try:
-            world.run()
-        except Failure as failure:
-            print(f'seed {seed} FAILED: {failure}')
-            failed = True
-        end(world.hosts, failed)
-        failures += failed
-        if not failed:
-            world.say(f'seed {seed} passed')
-    sys.exit(failures > 0)
-
-
-main()
+run_seeds(World)

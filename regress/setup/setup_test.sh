@@ -1,6 +1,6 @@
 # init, join and leave on hosts as the package leaves them. cases.py has the single
-# cases. The random case runs SOAK_SEQUENCES sequences of sequences.py from
-# SOAK_SEED on: one in "make check-slow", and a hundred in "make soak".
+# cases. The random cases run SOAK_SEQUENCES seeds from SOAK_SEED on: one in
+# "make check-slow", and many in "make soak".
 
 run() {			# script arguments...
 	BUILD=$WEAVED_BUILDDIR "$WEAVED_SRCDIR/regress/setup/run.sh" "$@" ||
@@ -11,11 +11,19 @@ printed_commands_are_valid_body() {
 	run printed.py
 }
 
-random_sequences_keep_membership_consistent_body() {
-	seed=1 count=1
-	[ -z "${SOAK_SECONDS:-}" ] || seed=$(shuf -i 2-1000000 -n 1) count=100
+run_seeds() {		# script, its seed, its count in a soak
+	seed=$2 count=1
+	[ -z "${SOAK_SECONDS:-}" ] || seed=$(shuf -i 100-1000000 -n 1) count=$3
 	echo "SOAK_SEED=${SOAK_SEED:=$seed}"
-	run sequences.py "$SOAK_SEED" "${SOAK_SEQUENCES:-$count}"
+	run "$1" "$SOAK_SEED" "${SOAK_SEQUENCES:-$count}"
+}
+
+random_sequences_keep_membership_consistent_body() {
+	run_seeds sequences.py 1 100
+}
+
+random_events_leave_the_mesh_whole_body() {
+	run_seeds recovery.py 1 30
 }
 
 warning_does_not_advise_forgetting_an_address_of_a_dns_name_body() {
@@ -27,8 +35,20 @@ member_without_its_state_warns_body() {
 join_adds_no_target_body() {
 	run cases.py join_adds_no_target
 }
-join_keeps_a_target_without_discovery_body() {
-	run cases.py join_keeps_a_target_without_discovery
+joined_address_is_dialled_without_discovery_body() {
+	run cases.py joined_address_is_dialled_without_discovery
+}
+reinstalled_first_host_joins_with_its_own_token_body() {
+	run cases.py reinstalled_first_host_joins_with_its_own_token
+}
+repeated_join_keeps_the_address_of_a_connected_member_body() {
+	run cases.py repeated_join_keeps_the_address_of_a_connected_member
+}
+host_with_other_peers_names_an_absent_one_body() {
+	run cases.py host_with_other_peers_names_an_absent_one
+}
+remove_on_a_host_without_peers_warns_body() {
+	run cases.py remove_on_a_host_without_peers_warns
 }
 join_keeps_a_dns_name_body() {
 	run cases.py join_keeps_a_dns_name
@@ -86,4 +106,28 @@ first_ping_passes_a_dropping_chain_body() {
 }
 test_ignores_a_pod_that_vanishes_body() {
 	run cases.py test_ignores_a_pod_that_vanishes
+}
+repeated_commands_restore_the_settings_or_change_nothing_body() {
+	run cases.py repeated_commands_restore_the_settings_or_change_nothing
+}
+existing_mesh_keeps_its_subnet_body() {
+	run cases.py existing_mesh_keeps_its_subnet
+}
+exposed_host_sends_the_whole_range_into_the_mesh_body() {
+	run cases.py exposed_host_sends_the_whole_range_into_the_mesh
+}
+member_starts_in_changed_surroundings_and_warns_body() {
+	run cases.py member_starts_in_changed_surroundings_and_warns
+}
+only_a_host_with_pods_is_told_to_forward_body() {
+	run cases.py only_a_host_with_pods_is_told_to_forward
+}
+health_check_leaves_no_neighbour_entry_body() {
+	run cases.py health_check_leaves_no_neighbour_entry
+}
+unreadable_resolv_conf_is_reported_body() {
+	run cases.py unreadable_resolv_conf_is_reported
+}
+each_of_two_hosts_has_a_part_of_the_default_subnet_body() {
+	run cases.py each_of_two_hosts_has_a_part_of_the_default_subnet
 }
