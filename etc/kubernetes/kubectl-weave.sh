@@ -326,11 +326,11 @@ jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is
 # Variables: cluster json kubelets secret tiers
 
 def wrong_password: .CauseNumber | IN(1, 24, 25, 26); # see common/cause_table.h
-def refused: any(.connections[]?; wrong_password and peer_node);
+def refused: any(.connections[]?; wrong_password and peer_node) or any(.doctor.Checks[]?; .Number == 469);
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
-# Without the findings that say only that peers are missing.
-def told_despite_password: .doctor.Checks |= [.[]? | select(.Number | IN(475, 476, 483, 553, 581, 640, 740) | not)] |
+# Without the findings that follow from a wrong password.
+def told_despite_password: .doctor.Checks |= [.[]? | select(.Number | IN(469, 475, 476, 483, 553, 581, 640, 740) | not)] |
     told("problem");
 def uses_secret: .status.Router.PasswordSource // "" | contains("WEAVE_PASSWORD");
 def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.differs[]?))) |

@@ -319,7 +319,7 @@ one_wrong_password_is_one_problem_body() {
 	printf wrong >c.password
 	for node in a b c; do
 		change $node.connections '.[0] += {State: "failed", CauseNumber: 1}'
-		change $node.doctor '.Checks = [475, 483, 553 | {Number: ., Result: "problem", Text: "of \(.)", Advice: ""}]'
+		change $node.doctor '.Checks = [469, 475, 483, 553 | {Number: ., Result: "problem", Text: "of \(.)", Advice: ""}]'
 	done
 	weave_says 1 '^problem  c: weaved was started with another password .* finish$' doctor
 	atf_check -o inline:'1\n' grep -c ^problem out
