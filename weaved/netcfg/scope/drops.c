@@ -37,14 +37,13 @@ enum {
 
 static struct kind {
 	const char *sets[2]; /* for IPv4 and IPv6 */
-	enum cause cause;
 	uint64_t packets; /* at the last check */
 	/* checks with new drops since the sets were last empty */
 	unsigned rises;
 } kinds[KINDS] = {
-    [MISROUTED] = {{"misrouted", "misrouted6"}, CAUSE_SCOPE_MISROUTED},
-    [CLEARTEXT] = {{"cleartext", "cleartext6"}, CAUSE_SCOPE_CLEARTEXT},
-    [REFUSED] = {{"refused", "refused6"}, CAUSE_SCOPE_FIREWALL},
+    [MISROUTED] = {{"misrouted", "misrouted6"}},
+    [CLEARTEXT] = {{"cleartext", "cleartext6"}},
+    [REFUSED] = {{"refused", "refused6"}},
 };
 
 /* The words of nft(8) for IPv4 and IPv6. */
@@ -161,8 +160,10 @@ describe(const struct kind *kind, const struct sum *sum, struct reason *why)
 	if (kind == &kinds[REFUSED])
 		reason_set(why, CAUSE_SCOPE_FIREWALL, text,
 		    DETAIL("%u", be16dec(key + len)));
+	else if (kind == &kinds[MISROUTED])
+		reason_set(why, CAUSE_SCOPE_MISROUTED, text);
 	else
-		reason_set_detail(why, kind->cause, text);
+		reason_set(why, CAUSE_SCOPE_CLEARTEXT, text);
 }
 
 void
