@@ -646,9 +646,7 @@ lead(uint32_t request, const struct ctl_rotate *message,
     const struct password *password, struct reason *why)
 {
 	enum password_kind kind = kind_of(message->hardened);
-	enum ctl_rotate_action goal = message->action == CTL_ROTATE_RUN
-	    ? CTL_ROTATE_FINISH
-	    : (enum ctl_rotate_action)message->action;
+	enum ctl_rotate_action goal = (enum ctl_rotate_action)message->action;
 	const uint8_t *bytes =
 	    password == NULL ? NULL : (const uint8_t *)password->bytes;
 	size_t len = password == NULL ? 0 : password->len;

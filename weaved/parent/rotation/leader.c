@@ -360,8 +360,7 @@ lacks_rotation(const struct rotation *rotation, enum ctl_rotation_step step,
 	if (step != CTL_ROTATION_BEFORE || !goes_forward(goal))
 		return false;
 	/* Other hosts may still have to finish our last rotation. */
-	return goal != CTL_ROTATE_FINISH ||
-	    same(rotation->record.finished, none);
+	return !includes_finish(goal) || same(rotation->record.finished, none);
 }
 
 /* Takes the id and generation of the rotation to lead from our record. */
@@ -408,7 +407,7 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 	 * too.
 	 */
 	rotation->finished = password == NULL && step == CTL_ROTATION_BEFORE &&
-	    goal == CTL_ROTATE_FINISH;
+	    includes_finish(goal);
 	load_rotation_id(rotation);
 	if (password == NULL)
 		password = rotation->ops->password(

@@ -47,6 +47,7 @@ struct sim_node {
 	 */
 	bool held;
 	bool unknown; /* no other node knows this node yet */
+	bool weave_net; /* it is a Weave Net host */
 	/*
 	 * number of actions until the node is killed; 0: never, -1: it was
 	 * killed
@@ -355,7 +356,9 @@ view(int i)
 	for (int j = 0; j < NODES; j++)
 		if (j != i && (!nodes[j].unknown || links[i][j]))
 			peers[n++] = (struct rotation_peer){nodes[j].name,
-			    links[i][j] && nodes[j].rotation != NULL};
+			    links[i][j] && nodes[j].rotation != NULL &&
+				!nodes[j].weave_net,
+			    nodes[j].weave_net};
 	rotation_view(nodes[i].rotation, peers, n, now);
 }
 

@@ -587,6 +587,29 @@ TEST(force_skips_silent_member)
 	}
 }
 
+TEST(whole_rotation_needs_force_beside_a_weave_net_host)
+{
+	setup(1);
+	nodes[3].weave_net = unchecked = true;
+	ATF_REQUIRE(lead(0, CTL_ROTATE_RUN, 7, false));
+	ATF_CHECK(!finish_leading(0, 1));
+	ATF_CHECK_EQ(CAUSE_MESH_FORCE, nodes[0].why.cause);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_RUN, 7, true));
+	ATF_CHECK_MSG(finish_leading(0, 1), "%s", said(0));
+	teardown();
+}
+
+TEST(single_steps_leave_a_weave_net_host_out)
+{
+	setup(1);
+	nodes[3].weave_net = unchecked = true;
+	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
+	ATF_CHECK_MSG(finish_leading(0, 1), "%s", said(0));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 0, false));
+	ATF_CHECK_MSG(finish_leading(0, 1), "%s", said(0));
+	teardown();
+}
+
 /* After an operator finishes the rotation on one node, no node can abort it. */
 TEST(manual_finish_prevents_abort)
 {
