@@ -46,6 +46,7 @@ static int erase(struct call *, bool);
 static void block_signals(void);
 static int leave(struct call *, const struct report *);
 static bool reclaim_peer(struct call *, const char *);
+static bool warn_if_cut_off(struct call *);
 static bool remove_named(struct call *, const struct report *, const char *);
 
 /* Makes the daemon take over a peer's addresses, and prints how many. */
@@ -113,11 +114,16 @@ warn_if_cut_off(struct call *call)
 int
 reclaim_run(struct call *call)
 {
+	struct ctl_target target;
 	int result = EXIT_DONE;
 
-	for (char *const *arg = call->arguments; *arg != NULL; arg++)
+	for (char *const *arg = call->arguments; *arg != NULL; arg++) {
 		if (strncmp(*arg, "--", 2) == 0)
 			return remove_unreachable(call);
+		if (!call_copy_argument(
+			*arg, target.address, sizeof(target.address)))
+			return EXIT_FAILED;
+	}
 	if (!warn_if_cut_off(call))
 		return EXIT_FAILED;
 	for (char *const *peer = call->arguments; *peer != NULL; peer++)
