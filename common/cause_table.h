@@ -1158,7 +1158,8 @@ REFUSAL(643, EXPOSE_NAME_SERVER,
 /* %s: PROTOCOL */
 FINDING(660, HEALTH_BRIDGE, WARNING, BY_NETCFG, NONE,
     "the health check fails: %s packets of pods do not get through this "
-    "host's bridge", "weavectl test usually shows where they are dropped")
+    "host's bridge",
+    "in most cases, weavectl test shows where they are dropped")
 /* %s: ADDRESS */
 FINDING(661, HEALTH_SOURCE, WARNING, BY_NETCFG, NONE,
     "the health check fails: NAT changes the source address of packets between "
@@ -1171,7 +1172,7 @@ FINDING(662, HEALTH_GATEWAY, WARNING, BY_NETCFG, NONE,
 /* %s: ADDRESS */
 FINDING(663, HEALTH_DNS, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods get no answer from the name server at %s",
-    "weavectl test usually shows where the packets are dropped")
+    "in most cases, weavectl test shows where the packets are dropped")
 /* %s: TARGET | TARGET */
 FINDING(664, HEALTH_TARGET, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods cannot connect to health-target %s",
