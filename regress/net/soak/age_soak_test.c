@@ -151,14 +151,14 @@ static void
 stall(void)
 {
 	stalls_log(true);
-	stalls_disk(true);
+	stalls_disk(STALLS_FROZEN);
 	next_visitor(true);
 	NET_WAIT(host_connected(nodes[0], &net->hosts[net->nhosts - 1]));
 	NET_WAIT(warns(CAUSE_STATE_STALLED) && warns(CAUSE_LOG_STALLED));
 	NET_WAIT(net_pings_all(net));
 	ATF_CHECK_EQ(
 	    200, web_get(nodes[0], "127.0.0.1:6782", "/healthz")->status);
-	stalls_disk(false);
+	stalls_disk(STALLS_WELL);
 	stalls_log(false);
 	NET_WAIT(!warns(CAUSE_STATE_STALLED) && !warns(CAUSE_LOG_STALLED));
 }
