@@ -207,6 +207,7 @@ TEST(wrong_ipv6_setup_is_reported)
 	host_option(pair.a, "expose", "10.32.0.1/12");
 	host_start(pair.a);
 	host_start(pair.b);
+	net_pod(pair.a, 1376);
 	NET_WAIT(host_doctor_says(pair.a, "accept_ra=2"));
 	NET_WAIT(host_doctor_says(pair.b, "but " BOTH " on"));
 }
