@@ -95,12 +95,12 @@ reclaim_peer(struct call *call, const char *text)
 static bool
 warn_if_cut_off(struct call *call)
 {
-	const struct ctl_show show = {CTL_SHOW_MESH};
+	const struct ctl_show show = {CTL_SHOW_STATUS};
 	struct report report = {0};
 	const bool done =
 	    call_query(call, CTL_SHOW, &show, sizeof(show), &report);
 
-	if (done && report.rows[CTL_PEER].count <= 1)
+	if (done && report.status.peers <= 1)
 		fprintf(stderr,
 		    "%s If the others still run, their addresses will be assigned twice.\n",
 		    CUT_OFF);
