@@ -192,7 +192,8 @@ rotate_parse(const struct command *command, char *const *arguments,
 
 /*
  * The rotation's rows have only peer IDs. The pinned keys have the nicknames of
- * absent hosts, but an older daemon refuses that request.
+ * absent hosts. An older daemon ends the connection at that request, so
+ * this closes it in any case.
  */
 static bool
 fetch_nicknames(struct call *call, struct report *report)
@@ -207,6 +208,8 @@ fetch_nicknames(struct call *call, struct report *report)
 	    ctlclient_query(call->link, CTL_HOSTS, &page, sizeof(page),
 		report_add, report, ignored) == 0)
 		page.from += CTL_HOSTS_PAGE;
+	ctlclient_close(call->link);
+	call->link = NULL;
 	return true;
 }
 
@@ -223,9 +226,9 @@ send_step(
 		fputs("asking all hosts; this takes a minute if one does not "
 		      "answer\n",
 		    stderr);
-	if (call_connect(call, seconds * 1000) == NULL)
-		return false;
 	if (request->mesh && !fetch_nicknames(call, report))
+		return false;
+	if (call_connect(call, seconds * 1000) == NULL)
 		return false;
 	if (ctlclient_query(call->link, CTL_ROTATE, request, sizeof(*request),
 		take_rotation_row, report, error) == -1) {
