@@ -20,6 +20,12 @@
 /* buffer size for the items of a list, joined by commas, bytes */
 #define JOINED_SIZE ((CONF_SEEDS_MAX + 1) * PEERNAME_STRLEN)
 
+/* The first use of a key in the file. */
+struct seen {
+	size_t line; /* 0 if the key has not been read yet */
+	char *value; /* NULL unless it is a scalar */
+};
+
 struct reader {
 	yaml_parser_t parser;
 	yaml_event_t event; /* the current event */
@@ -28,11 +34,7 @@ struct reader {
 	const char *data;
 	size_t len;
 	char *error;
-	/*
-	 * for each key, the number of its line, or 0 if the key has not been
-	 * read yet
-	 */
-	size_t *seen;
+	struct seen *seen; /* one for each key */
 };
 
 static int reader_fail(struct reader *, size_t, const char *, ...)
@@ -50,6 +52,7 @@ static int document_read(struct reader *);
 static int mapping_read(struct reader *);
 static int pair_read(struct reader *);
 static const struct conf_key *key_read(struct reader *);
+static int repetition_check(struct reader *, const struct conf_key *, size_t);
 static int value_read(struct reader *, const struct conf_key *, size_t);
 static int list_read(struct reader *, const struct conf_key *);
 static const char *scalar_text(struct reader *, const struct conf_key *);
@@ -99,6 +102,8 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	status = stream_read(&r);
 	yaml_event_delete(&r.event);
 	yaml_parser_delete(&r.parser);
+	for (size_t i = 0; i < conf_nkeys; i++)
+		free(r.seen[i].value);
 	free(r.seen);
 	return status;
 }
@@ -321,7 +326,8 @@ pair_read(struct reader *r)
 	size_t line = reader_line(r);
 	const struct conf_key *key = key_read(r);
 
-	if (key == NULL || reader_next(r) == -1)
+	if (key == NULL || reader_next(r) == -1 ||
+	    repetition_check(r, key, line) == -1)
 		return -1;
 	return value_read(r, key, line);
 }
@@ -332,7 +338,7 @@ key_read(struct reader *r)
 	char cause[CONF_CAUSE_MAX];
 	const struct conf_key *key;
 	const char *name;
-	size_t line = reader_line(r), *seen;
+	size_t line = reader_line(r);
 
 	if (r->event.type != YAML_SCALAR_EVENT) {
 		reader_fail(
@@ -350,15 +356,33 @@ key_read(struct reader *r)
 		reader_fail(r, line, "%s", cause);
 		return NULL;
 	}
-	seen = &r->seen[key - conf_keys];
-	if (*seen != 0) {
-		reader_fail(r, line,
-		    "%s is already set on line %zu; remove one of them", name,
-		    *seen);
-		return NULL;
-	}
-	*seen = line;
 	return key;
+}
+
+/*
+ * Refuses a key that was read before, unless it has the same single value: a
+ * script may append a line that "weavectl init" has already written.
+ */
+static int
+repetition_check(struct reader *r, const struct conf_key *key, size_t line)
+{
+	struct seen *seen = &r->seen[key - conf_keys];
+	const char *value = r->event.type == YAML_SCALAR_EVENT
+	    ? (const char *)r->event.data.scalar.value
+	    : NULL;
+
+	if (seen->line == 0) {
+		seen->line = line;
+		if (value != NULL && (seen->value = strdup(value)) == NULL)
+			return reader_fail(r, line, "out of memory");
+		return 0;
+	}
+	if (value != NULL && seen->value != NULL &&
+	    strcmp(value, seen->value) == 0)
+		return 0;
+	return reader_fail(r, line,
+	    "%s is already set on line %zu; remove one of them", key->name,
+	    seen->line);
 }
 
 /*
