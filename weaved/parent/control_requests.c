@@ -100,7 +100,7 @@ remove_target(struct target *target)
 	parent.discard_neighbours = true;
 }
 
-/* A known target is sent to the engine again, so that it is dialled at once. */
+/* Sending a known target to the engine again ends its backoff. */
 static void
 add_target(const char *text, struct reason *why)
 {

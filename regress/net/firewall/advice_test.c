@@ -84,7 +84,7 @@ open_socket(int ns, bool listens, const char *address, uint16_t port)
 	return fd;
 }
 
-/* Tries all connections at once. Returns true if just those named succeed. */
+/* Connects in parallel. Returns true if only the expected attempts succeed. */
 static bool
 only_these_connect(const char *expected)
 {

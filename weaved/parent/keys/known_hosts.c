@@ -1010,7 +1010,7 @@ request_done(struct disk_job *job, int error)
 		    peername_format(forgetting->name, text));
 	else
 		forget_host(forgetting);
-	parent_configure_engine(); /* makes the engine dial at once */
+	parent_configure_engine(); /* ends the backoff of all dials */
 	parent_answer_id(forgetting->request, &why);
 }
 

@@ -1,7 +1,7 @@
 /*
  * Everything that the running parent writes to a disk is a job in one of a few
  * queues, so that its event loop never waits for a write. A job has no time
- * limit: whoever needs the result gets it when the write has ended.
+ * limit: its done() gets the result when the write has ended.
  *
  * Each queue has a thread, and runs one job at a time, from begin() to done().
  * So a change that may be refused needs no undo: begin() computes the file from
