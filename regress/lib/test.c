@@ -1,6 +1,7 @@
 #include <sys/socket.h>
 
 #include <err.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/test.h"
@@ -38,6 +39,33 @@ test_add(const char *name, atf_tc_head_t head, atf_tc_body_t body,
 	    .m_head = head,
 	    .m_body = body,
 	    .m_cleanup = cleanup};
+}
+
+void
+test_check_text(
+    const char *file, int line, const char *wanted, const char *text)
+{
+	if (strcmp(wanted, text) != 0)
+		atf_tc_fail_check(file, (size_t)line,
+		    "wanted \"%s\", got \"%s\"", wanted, text);
+}
+
+void
+test_check_has(const char *file, int line, const char *text, const char *part)
+{
+	if (part[0] == '\0')
+		test_check_text(file, line, "", text);
+	else
+		test_check_has_if(file, line, true, text, part);
+}
+
+void
+test_check_has_if(
+    const char *file, int line, bool wanted, const char *text, const char *part)
+{
+	if ((strstr(text, part) != NULL) != wanted)
+		atf_tc_fail_check(file, (size_t)line, "%s \"%s\" in \"%s\"",
+		    wanted ? "no" : "unwanted", part, text);
 }
 
 void

@@ -9,11 +9,6 @@
 
 #define POD(n) (0x0a200000u + (n))
 
-/* Begins a function that replaces the product's; see WRAPPED in tests.mk. */
-#define FAKE(type, name, ...)            \
-	type __wrap_##name(__VA_ARGS__); \
-	type __wrap_##name(__VA_ARGS__)
-
 static struct settings settings = {.ipalloc_range = {POD(0), 12}};
 
 FAKE(const struct settings *, child_settings, void)

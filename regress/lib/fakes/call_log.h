@@ -21,8 +21,6 @@
 #define CHECK_CALLED(part) check_record(__LINE__, calls.made, (part), false)
 /* Searches the lines since the last check. "" demands that there are none. */
 #define CHECK_LOGGED(part) check_record(__LINE__, calls.logged, (part), false)
-/* Searches a text. "" demands that the text is empty. */
-#define CHECK_HAS(text, part) check_text(__LINE__, (text), (part), false)
 
 /* These fakes ignore their arguments, so they declare none. */
 #define RETURNS(type, name, value) \

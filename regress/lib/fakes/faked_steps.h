@@ -14,24 +14,9 @@
 
 #include "regress/lib/test.h"
 
-/* Begins a function that replaces the product's; see WRAPPED in tests.mk. */
-#define FAKE(type, name, ...)            \
-	type __wrap_##name(__VA_ARGS__); \
-	type __wrap_##name(__VA_ARGS__)
-#define NROWS(table) (sizeof(table) / sizeof((table)[0]))
-#define CHECK_HAS(text, part) \
-	ATF_CHECK_MSG(        \
-	    strstr((text), (part)) != NULL, "no \"%s\" in %s", (part), (text))
-#define CHECK_LACKS(text, part) \
-	ATF_CHECK_MSG(          \
-	    strstr((text), (part)) == NULL, "\"%s\" in %s", (part), (text))
-/* Checks that the text has the part if "wanted" is true, and only then. */
-#define CHECK_HAS_IF(wanted, text, part)                            \
-	ATF_CHECK_MSG((strstr((text), (part)) != NULL) == (wanted), \
-	    "\"%s\" and %s", (part), (text))
-#define CHECK_TEXT(wanted, text)                                          \
-	ATF_CHECK_MSG(strcmp((wanted), (text)) == 0, "not \"%s\" but %s", \
-	    (wanted), (text))
+/* Here an empty part matches any text. */
+#undef CHECK_HAS
+#define CHECK_HAS(text, part) CHECK_HAS_IF(true, text, part)
 
 static struct {
 	char list[1 << 15]; /* each step ends in a semicolon */
