@@ -514,6 +514,14 @@ TEST(forgotten_udp_server_behind_a_nodeport_stays_covered)
 	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
 	flush_conntrack(b);
 	ROW(6, HIDDEN, way_of_datagram(ends[1]));
+
+	/* That datagram's entry clashes, so NAT changes the pod's port. */
+	close(ends[1]);
+	ends[1] = traffic_socket(it.net, b->ns, AF_INET, SOCK_DGRAM, 0);
+	bind_to(ends[1], b->address, 53);
+	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
+	flush_conntrack(b);
+	ROW(6, HIDDEN, way_of_datagram(ends[1]));
 }
 
 TEST(doctor_names_the_node_that_is_gone)

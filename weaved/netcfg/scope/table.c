@@ -35,6 +35,7 @@
  *                             overlay, and drop what should have
  *                 "forward"   after DNAT: remember UDP, and on to "select"
  *    input        "offered", "admitted"   watch the firewall; see drops.c
+ *                 "deliver"   after all NAT: remember UDP again
  *    output       "output"    on to "select"
  *                 "select"    mark the packet, or remove the mark; replies go
  *                             on to "replies"
@@ -304,6 +305,8 @@ write_hooks(struct nft_batch *batch, const struct settings *set)
 	nft_add_hook(
 	    batch, "forward", "filter", NF_INET_PRE_ROUTING, PRIORITY_LAST);
 	nft_add_hook(
+	    batch, "deliver", "filter", NF_INET_LOCAL_IN, PRIORITY_LAST);
+	nft_add_hook(
 	    batch, "output", "route", NF_INET_LOCAL_OUT, PRIORITY_LAST);
 	/*
 	 * This host now routes from the bridge to the bridge. A redirect would
@@ -469,6 +472,19 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	    side->select);
 }
 
+static void
+write_remember_udp(struct nft_batch *batch, const char *chain,
+    const char *by_overlay, const struct side *side)
+{
+	const char *ip = side->ip;
+
+	nft_add_rule(batch, chain,
+	    "%s meta l4proto udp ct direction original %s saddr @%s "
+	    "%s saddr != @%s "
+	    "update @%s { %s saddr . th sport . th dport " UDP_TIMEOUT " }",
+	    by_overlay, ip, side->nodes, ip, side->hosts, side->udp_flows, ip);
+}
+
 /*
  * Writes the chain for packets from other nodes. It labels what came by the
  * overlay, and drops what should have.
@@ -485,12 +501,13 @@ write_from_node(struct nft_batch *batch, const struct settings *set,
 	    batch, "arrive", "%s saddr @%s goto %s", ip, side->nodes, chain);
 	snprintf(by_overlay, sizeof(by_overlay), "iifname \"%s\" %s daddr %s",
 	    set->bridge, ip, side->own);
-	/* After DNAT, because a forgotten server sends from its own port. */
-	nft_add_rule(batch, "forward",
-	    "%s meta l4proto udp ct direction original %s saddr @%s "
-	    "%s saddr != @%s "
-	    "update @%s { %s saddr . th sport . th dport " UDP_TIMEOUT " }",
-	    by_overlay, ip, side->nodes, ip, side->hosts, side->udp_flows, ip);
+	/*
+	 * After a flush of conntrack, a server sends with the ports that its
+	 * socket has seen, and NAT can still change these in the input hook.
+	 * IPVS survives the flush, and restores those from before that hook.
+	 */
+	write_remember_udp(batch, "forward", by_overlay, side);
+	write_remember_udp(batch, "deliver", by_overlay, side);
 	nft_add_rule(batch, chain,
 	    "%s ct state new,established ct mark set ct mark | " MARK,
 	    by_overlay);
