@@ -1,14 +1,9 @@
 /* The parent's list of targets, as clients and kube change it. */
 #include <errno.h>
 
-#include "regress/unit/parent/parent_fixture.h"
+#include "regress/unit/parent/state/gate_fixture.h"
 
 #define HOST "192.0.2.1"
-
-static size_t nsaved;
-
-SPY_AS(int, state_save_targets, (nsaved = n, 0), (errno = EIO, -1),
-    const struct state *state, const char *const *targets, size_t n);
 
 /* Returns the cause in the answer. */
 static uint32_t
@@ -28,42 +23,42 @@ TEST(invalid_address_is_refused)
 	ATF_CHECK_EQ(CAUSE_CONFIGURATION, ask(parent_handle_forget, "a b"));
 	ATF_CHECK_EQ(CAUSE_NODE_ADDRESS, ask(parent_handle_node_add, "a b"));
 	ATF_CHECK_EQ(CAUSE_NODE_ADDRESS, ask(parent_handle_node_add, "name"));
-	ATF_CHECK(TAILQ_EMPTY(&parent.targets));
 }
 
 TEST(request_that_cannot_be_saved_changes_nothing)
 {
-	failing = "state_save_targets";
+	open_state();
+	sync_error = EIO;
 	ATF_CHECK_EQ(CAUSE_UNCHANGED, ask(parent_handle_connect, HOST));
-	ATF_CHECK(TAILQ_EMPTY(&parent.targets));
-	failing = "";
+	ATF_CHECK(!atf_utils_file_exists("state/targets"));
+	sync_error = 0;
 	ATF_CHECK_EQ(CAUSE_NONE, ask(parent_handle_connect, HOST));
-	failing = "state_save_targets";
+	sync_error = EIO;
 	/* The target is on disk already. */
 	ATF_CHECK_EQ(CAUSE_NONE, ask(parent_handle_connect, HOST));
 	ATF_CHECK_EQ(CAUSE_UNCHANGED, ask(parent_handle_forget, HOST));
-	failing = "";
+	sync_error = 0;
 	ATF_CHECK_EQ(CAUSE_NONE, ask(parent_handle_forget, HOST));
-	ATF_CHECK(TAILQ_EMPTY(&parent.targets));
+	ATF_CHECK(!atf_utils_grep_file(HOST, "state/targets"));
 }
 
 TEST(only_targets_that_a_client_has_added_are_saved)
 {
+	open_state();
 	ask(parent_handle_node_add, "192.0.2.2");
 	ask(parent_handle_node_add, "192.0.2.3");
 	ask(parent_handle_connect, HOST);
-	ATF_CHECK_EQ(1, nsaved);
-	ask(parent_handle_node_remove, "192.0.2.2");
-	ATF_CHECK(targets_find(&parent.targets, "192.0.2.2") == NULL);
+	ATF_CHECK(atf_utils_compare_file("state/targets", HOST "\n"));
 }
 
 TEST(target_beyond_the_limit_is_refused)
 {
-	char text[16];
+	char text[32];
 
 	for (int i = 0; i < CONF_PEERS_MAX; i++) {
-		snprintf(text, sizeof(text), "host%d", i);
-		targets_add(&parent.targets, text);
+		snprintf(
+		    text, sizeof(text), "10.0.%d.%d", i / 250, i % 250 + 1);
+		ATF_REQUIRE_EQ(CAUSE_NONE, ask(parent_handle_node_add, text));
 	}
 	ATF_CHECK_EQ(CAUSE_TARGETS, ask(parent_handle_connect, HOST));
 	ATF_CHECK_EQ(CAUSE_TARGETS, ask(parent_handle_node_add, HOST));

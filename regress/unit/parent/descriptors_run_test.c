@@ -2,11 +2,22 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/parent/descriptors.h"
 
-SPY_AS(int, chmod, 0, -1, const char *path, mode_t mode);
-SPY_AS(int, listen, 0, -1, int fd, int backlog);
+FAKE(int, chmod, const char *path, mode_t mode)
+{
+	if (refuses("chmod"))
+		return -1;
+	return 0;
+}
+
+FAKE(int, listen, int fd, int backlog)
+{
+	if (refuses("listen"))
+		return -1;
+	return 0;
+}
 
 TEST(socket_needs_its_mode_and_its_backlog)
 {
@@ -14,7 +25,7 @@ TEST(socket_needs_its_mode_and_its_backlog)
 	char error[CONF_ERROR_MAX];
 
 	for (size_t i = 0; i < 3; i++) {
-		failing = steps[i];
+		refused_call = steps[i];
 		ATF_CHECK_EQ(i < 2,
 		    descriptors_open_unix("socket", getgid(), "key", error) ==
 			-1);

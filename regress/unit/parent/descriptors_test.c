@@ -8,7 +8,7 @@
 #include <netinet/in.h>
 #include <time.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/parent/descriptors_internal.h"
 
 #define FIRST_FD 1000
@@ -59,8 +59,10 @@ perform(bool *flag)
 	return 0;
 }
 
-SPY_AS(
-    int, nanosleep, 0, 0, const struct timespec *pause, struct timespec *left);
+FAKE(int, nanosleep, const struct timespec *pause, struct timespec *left)
+{
+	return 0;
+}
 
 FAKE(int, socket, int family, int type, int protocol)
 {

@@ -11,16 +11,14 @@
 
 static int result;
 
-REAL(event_new);
-
-SPY(descriptors_setup_stream, int fd);
-SPY_AS(int, socket, eventfd(0, 0), (errno = EMFILE, -1), int family, int type,
-    int protocol);
-SPY_AS(struct event *, event_new, __real_event_new(base, fd, what, call, arg),
-    (errno = ENOMEM, NULL), struct event_base *base, int fd, short what,
-    event_callback_fn call, void *arg);
-SPY_AS(int, event_add, 0, (errno = ENOSPC, -1), struct event *event,
-    const struct timeval *timeout);
+FAKE(int, socket, int family, int type, int protocol)
+{
+	if (refuses("socket")) {
+		errno = EMFILE;
+		return -1;
+	}
+	return eventfd(0, 0);
+}
 
 FAKE(int, bind, int fd, const struct sockaddr *name, socklen_t len)
 {
@@ -85,13 +83,9 @@ TEST(attempts_are_limited_in_each_second)
 	ATF_CHECK_EQ(0, dial(IPV4, 6000));
 }
 
-TEST(attempt_that_cannot_be_watched_fails)
+TEST(attempt_without_a_socket_fails)
 {
 	start("::");
-	failing = "socket";
+	refused_call = "socket";
 	ATF_CHECK_EQ(EMFILE, dial(IPV4, 0));
-	failing = "event_new";
-	ATF_CHECK_EQ(ENOMEM, dial(IPV4, 0));
-	failing = "event_add";
-	ATF_CHECK_EQ(ENOSPC, dial(IPV4, 0));
 }

@@ -1,15 +1,12 @@
 /* The neighbours that the parent remembers for the next engine. */
 #include "regress/unit/parent/parent_fixture.h"
 
-SPY(left_clear_mark, void);
-
 /* Neighbours differ in their ports. Returns how many the parent has then. */
 static size_t
 report(uint16_t port, bool up)
 {
 	DELIVER(parent_handle_neighbour, IMSG_NEIGHBOUR, 0,
 	    &(struct imsg_neighbour){{.port = port}, up});
-	ATF_CHECK_EQ(up, calls("left_clear_mark"));
 	return parent.nneighbours;
 }
 

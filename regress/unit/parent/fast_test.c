@@ -22,26 +22,71 @@
 static int memory; /* stands for each map, program and device */
 static const char *release = "6.1";
 static bool has_cap_bpf;
+static unsigned ndevices; /* that the kernel has made */
 
 REAL(open);
 
-SPY(parent_send_netcfg, void);
-SPY_AS(struct netlink *, netlink_open, NULL, NULL, int ns);
-SPY_AS(bool, xfrm_open, false, false, void);
-SPY_AS(struct bpf_object *, bpf_object__open_mem, OPAQUE, NULL,
-    const void *data, size_t len, const struct bpf_object_open_opts *options);
-SPY_AS(int, bpf_object__load, 0, -EPERM, struct bpf_object *object);
-SPY(bpf_object__close, struct bpf_object *object);
-SPY_AS(int, bpf_object__find_map_fd_by_name, memory, -1,
-    const struct bpf_object *object, const char *name);
-SPY_AS(struct bpf_map *, bpf_object__next_map, map == NULL ? OPAQUE : NULL,
-    NULL, const struct bpf_object *object, const struct bpf_map *map);
-SPY_AS(const char *, bpf_map__name, "weaved.bss", "other",
-    const struct bpf_map *map);
-SPY_AS(int, bpf_map__fd, memory, -1, const struct bpf_map *map);
-SPY_AS(struct bpf_program *, bpf_object__find_program_by_name, OPAQUE, NULL,
-    const struct bpf_object *object, const char *name);
-SPY_AS(int, bpf_program__fd, memory, -1, const struct bpf_program *program);
+FAKE(struct netlink *, netlink_open, int ns)
+{
+	return NULL;
+}
+
+FAKE(bool, xfrm_open, void)
+{
+	return false;
+}
+
+FAKE(struct bpf_object *, bpf_object__open_mem, const void *data, size_t len,
+    const struct bpf_object_open_opts *options)
+{
+	return OPAQUE;
+}
+
+FAKE(int, bpf_object__load, struct bpf_object *object)
+{
+	if (refuses("bpf_object__load"))
+		return -EPERM;
+	return 0;
+}
+
+FAKE(void, bpf_object__close, struct bpf_object *object)
+{
+}
+
+FAKE(int, bpf_object__find_map_fd_by_name, const struct bpf_object *object,
+    const char *name)
+{
+	return memory;
+}
+
+FAKE(struct bpf_map *, bpf_object__next_map, const struct bpf_object *object,
+    const struct bpf_map *map)
+{
+	return map == NULL ? OPAQUE : NULL;
+}
+
+FAKE(const char *, bpf_map__name, const struct bpf_map *map)
+{
+	if (refuses("bpf_map__name"))
+		return "other";
+	return "weaved.bss";
+}
+
+FAKE(int, bpf_map__fd, const struct bpf_map *map)
+{
+	return memory;
+}
+
+FAKE(struct bpf_program *, bpf_object__find_program_by_name,
+    const struct bpf_object *object, const char *name)
+{
+	return OPAQUE;
+}
+
+FAKE(int, bpf_program__fd, const struct bpf_program *program)
+{
+	return memory;
+}
 
 FAKE(int, setrlimit, int resource, const struct rlimit *limit)
 {
@@ -63,14 +108,15 @@ FAKE(int, open, const char *path, int flags, ...)
 {
 	if (strcmp(path, "/dev/net/tun") != 0)
 		return __real_open(path, flags);
-	return spy_record("open") ? dup(memory) : -1;
+	return refuses("open") ? -1 : dup(memory);
 }
 
 FAKE(int, ioctl, int fd, unsigned long request, ...)
 {
-	return spy_record(request == TUNSETIFF ? "TUNSETIFF" : "TUNGETIFF")
-	    ? 0
-	    : -1;
+	if (refuses(request == TUNSETIFF ? "TUNSETIFF" : "TUNGETIFF"))
+		return -1;
+	ndevices += request == TUNSETIFF;
+	return 0;
 }
 
 static void
@@ -95,7 +141,7 @@ state(void)
 static bool
 stays_off(const char *step, uint32_t cause)
 {
-	failing = step;
+	refused_call = step;
 	load();
 	fast_send_programs(NULL);
 	fast_setup_engine(NULL);
@@ -106,7 +152,7 @@ stays_off(const char *step, uint32_t cause)
 	    !fast_handle_report(&(struct imsg_netcfg_fast){0}) &&
 	    !fast_usable() && state()->vxlan_port == 0 &&
 	    sent[IMSG_NETCFG_FAST_IN].count == 0 &&
-	    sent[IMSG_FAST_TABLE].count == 0 && calls("netlink_open") == 0;
+	    sent[IMSG_FAST_TABLE].count == 0;
 }
 
 TEST(fast_path_stays_off_if_a_step_fails)
@@ -138,14 +184,14 @@ TEST(node_waits_for_the_choice_of_the_configmap)
 	atf_utils_create_file("configmap", "{}");
 	setenv("WEAVE_NET_CONFIG", "configmap", 1);
 	conf.set.kubernetes = true;
+	open_state();
 	load();
-	ATF_CHECK_EQ(1, calls("bpf_object__load"));
 	ATF_CHECK_EQ(0, state()->vxlan_port);
 	CHECK_APART(!starts_after(CONF_FAST_NO) && logged("ConfigMap"));
 	ATF_CHECK(starts_after(CONF_FAST_YES));
-	ATF_CHECK_EQ(0, calls("spawn_protocol_error"));
+	ATF_CHECK_EQ(0, take(&killed));
 	starts_after(CONF_FAST_NO);
-	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
+	ATF_CHECK_EQ(1, take(&killed));
 }
 
 static bool
@@ -166,8 +212,6 @@ TEST(use_follows_the_reports_of_netcfg_but_the_offer_stays)
 	ATF_CHECK(fast_usable());
 	ATF_CHECK(report(CAUSE_FAST_KERNEL) && !fast_usable());
 	ATF_CHECK(state()->fast_offered);
-	fast_end();
-	ATF_CHECK_EQ(1, calls("netlink_open"));
 }
 
 TEST(new_engine_gets_an_empty_table_and_a_device_that_exists)
@@ -182,9 +226,9 @@ TEST(new_engine_gets_an_empty_table_and_a_device_that_exists)
 	fast_clear_table();
 	ATF_CHECK_EQ(FAST_IDS, table->self);
 	fast_setup_engine(NULL);
-	ATF_CHECK_EQ(1, calls("TUNSETIFF"));
-	failing = "TUNGETIFF";
+	ATF_CHECK_EQ(1, ndevices);
+	refused_call = "TUNGETIFF";
 	fast_setup_engine(NULL);
-	ATF_CHECK_EQ(1, calls("TUNSETIFF"));
+	ATF_CHECK_EQ(2, ndevices);
 	ATF_CHECK_EQ(2, take(&sent[IMSG_FAST_MISS]));
 }

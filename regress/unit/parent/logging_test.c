@@ -4,36 +4,34 @@
 #include <stdlib.h>
 #include <syslog.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/parent/logging.h"
-#include "weaved/parent/state/writer.h"
 
-static struct writer_job *job; /* the last one for the thread */
+static unsigned syslog_lines;
 
-SPY(openlog, const char *name, int options, int facility);
-SPY_AS(int, poll, 1, 0, struct pollfd *fds, nfds_t n, int ms);
-SPY_AS(int, atexit, 0, -1, void (*call)(void));
-SPY_AS(struct writer *, writer_start, (void *)&job, NULL, void);
-SPY(writer_reap, struct writer *writer);
-SPY_OK(writer_wait, struct writer *writer, uint64_t ms);
-
-FAKE(void, writer_add, struct writer *writer, struct writer_job *added)
+FAKE(void, openlog, const char *name, int options, int facility)
 {
-	job = added;
+}
+
+FAKE(int, poll, struct pollfd *fds, nfds_t n, int ms)
+{
+	if (refuses("poll"))
+		return 0;
+	return 1;
 }
 
 FAKE(void, syslog, int priority, const char *format, ...)
 {
-	spy_record("syslog");
+	syslog_lines++;
 }
 
 /* This is syslog(3) with _FORTIFY_SOURCE. */
 FAKE(void, __syslog_chk, int priority, int flag, const char *format, ...)
 {
-	spy_record("syslog");
+	syslog_lines++;
 }
 
-/* Logs a warning, lets the thread run, and returns its standard error. */
+/* Logs a warning, and returns what standard error has got. */
 static const char *
 warn(const char *text)
 {
@@ -43,11 +41,6 @@ warn(const char *text)
 
 	dup2(file, STDERR_FILENO);
 	log_warn("%s", text);
-	if (job != NULL) {
-		job->run(job);
-		job->done(job);
-	}
-	job = NULL;
 	dup2(saved, STDERR_FILENO);
 	memset(output, 0, sizeof(output));
 	ATF_REQUIRE(pread(file, output, sizeof(output) - 1, 0) != -1);
@@ -64,33 +57,20 @@ TEST(line_has_the_format_of_its_destination)
 	setenv("JOURNAL_STREAM", "1:2", 1);
 	logging_to_stderr();
 	ATF_CHECK_STREQ("<4>two\n", warn("two"));
-	ATF_CHECK_EQ(0, calls("syslog"));
+	ATF_CHECK_EQ(0, syslog_lines);
 	logging_to_both();
 	ATF_CHECK_MATCH("Z warning three", warn("three"));
 	logging_to_syslog();
 	ATF_CHECK_STREQ("", warn("four"));
-	ATF_CHECK_EQ(2, calls("syslog"));
+	ATF_CHECK_EQ(2, syslog_lines);
 }
 
 TEST(lines_are_dropped_and_counted_while_nothing_reads_them)
 {
 	logging_to_stderr();
-	failing = "poll";
+	refused_call = "poll";
 	ATF_CHECK_STREQ("", warn("one"));
 	ATF_CHECK_STREQ("", warn("two"));
-	failing = "";
+	refused_call = "";
 	ATF_CHECK_MATCH("dropped 2 log lines.*three", warn("three"));
-}
-
-TEST(thread_writes_the_lines_once_it_has_started)
-{
-	logging_to_stderr();
-	failing = "writer_start";
-	ATF_CHECK(!logging_start());
-	failing = "atexit";
-	ATF_CHECK(!logging_start());
-	failing = "";
-	ATF_CHECK(logging_start());
-	ATF_CHECK_MATCH("one", warn("one"));
-	ATF_CHECK_EQ(1, calls("writer_wait"));
 }

@@ -7,83 +7,34 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/test.h"
-#include "weaved/parent/parent_internal.h"
+#include "regress/unit/parent/parent_fixture.h"
+#include "weaved/shared/health.h"
 
 #define ADDR(n) (0x0a200000u + (n)) /* in ipalloc-range */
 #define OUTSIDE 0x0a630001u
 #define ADDRESS(a) (&(struct ctl_expose){.addr = (a), .len = 12})
-#define DELIVER(handler, kind, number, pointer)                     \
-	handler(NULL,                                               \
-	    &(struct imsg){.hdr = {.type = (kind), .id = (number)}, \
-		.data = (pointer),                                  \
-		.len = sizeof(*(pointer))})
+/* the first field of the last message of this type */
+#define WORD(type) ((uint32_t)sent[type].data[0])
 
-static struct conf conf = {
-    .set.ipalloc_range = {ADDR(0), 12}, .set.kubernetes = true};
-static bool netcfg_down;
-static uint32_t name_server;
-/* What the parent has done, by the type of message. */
-static struct {
-	unsigned count;
-	uint32_t id, word; /* of the last one; "word" begins its contents */
-} sent[IMSG_TYPE_MAX];
-static unsigned errors; /* calls of spawn_protocol_error() */
+REAL(fopen);
 
-struct pipe *__wrap_spawn_pipe(struct spawn *);
-void __wrap_spawn_send(
-    struct spawn *, uint32_t, uint32_t, int, const void *, size_t);
-void __wrap_spawn_protocol_error(struct spawn *);
-void __wrap_parent_watch_host(bool);
-void __wrap_parent_enable_esp(bool);
-uint32_t __wrap_netcheck_find_name_server(struct subnet);
-
-struct pipe *
-__wrap_spawn_pipe(struct spawn *spawn)
+FAKE(FILE *, fopen, const char *path, const char *mode)
 {
-	return netcfg_down ? NULL : (struct pipe *)&conf;
-}
-
-void
-__wrap_spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
-    const void *data, size_t len)
-{
-	sent[type].count++;
-	sent[type].id = id;
-	if (len >= sizeof(sent[type].word))
-		memcpy(&sent[type].word, data, sizeof(sent[type].word));
-}
-
-void
-__wrap_spawn_protocol_error(struct spawn *spawn)
-{
-	errors++;
-}
-
-void
-__wrap_parent_watch_host(bool on)
-{
-}
-
-void
-__wrap_parent_enable_esp(bool on)
-{
-}
-
-uint32_t
-__wrap_netcheck_find_name_server(struct subnet subnet)
-{
-	return subnet_contains(subnet, name_server) ? name_server : 0;
+	return __real_fopen(
+	    strstr(path, "/resolv.conf") != NULL ? "resolv.conf" : path, mode);
 }
 
 static void
 setup(void)
 {
-	char error[CONF_ERROR_MAX];
+	static const struct parent_options options = {{"conf"}};
 
-	parent.conf = &conf;
+	conf.set.ipalloc_range = (struct subnet){ADDR(0), 12};
+	conf.set.kubernetes = true;
+	parent.options = &options;
+	open_state();
+	ATF_REQUIRE(parent_start_exchanges() && parent_start_esp());
 	parent.host_ready = parent.engine_started = true;
-	ATF_REQUIRE((parent.state = state_open("state", error)) != NULL);
 	exposed_load();
 }
 
@@ -125,7 +76,7 @@ TEST(invalid_address_is_a_protocol_error)
 {
 	setup();
 	DELIVER(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(0x7f000001));
-	ATF_CHECK_EQ(1, errors);
+	ATF_CHECK_EQ(1, killed.count);
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_EXPOSE].count);
 }
 
@@ -138,7 +89,7 @@ TEST(answer_must_be_valid_and_for_the_oldest_request)
 	DELIVER(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(ADDR(1)));
 	answer(2, CAUSE_NONE);
 	DELIVER(parent_handle_netcfg_answer, 0, 1, &unterminated);
-	ATF_CHECK_EQ(2, errors);
+	ATF_CHECK_EQ(2, killed.count);
 	ATF_CHECK_EQ(0, sent[IMSG_END].count);
 }
 
@@ -149,7 +100,7 @@ TEST(requests_beyond_the_limits_are_not_sent)
 		DELIVER(parent_handle_hide, IMSG_HIDE, id, ADDRESS(ADDR(1)));
 	ATF_CHECK_EQ(CLIENTS_MAX, sent[IMSG_NETCFG_HIDE].count);
 	ATF_CHECK_EQ(CLIENTS_MAX + 1, sent[IMSG_END].id);
-	ATF_CHECK_EQ(CAUSE_NETCFG_BUSY, sent[IMSG_END].word);
+	ATF_CHECK_EQ(CAUSE_NETCFG_BUSY, WORD(IMSG_END));
 	/* There is still room for the parent's own requests. */
 	for (uint32_t i = 1; i <= CTL_EXPOSE_MAX + 2; i++)
 		parent_request_netcfg(IMSG_EXPOSE, ADDRESS(ADDR(i)));
@@ -177,7 +128,7 @@ TEST(failed_erasure_keeps_the_state)
 	parent_handle_erase(
 	    NULL, &(struct imsg){.hdr = {.type = IMSG_ERASE, .id = 1}});
 	answer(1, CAUSE_DENIED);
-	ATF_CHECK_EQ(CAUSE_DENIED, sent[IMSG_END].word);
+	ATF_CHECK_EQ(CAUSE_DENIED, WORD(IMSG_END));
 	ATF_CHECK_EQ(0, stat("state", &st));
 }
 
@@ -187,19 +138,19 @@ TEST(end_of_netcfg_fails_clients_and_repeats_own_removals)
 	expose(ADDR(1));
 	DELIVER(parent_handle_expose, IMSG_EXPOSE, 5, ADDRESS(ADDR(2)));
 	parent_request_netcfg(IMSG_EXPOSE, ADDRESS(ADDR(3)));
-	netcfg_down = true;
+	children_down = true;
 	parent_netcfg_gone();
 	ATF_CHECK_EQ(5, sent[IMSG_END].id);
-	ATF_CHECK_EQ(CAUSE_NETCFG_ENDED, sent[IMSG_END].word);
-	netcfg_down = false;
+	ATF_CHECK_EQ(CAUSE_NETCFG_ENDED, WORD(IMSG_END));
+	children_down = false;
 	exposed_configured();
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
 
 	parent_request_netcfg(IMSG_HIDE, ADDRESS(ADDR(1)));
-	netcfg_down = true;
+	children_down = true;
 	parent_netcfg_gone();
 	ATF_CHECK_EQ(1, sent[IMSG_NETCFG_HIDE].count);
-	netcfg_down = false;
+	children_down = false;
 	exposed_configured();
 	ATF_CHECK_EQ(2, sent[IMSG_NETCFG_HIDE].count);
 }
@@ -210,13 +161,13 @@ TEST(lost_share_hides_only_unconfigured_addresses_in_the_range)
 	setup();
 	expose(ADDR(2));
 	expose(OUTSIDE);
-	netcfg_down = true;
+	children_down = true;
 	exposed_lost();
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
-	netcfg_down = false;
+	children_down = false;
 	exposed_configured();
 	ATF_CHECK_EQ(1, sent[IMSG_NETCFG_HIDE].count);
-	ATF_CHECK_EQ(ADDR(2), sent[IMSG_NETCFG_HIDE].word);
+	ATF_CHECK_EQ(ADDR(2), WORD(IMSG_NETCFG_HIDE));
 }
 
 TEST(engine_can_hide_only_an_exposed_address)
@@ -245,9 +196,9 @@ TEST(address_that_would_hide_the_name_server_is_refused)
 	struct reason why;
 
 	setup();
-	name_server = ADDR(53);
+	atf_utils_create_file("resolv.conf", "nameserver 10.32.0.53\n");
 	DELIVER(parent_handle_expose, IMSG_EXPOSE, 1, ADDRESS(ADDR(1)));
-	ATF_CHECK_EQ(CAUSE_EXPOSE_NAME_SERVER, sent[IMSG_END].word);
+	ATF_CHECK_EQ(CAUSE_EXPOSE_NAME_SERVER, WORD(IMSG_END));
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_EXPOSE].count);
 	conf.set.ip6map.only = true;
 	ATF_CHECK(!exposed_shadows_name_server(ADDRESS(ADDR(1)), &why));
@@ -255,9 +206,9 @@ TEST(address_that_would_hide_the_name_server_is_refused)
 	expose(OUTSIDE);
 	ATF_CHECK(exposed_shadows_name_server(ADDRESS(ADDR(1)), &why));
 	/* The host itself may be the server; the route then exists. */
-	expose(name_server);
+	expose(ADDR(53));
 	ATF_CHECK(!exposed_shadows_name_server(ADDRESS(ADDR(1)), &why));
-	ATF_CHECK_EQ(0, errors);
+	ATF_CHECK_EQ(0, killed.count);
 }
 
 TEST(unrequested_or_endless_scan_is_a_protocol_error)
@@ -265,11 +216,11 @@ TEST(unrequested_or_endless_scan_is_a_protocol_error)
 	setup();
 	in_use();
 	scanned(true);
-	ATF_CHECK_EQ(2, errors);
+	ATF_CHECK_EQ(2, killed.count);
 	scan(1);
 	for (size_t i = 0; i <= IN_USE_MAX; i++)
 		in_use();
-	ATF_CHECK_EQ(3, errors);
+	ATF_CHECK_EQ(3, killed.count);
 	scanned(true);
 	ATF_CHECK_EQ(IN_USE_MAX, sent[IMSG_IN_USE].count);
 }
@@ -299,7 +250,7 @@ TEST(only_a_complete_scan_reaches_only_a_running_engine)
 	parent.engine_started = false;
 	scanned(true);
 	ATF_CHECK_EQ(0, sent[IMSG_IN_USE].count + sent[IMSG_IN_USE_END].count);
-	ATF_CHECK_EQ(0, errors);
+	ATF_CHECK_EQ(0, killed.count);
 }
 
 TEST(new_engine_waits_for_the_last_scan)
@@ -313,4 +264,46 @@ TEST(new_engine_waits_for_the_last_scan)
 	in_use_netcfg_gone();
 	in_use_netcfg_ready();
 	ATF_CHECK_EQ(3, sent[IMSG_NETCFG_SCAN].count);
+}
+
+TEST(health_check_gets_only_addresses_of_pods)
+{
+	setup();
+	DELIVER(
+	    parent_handle_ipam_spare, 0, 0, &(struct imsg_spare){{ADDR(1), 0}});
+	DELIVER(parent_handle_ipam_spare, 0, 0,
+	    &(struct imsg_spare){{ADDR(2), OUTSIDE}});
+	ATF_CHECK_EQ(1, killed.count);
+	ATF_CHECK_EQ(ADDR(1), WORD(IMSG_IPAM_SPARE));
+}
+
+/* Starts a node that had this address in a smaller range, and gets ADDR(1). */
+static void
+change_range(uint32_t old)
+{
+	const struct ctl_expose saved = {old, 16, .origin = CTL_ORIGIN_IPAM};
+
+	setup();
+	ATF_REQUIRE_EQ(0, state_save_exposed(parent.state, &saved, 1));
+	exposed_load();
+	DELIVER(parent_handle_finding, 0, 0, &(struct reason){CAUSE_NONE});
+	DELIVER(parent_handle_ipam_host, 0, 0, ADDRESS(ADDR(1)));
+}
+
+TEST(old_address_is_removed_once_the_bridge_has_the_new_one)
+{
+	change_range(OUTSIDE);
+	answer(0, CAUSE_NO_MEMORY);
+	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
+	DELIVER(parent_handle_ipam_host, 0, 0, ADDRESS(ADDR(1)));
+	answer(0, CAUSE_NONE);
+	ATF_CHECK_EQ(OUTSIDE, WORD(IMSG_NETCFG_HIDE));
+}
+
+TEST(old_address_that_is_assigned_again_stays)
+{
+	change_range(ADDR(1));
+	answer(0, CAUSE_NONE);
+	ATF_CHECK_EQ(ADDR(1), WORD(IMSG_NETCFG_EXPOSE));
+	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
 }

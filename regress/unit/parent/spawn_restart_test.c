@@ -6,7 +6,7 @@
 
 #include <signal.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/parent/spawn.h"
 
 #define PID 5000000 /* above the kernel's limit */
@@ -16,16 +16,37 @@ static struct event_base *base;
 static struct spawn *spawn;
 static struct event *timer, *ping; /* of the restart, and of the pings */
 static uint64_t now = 1000, delay;
-static bool stops_daemon;
+static bool stops_daemon, reported_gone;
 
-SPY_AS(uint64_t, proc_now, now, 0, void);
-SPY_AS(pid_t, fork, PID, -1, void);
-SPY_AS(int, kill, 0, -1, pid_t pid, int number);
-SPY_AS(
-    int, waitid, 0, -1, idtype_t type, id_t id, siginfo_t *info, int options);
-SPY_AS(struct pipe *, pipe_new, (close(fd), NULL), NULL,
-    struct event_base *given, int fd, const struct dispatch_entry *table,
-    size_t entries, void (*ended)(void *, enum pipe_end), void *arg);
+FAKE(uint64_t, proc_now, void)
+{
+	return now;
+}
+
+FAKE(pid_t, fork, void)
+{
+	return PID;
+}
+
+FAKE(int, kill, pid_t pid, int number)
+{
+	return 0;
+}
+
+FAKE(int, waitid, idtype_t type, id_t id, siginfo_t *info, int options)
+{
+	if (refuses("waitid"))
+		return -1;
+	return 0;
+}
+
+FAKE(struct pipe *, pipe_new, struct event_base *given, int fd,
+    const struct dispatch_entry *table, size_t entries,
+    void (*ended)(void *, enum pipe_end), void *arg)
+{
+	close(fd);
+	return NULL;
+}
 
 FAKE(int, event_after, struct event *event, uint64_t ms)
 {
@@ -41,7 +62,7 @@ FAKE(int, event_after, struct event *event, uint64_t ms)
 static void
 gone(struct spawn *child)
 {
-	spy_record("gone");
+	reported_gone = true;
 	if (stops_daemon)
 		spawn_stop(child);
 }
@@ -90,7 +111,7 @@ TEST(exit_of_a_stopped_child_is_no_error)
 {
 	setup();
 	spawn_stop(spawn);
-	ATF_CHECK(exit_after(1) == NEVER && calls("gone") == 0);
+	ATF_CHECK(exit_after(1) == NEVER && !reported_gone);
 	spawn_start(spawn);
 	/* It is wanted again before it has exited. */
 	spawn_stop(spawn);
@@ -105,7 +126,7 @@ TEST(resolver_gets_more_time_only_if_it_is_known_to_run)
 	for (int i = 0; i < 10; i++)
 		fire(ping);
 	ATF_CHECK_EQ(CAUSE_NONE, spawn_fault(spawn));
-	failing = "waitid";
+	refused_call = "waitid";
 	fire(ping);
 	ATF_CHECK_EQ(CAUSE_PROCESS_SILENT, spawn_fault(spawn));
 }

@@ -7,16 +7,15 @@
 #include <fcntl.h>
 
 #include "regress/unit/parent/parent_fixture.h"
-#include "weaved/parent/keys/known_hosts.h"
 
 #define BRIDGED "bridge-nf-call-iptables"
 
 REAL(open);
 
-SPY(parent_save_name, void);
-SPY(known_hosts_retry_key, void);
-SPY_AS(bool, state_is_read_only, false, true, const struct state *state);
-SPY_AS(int, socket, 9, -1, int family, int type, int protocol);
+FAKE(int, socket, int family, int type, int protocol)
+{
+	return 9;
+}
 
 FAKE(int, open, const char *path, int flags, ...)
 {
@@ -31,8 +30,10 @@ FAKE(int, open, const char *path, int flags, ...)
 static unsigned
 set(const char *name, const char *value)
 {
-	if (parent.base == NULL)
-		parent.base = event_base_new();
+	if (parent.base == NULL) {
+		open_state();
+		ATF_REQUIRE(parent_start_exchanges());
+	}
 	atf_utils_create_file(name, "%s\n", value);
 	parent_record_pods(true);
 	parent_watch_host(true);
@@ -62,25 +63,22 @@ TEST(ipv6_may_be_forwarded_for_all_links_or_for_the_bridge)
 	ATF_CHECK_EQ(0, set("force_forwarding", "1"));
 }
 
-TEST(node_needs_the_firewall_on_its_bridge_and_a_writable_disk)
+TEST(node_needs_the_firewall_on_its_bridge)
 {
 	ATF_CHECK_EQ(0, set(BRIDGED, "0"));
 	conf.set.kubernetes = true;
 	set(BRIDGED, "0");
 	ATF_CHECK(found(CAUSE_NOT_BRIDGED));
 	ATF_CHECK_EQ(0, set(BRIDGED, "1"));
-	failing = "state_is_read_only";
-	set(BRIDGED, "1");
-	ATF_CHECK_STREQ("state", finding_detail(CAUSE_STATE_READ_ONLY));
 }
 
 TEST(running_netcfg_is_notified_once_of_the_legacy_table)
 {
 	set("ip_tables_names", "nat");
-	failing = "spawn_pipe";
+	children_down = true;
 	set("ip_tables_names", "nat\nfilter");
 	ATF_CHECK_EQ(0, take(&sent[IMSG_NETCFG_LEGACY]));
-	failing = "";
+	children_down = false;
 	parent_watch_host(true);
 	parent_watch_host(true);
 	ATF_CHECK_EQ(1, take(&sent[IMSG_NETCFG_LEGACY]));

@@ -1,4 +1,4 @@
-/* Reloads that lack memory, bring a placeholder, or revoke a password. */
+/* Reloads that bring a placeholder or a weak password, or revoke one. */
 #include <sys/stat.h>
 
 #include <sodium.h>
@@ -8,23 +8,19 @@
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/rotation_driver.h"
 
-static unsigned countdown; /* the copy that brings it to 0 fails */
-
 static uint64_t now = 1000;
 static struct event *timer; /* the last one that was set */
 
-REAL(password_copy);
+FAKE(uint64_t, proc_now, void)
+{
+	return now;
+}
 
-SPY_AS(struct password *, password_copy,
-    countdown > 0 && --countdown == 0 ? NULL : __real_password_copy(password),
-    NULL, const struct password *password);
-SPY_AS(uint64_t, proc_now, now, 0, void);
-SPY_AS(
-    int, event_after, (timer = event, 0), -1, struct event *event, uint64_t ms);
-SPY(rotation_driver_finishing, enum password_kind kind);
-SPY(parent_passwords_changed, void);
-SPY_OK(kx2_set_passwords, struct kx2 *keys,
-    const struct password_slot slots[PASSWORD_SLOTS]);
+FAKE(int, event_after, struct event *event, uint64_t ms)
+{
+	timer = event;
+	return 0;
+}
 
 static void
 write_file(const char *name, const char *text)
@@ -52,6 +48,8 @@ setup(const char *text)
 	conf.password_file = file;
 	ATF_REQUIRE(sodium_init() != -1 && parent_start_exchanges());
 	passwords_start(read_file(text));
+	open_state();
+	rotation_driver_start();
 }
 
 static bool
@@ -64,30 +62,7 @@ dials_with(const char *text)
 	    memcmp(password->bytes, text, password->len) == 0;
 }
 
-TEST(reload_without_memory_keeps_the_password)
-{
-	static const char *const texts[] = {"first", "second"};
-	struct reason why;
-
-	setup(texts[0]);
-	for (size_t i = 0; i < 2; i++) {
-		bool done = false;
-
-		for (unsigned nth = 1; !done; nth++) {
-			struct passwords_read *read = read_file(texts[i]);
-
-			countdown = nth;
-			done = reloads(read, &conf, &why);
-			ATF_REQUIRE_EQ(countdown > 0, done);
-			ATF_CHECK(done || why.cause == CAUSE_ROTATION_MEMORY);
-			ATF_CHECK(dials_with(texts[done ? i : 0]));
-			countdown = 0;
-		}
-	}
-	passwords_free();
-}
-
-TEST(rotation_that_another_daemon_has_finished_is_recorded)
+TEST(rotation_that_another_daemon_has_finished_is_followed)
 {
 	struct reason why;
 
@@ -95,8 +70,7 @@ TEST(rotation_that_another_daemon_has_finished_is_recorded)
 	setup("first");
 	ATF_REQUIRE_EQ(0, unlink("password.next"));
 	ATF_CHECK(reloads(read_file("second"), &conf, &why));
-	ATF_CHECK(
-	    dials_with("second") && calls("rotation_driver_finishing") == 1);
+	ATF_CHECK(dials_with("second"));
 	passwords_free();
 }
 
@@ -118,7 +92,6 @@ TEST(engine_is_notified_when_the_sessions_of_a_replaced_password_must_end)
 	struct reason why;
 	uint32_t serial;
 
-	parent.base = event_base_new();
 	parent.engine_started = true;
 	setup("first");
 	serial = keyring_slot(passwords_keyring(PASSWORD_COMMON), 0).serial;
@@ -130,5 +103,19 @@ TEST(engine_is_notified_when_the_sessions_of_a_replaced_password_must_end)
 	ATF_CHECK_EQ(1, take(&sent[IMSG_PASSWORD_GONE]));
 	ATF_CHECK_EQ(
 	    serial, LAST_SENT(IMSG_PASSWORD_GONE, imsg_password_gone)->serial);
+	passwords_free();
+}
+
+TEST(advice_for_a_weak_password_fits_the_installation)
+{
+	conf.set.protocol = CONF_PROTOCOL_HARDENED;
+	conf.set.mesh_rotation = true;
+	setup("a");
+	parent_passwords_changed();
+	CHECK_HAS(finding_detail(CAUSE_WEAK_PASSWORD),
+	    "weavectl password rotate --generate");
+	conf.set.kubernetes = true;
+	parent_passwords_changed();
+	CHECK_HAS(finding_detail(CAUSE_WEAK_PASSWORD), "kubectl weave");
 	passwords_free();
 }

@@ -5,6 +5,7 @@
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
 #include "regress/unit/parent/keys/results_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/rotation/rotation.h"
 
@@ -12,6 +13,7 @@
 #define ID 77
 #define UNANSWERED UINT32_MAX
 
+static const struct dispatch_entry *from_engine;
 static struct session *member;
 static uint32_t last_left; /* what the engine was told last */
 static uint64_t skipped; /* time by which the clock is ahead, ms */
@@ -34,6 +36,21 @@ __wrap_spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
 {
 	if (type == IMSG_REMOVAL_DONE)
 		last_left = ((const struct imsg_removal *)data)->left;
+}
+
+/* No process is started; this ID is above the kernel's limit. */
+FAKE(pid_t, fork, void)
+{
+	return 5000000;
+}
+
+FAKE(struct pipe *, pipe_new, struct event_base *base, int fd,
+    const struct dispatch_entry *table, size_t entries,
+    void (*ended)(void *, enum pipe_end), void *arg)
+{
+	from_engine = table;
+	close(fd);
+	return NULL;
 }
 
 static uint32_t
@@ -197,4 +214,20 @@ TEST(connected_or_evicted_host_is_not_forgotten)
 	known_hosts_evict(NAME(DEAD), false);
 	ATF_CHECK_EQ(0, left_by_removal(NAME(DEAD), true));
 	ATF_CHECK_MSG(!known_hosts_record(NAME(DEAD)), "still evicted");
+}
+
+TEST(engine_can_remove_only_as_many_keys_as_nodes_were_deleted)
+{
+	struct ctl_target node = {"192.0.2.3"};
+
+	begin();
+	leave(member);
+	parent_make_children();
+	ATF_REQUIRE_EQ(0, spawn_start(parent.procs[PROC_ENGINE]));
+	DELIVER(parent_handle_node_add, IMSG_NODE_ADD, 1, &node);
+	DELIVER(parent_handle_node_remove, IMSG_NODE_REMOVE, 2, &node);
+	dispatch_by(
+	    from_engine, NULL, IMSG_IPAM_REMOVED, &(uint64_t){NAME(DEAD)});
+	dispatch_by(from_engine, NULL, IMSG_IPAM_REMOVED, &(uint64_t){NAME(2)});
+	ATF_CHECK(!pinned(DEAD) && pinned(2));
 }

@@ -10,14 +10,24 @@
 
 static char request[256];
 
-SPY_AS(size_t, pipe_pending, 0, 1000, const struct pipe *pipe);
-SPY_AS(int, socket, eventfd(0, 0), (errno = EMFILE, -1), int family, int type,
-    int protocol);
+FAKE(size_t, pipe_pending, const struct pipe *pipe)
+{
+	return 0;
+}
+
+FAKE(int, socket, int family, int type, int protocol)
+{
+	if (refuses("socket")) {
+		errno = EMFILE;
+		return -1;
+	}
+	return eventfd(0, 0);
+}
 
 FAKE(int, connect, int fd, const struct sockaddr *name, socklen_t len)
 {
 	errno = fd == -1 ? EBADF : ECONNREFUSED;
-	return fd != -1 && spy_record("connect") ? 0 : -1;
+	return fd != -1 && !refuses("connect") ? 0 : -1;
 }
 
 FAKE(ssize_t, write, int fd, const void *data, size_t len)
@@ -25,7 +35,7 @@ FAKE(ssize_t, write, int fd, const void *data, size_t len)
 	snprintf(
 	    request, sizeof(request), "%.*s", (int)len, (const char *)data);
 	errno = EPIPE;
-	return spy_record("write") ? (ssize_t)len : -1;
+	return refuses("write") ? -1 : (ssize_t)len;
 }
 
 /* Returns true if the child gets a socket. */
@@ -47,8 +57,8 @@ TEST(only_valid_requests_reach_docker_and_only_for_names)
 	conf.set.dns.port = 53;
 	ATF_CHECK(!ask(DOCKER_INSPECT, "../images"));
 	ATF_CHECK(!ask(DOCKER_QUESTIONS, ""));
-	ATF_CHECK_EQ(2, calls("spawn_protocol_error"));
-	ATF_CHECK_EQ(0, calls("socket"));
+	ATF_CHECK_EQ(2, take(&killed));
+	CHECK_TEXT("", request);
 	ATF_CHECK(ask(DOCKER_INSPECT, ID));
 	ATF_CHECK_MATCH("^GET /containers/" ID "/json HTTP/1.0", request);
 }
@@ -63,7 +73,7 @@ TEST(child_learns_why_a_request_has_failed)
 
 	conf.set.dns.port = 53;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		failing = cases[i].call;
+		refused_call = cases[i].call;
 		ATF_CHECK(!ask(DOCKER_LIST, ""));
 		ATF_CHECK_EQ(cases[i].error,
 		    LAST_SENT(IMSG_DOCKER_FAILED, imsg_docker_failed)->error);

@@ -4,8 +4,6 @@
 #include "regress/unit/parent/parent_fixture.h"
 #include "weaved/parent/runtimes/kubernetes.h"
 
-SPY_AS(bool, state_has_ipam, false, true, const struct state *state);
-
 static bool
 starts_with(const char *service)
 {
@@ -20,6 +18,7 @@ starts_with(const char *service)
 
 TEST(only_a_service_address_inside_the_range_stops_a_new_node)
 {
+	open_state();
 	conf.set.kubernetes = true;
 	ATF_CHECK(starts_with("10.32.0.1"));
 	conf.set.ipalloc_range = (struct subnet){POD(0), 12};
@@ -27,9 +26,9 @@ TEST(only_a_service_address_inside_the_range_stops_a_new_node)
 	ATF_CHECK(starts_with("api.example"));
 	ATF_CHECK(starts_with("10.96.0.1"));
 	ATF_CHECK(starts_with(NULL));
-	failing = "state_has_ipam";
+	atf_utils_create_file("state/ipam", "ring");
 	ATF_CHECK(starts_with("10.32.0.1") && found(CAUSE_SERVICES_INSIDE));
-	failing = "";
+	ATF_REQUIRE_EQ(0, unlink("state/ipam"));
 	conf.set.kubernetes = false;
 	ATF_CHECK(starts_with("10.32.0.1"));
 }

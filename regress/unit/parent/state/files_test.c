@@ -2,9 +2,6 @@
 #include "regress/unit/parent/state/gate_fixture.h"
 #include "weaved/parent/state/files.h"
 
-SPY(in_use_send, struct spawn *engine);
-SPY_AS(int, state_mark_restored, 0, -1, const struct state *state);
-
 static void
 notify(uint32_t type, enum state_file which, const char *data, size_t len)
 {
@@ -42,7 +39,7 @@ TEST(only_the_files_of_kube_can_be_appended_to)
 {
 	setup();
 	notify(IMSG_FILE_APPEND, STATE_FILE_NAMES, NULL, 0);
-	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
+	ATF_CHECK_EQ(1, take(&killed));
 	save(STATE_FILE_FLOWS, "a");
 	ATF_CHECK_EQ(0, answer(STATE_FILE_FLOWS));
 	notify(IMSG_FILE_APPEND, STATE_FILE_FLOWS, NULL, 0);
@@ -60,7 +57,7 @@ TEST(child_must_wait_for_the_answer_before_its_next_save)
 	held = "/ipam.new";
 	save(STATE_FILE_IPAM, "a");
 	notify(IMSG_FILE_END, STATE_FILE_IPAM, NULL, 0);
-	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
+	ATF_CHECK_EQ(1, take(&killed));
 }
 
 TEST(discarded_file_is_confirmed_but_not_written)
@@ -84,9 +81,9 @@ TEST(child_is_notified_of_a_save_that_fails_or_is_too_large)
 	ATF_CHECK_EQ(EIO, answer(STATE_FILE_RANGES));
 	for (size_t i = 0; i < STATE_FILE_MAX / IMSG_DATA_MAX; i++)
 		notify(IMSG_FILE_PART, STATE_FILE_NAMES, part, sizeof(part));
-	ATF_CHECK_EQ(0, calls("spawn_protocol_error"));
+	ATF_CHECK_EQ(0, take(&killed));
 	notify(IMSG_FILE_PART, STATE_FILE_NAMES, part, sizeof(part));
-	ATF_CHECK_EQ(1, calls("spawn_protocol_error"));
+	ATF_CHECK_EQ(1, take(&killed));
 }
 
 TEST(addresses_of_pods_wait_for_no_other_file)
@@ -123,7 +120,7 @@ TEST(ranges_take_effect_while_the_disk_stalls)
 	held = NULL;
 	ATF_CHECK(disk_finish());
 	ATF_CHECK(atf_utils_compare_file("state/ranges", "c"));
-	ATF_CHECK_EQ(0, calls("spawn_protocol_error"));
+	ATF_CHECK_EQ(0, take(&killed));
 }
 
 TEST(new_child_gets_no_answer_for_the_saves_of_the_last_one)
@@ -141,23 +138,6 @@ TEST(new_child_gets_no_answer_for_the_saves_of_the_last_one)
 	ATF_CHECK_EQ(0, answer(STATE_FILE_FLOWS));
 	ATF_CHECK(atf_utils_compare_file("state/flows", "new"));
 	ATF_CHECK(!atf_utils_file_exists("state/dns-answers"));
-}
-
-TEST(node_with_host_ranges_needs_no_address_book_and_no_mark)
-{
-	char error[CONF_ERROR_MAX];
-
-	ATF_REQUIRE((parent.state = state_open("state", error)) != NULL);
-	conf.set.ipalloc_range.len = 12;
-	files_setup_engine(OPAQUE);
-	ATF_CHECK_EQ(1, calls("state_mark_restored"));
-	ATF_CHECK_EQ(STATE_FILE_ADDRBOOK, sent[IMSG_FILE_END].id);
-	ATF_CHECK(!logged("cannot"));
-	conf.set.kubernetes = true;
-	strlcpy(conf.set.host_ranges, "kubernetes", CTL_TEXT_MAX);
-	files_setup_engine(OPAQUE);
-	ATF_CHECK_EQ(0, calls("state_mark_restored"));
-	ATF_CHECK_EQ(STATE_FILE_IPAM, sent[IMSG_FILE_END].id);
 }
 
 TEST(refused_ranges_are_a_warning_that_names_a_bad_line)

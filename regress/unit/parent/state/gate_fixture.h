@@ -42,10 +42,7 @@ FAKE(int, fsync, int fd)
 static inline void
 start_disk(void)
 {
-	char error[CONF_ERROR_MAX];
-
-	ATF_REQUIRE((parent.state = state_open("state", error)) != NULL);
-	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
+	open_state();
 	ATF_REQUIRE(disk_start(parent.base));
 }
 

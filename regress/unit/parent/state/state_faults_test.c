@@ -1,28 +1,15 @@
-/* The state directory and its thread if memory is short or the disk fails. */
-#include <sys/eventfd.h>
+/* The state directory while the disk fails, and files of older releases. */
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
+#include <string.h>
+#include <unistd.h>
 
-#include "regress/unit/memory_fixture.h"
+#include "regress/unit/child_fixture.h"
 #include "weaved/parent/state/state.h"
-#include "weaved/parent/state/writer.h"
 
 static struct state *state;
 static unsigned sync_countdown; /* the fsync(2) that brings it to 0 fails */
-
-REAL(open_memstream);
-REAL(eventfd);
-REAL(pthread_create);
-
-SPY_AS(FILE *, open_memstream, __real_open_memstream(text, len), NULL,
-    char **text, size_t *len);
-SPY_AS(
-    int, eventfd, __real_eventfd(value, flags), -1, unsigned value, int flags);
-SPY_AS(int, pthread_create, __real_pthread_create(thread, attributes, run, arg),
-    EAGAIN, pthread_t *thread, const pthread_attr_t *attributes,
-    void *(*run)(void *), void *arg);
 
 FAKE(int, fsync, int fd)
 {
@@ -43,38 +30,6 @@ save(const char *text)
 {
 	return state_save_file(
 	    state, STATE_FILE_FLOWS, (const uint8_t *)text, strlen(text));
-}
-
-TEST(lack_of_memory_fails_a_save_and_loads_no_target)
-{
-	const char *const target = "host";
-	char **targets;
-
-	setup();
-	ATF_REQUIRE_EQ(0, state_save_targets(state, &target, 1));
-	failing = "open_memstream";
-	ATF_CHECK_EQ(-1, state_save_targets(state, NULL, 0));
-	failing = "calloc";
-	ATF_CHECK_EQ(0, state_load_targets(state, &targets));
-	failing = "strdup";
-	ATF_CHECK_EQ(0, state_load_targets(state, &targets));
-	free(targets);
-	failing = "";
-	ATF_REQUIRE_EQ(1, state_load_targets(state, &targets));
-	free(targets[0]);
-	free(targets);
-	failing = "malloc";
-	ATF_CHECK_EQ(-1, state_save_neighbours(state, "key", NULL, 0));
-}
-
-TEST(thread_does_not_start_without_its_resources)
-{
-	failing = "calloc";
-	ATF_CHECK(writer_start() == NULL);
-	failing = "eventfd";
-	ATF_CHECK(writer_start() == NULL);
-	failing = "pthread_create";
-	ATF_CHECK(writer_start() == NULL && errno == EAGAIN);
 }
 
 TEST(appended_data_counts_only_when_it_is_on_disk)

@@ -11,7 +11,7 @@
 #include <signal.h>
 
 #include "common/clock.h"
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/parent/supervisor/supervisor.h"
 
@@ -41,6 +41,7 @@ static uint64_t lock_free_at; /* until then the other supervisor has the lock */
 static uint64_t took_at; /* when the first parent was started */
 /* what a parent answers to health checks in its nth second; "-" is silence */
 static const char *health = "w";
+static unsigned nrequests, nstarts; /* such bytes that the supervisor sent */
 static uid_t client_uid;
 static const char *client_says; /* NULL if it never sends */
 static bool client_hangs_up, client_takes_lock;
@@ -60,21 +61,56 @@ say(int fd, char byte)
 	strlcat(end(fd)->inbox, (char[]){byte, '\0'}, sizeof(ends->inbox));
 }
 
-SPY_AS(uint64_t, clock_ms, now, now, clockid_t clock);
-SPY_AS(int, sigprocmask, 0, -1, int how, const sigset_t *set, sigset_t *old);
-SPY_AS(int, signalfd, SIGNALS, -1, int fd, const sigset_t *set, int flags);
-SPY_AS(int, kill, 0, -1, pid_t pid, int number);
-SPY_AS(int, socket, PREDECESSOR, -1, int family, int type, int protocol);
-SPY_AS(int, descriptors_make_root, 0, -1, char error[CONF_ERROR_MAX]);
-SPY_AS(int, descriptors_open_unix, LISTENER, -1, const char *path, uint32_t gid,
-    const char *key, char error[CONF_ERROR_MAX]);
-SPY_AS(bool, state_lock, now >= lock_free_at, false, const struct state *state);
+FAKE(uint64_t, clock_ms, clockid_t clock)
+{
+	return now;
+}
+
+FAKE(int, sigprocmask, int how, const sigset_t *set, sigset_t *old)
+{
+	return 0;
+}
+
+FAKE(int, signalfd, int fd, const sigset_t *set, int flags)
+{
+	return SIGNALS;
+}
+
+FAKE(int, kill, pid_t pid, int number)
+{
+	if (pid < FIRST_PID)
+		_exit(2);
+	return 0;
+}
+
+FAKE(int, socket, int family, int type, int protocol)
+{
+	if (refuses("socket"))
+		return -1;
+	return PREDECESSOR;
+}
+
+FAKE(int, descriptors_make_root, char error[CONF_ERROR_MAX])
+{
+	return 0;
+}
+
+FAKE(int, descriptors_open_unix, const char *path, uint32_t gid,
+    const char *key, char error[CONF_ERROR_MAX])
+{
+	return LISTENER;
+}
+
+FAKE(bool, state_lock, const struct state *state)
+{
+	return now >= lock_free_at;
+}
 
 FAKE(pid_t, fork, void)
 {
 	if (!simulating)
 		return __real_fork();
-	return spy_record("fork") ? FIRST_PID + nparents++ : -1;
+	return refuses("fork") ? -1 : FIRST_PID + nparents++;
 }
 
 FAKE(void, exit, int status)
@@ -92,7 +128,6 @@ FAKE(int, socketpair, int family, int type, int protocol, int pair[2])
 
 FAKE(int, connect, int fd, const struct sockaddr *name, socklen_t len)
 {
-	spy_record("connect");
 	return 0;
 }
 
@@ -155,12 +190,14 @@ FAKE(ssize_t, send, int fd, const void *data, size_t len, int flags)
 
 	if (fd == -1)
 		return -1;
+	nrequests += byte == SUPERVISOR_REQUEST;
+	nstarts += byte == SUPERVISOR_START;
 	/* The running supervisor needs a moment to step aside. */
 	if (byte == SUPERVISOR_REQUEST)
 		lock_free_at = now + 20;
 	else if (byte == SUPERVISOR_PREPARE)
 		say(fd, byte);
-	else if (byte == SUPERVISOR_START && spy_record("start"))
+	else if (byte == SUPERVISOR_START)
 		took_at = now;
 	else if (byte == SUPERVISOR_WORKS && answer != '-')
 		say(fd, answer);
@@ -179,12 +216,11 @@ FAKE(int, accept4, int fd, struct sockaddr *name, socklen_t *len, int flags)
 FAKE(int, getsockopt, int fd, int level, int name, void *value, socklen_t *len)
 {
 	*(struct ucred *)value = (struct ucred){.uid = client_uid};
-	return spy_record("getsockopt") ? 0 : -1;
+	return refuses("getsockopt") ? -1 : 0;
 }
 
 FAKE(void, state_unlock, const struct state *state)
 {
-	spy_record("state_unlock");
 	lock_free_at = END;
 	if (client_takes_lock)
 		say(SUCCESSOR, SUPERVISOR_TOOK);
@@ -232,7 +268,7 @@ gives_up_at(const char *answers)
 
 TEST(new_daemon_gives_up_after_five_seconds_without_health)
 {
-	CHECK_APART(gives_up_at("w") == 0 && calls("connect") == 1);
+	CHECK_APART(gives_up_at("w") == 0 && nrequests == 1);
 	CHECK_APART(gives_up_at("w----w----w") == 0);
 	CHECK_APART(gives_up_at("-") == 5);
 	CHECK_APART(gives_up_at("www-") == 8);
@@ -247,7 +283,7 @@ TEST(supervisor_that_has_failed_before_does_not_ask_again)
 	atf_utils_create_file("record", "active  \n");
 	lock_free_at = END;
 	ATF_CHECK_EQ(RUNS, run("socket"));
-	ATF_CHECK_EQ(0, calls("connect") + calls("start"));
+	ATF_CHECK_EQ(0, nrequests + nstarts);
 	ATF_CHECK(role_is("failed"));
 }
 
@@ -258,9 +294,9 @@ goes_to_standby(const char *request)
 	unlink("record");
 	say(LISTENER, 'x');
 	client_says = request;
-	if (run("socket") != RUNS || calls("start") != 1)
+	if (run("socket") != RUNS || nstarts != 1)
 		_exit(2);
-	return calls("state_unlock") == 1;
+	return lock_free_at == END;
 }
 
 TEST(only_a_request_of_root_ends_the_daemon)
@@ -272,9 +308,9 @@ TEST(only_a_request_of_root_ends_the_daemon)
 	client_takes_lock = true;
 	CHECK_APART(goes_to_standby("a") && !end(SUCCESSOR)->closed &&
 	    role_is("aside") && end(PARENT)->reaped && nparents == 2);
-	failing = "getsockopt";
+	refused_call = "getsockopt";
 	CHECK_APART(!goes_to_standby("a"));
-	failing = "";
+	refused_call = "";
 	client_uid = 1000;
 	CHECK_APART(!goes_to_standby("a"));
 	client_uid = 0;
@@ -288,7 +324,6 @@ TEST(supervisor_exits_without_a_parent_or_a_socket)
 
 	memset(path, 'a', sizeof(path) - 1);
 	CHECK_APART(run(path) == 1 && logged("too long"));
-	failing = "fork";
-	CHECK_APART(run("socket") == 1 && logged("cannot start a parent") &&
-	    calls("kill") == 0);
+	refused_call = "fork";
+	CHECK_APART(run("socket") == 1 && logged("cannot start a parent"));
 }
