@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 
 /*
  * Lets allocation 1, 2, ... of the body fail, until the body has run without a
@@ -34,14 +34,24 @@ REAL(calloc);
 REAL(reallocarray);
 REAL(strdup);
 
-SPY_AS(void *, malloc, memory_fails() ? NULL : __real_malloc(size), NULL,
-    size_t size);
-SPY_AS(void *, calloc, memory_fails() ? NULL : __real_calloc(n, size), NULL,
-    size_t n, size_t size);
-SPY_AS(void *, reallocarray,
-    memory_fails() ? NULL : __real_reallocarray(old, n, size), NULL, void *old,
-    size_t n, size_t size);
-SPY_AS(char *, strdup, memory_fails() ? NULL : __real_strdup(text), NULL,
-    const char *text);
+FAKE(void *, malloc, size_t size)
+{
+	return memory_fails() ? NULL : __real_malloc(size);
+}
+
+FAKE(void *, calloc, size_t n, size_t size)
+{
+	return memory_fails() ? NULL : __real_calloc(n, size);
+}
+
+FAKE(void *, reallocarray, void *old, size_t n, size_t size)
+{
+	return memory_fails() ? NULL : __real_reallocarray(old, n, size);
+}
+
+FAKE(char *, strdup, const char *text)
+{
+	return memory_fails() ? NULL : __real_strdup(text);
+}
 
 #endif

@@ -7,10 +7,12 @@
 
 REAL(event_new);
 
-SPY_AS(struct event *, event_new,
-    memory_fails() ? NULL : __real_event_new(base, fd, what, call, arg), NULL,
-    struct event_base *base, int fd, short what, event_callback_fn call,
-    void *arg);
+FAKE(struct event *, event_new, struct event_base *base, int fd, short what,
+    event_callback_fn call, void *arg)
+{
+	return memory_fails() ? NULL
+			      : __real_event_new(base, fd, what, call, arg);
+}
 
 TEST(pipe_without_memory_closes_its_descriptor)
 {

@@ -721,3 +721,21 @@ TEST(only_owner_can_deny_claim)
 	ATF_CHECK_EQ(A(200), ipams_answer(&net, 0, 1)->addr);
 	ipams_free(&net);
 }
+
+/* Several containers may share an address outside the range. */
+TEST(release_fails_only_the_unsaved_claim_of_its_owner)
+{
+	struct ipam_node *node = &net.nodes[0];
+	const uint32_t shared = 0x0a630001;
+
+	ipams_start_seeded(&net, 1);
+	ipams_run(&net, 5000);
+	ipam_claim(
+	    node->ipam, 1, IPAM_POD, "a", shared, 24, UINT64_MAX, net.now);
+	ipam_claim(
+	    node->ipam, 2, IPAM_POD, "b", shared, 24, UINT64_MAX, net.now);
+	ipam_release(node->ipam, 3, IPAM_POD, "a", 0, net.now);
+	ATF_CHECK(ipams_wait(&net, 0, 2));
+	ATF_CHECK_EQ(CAUSE_ADDRESS_RELEASED, node->answers[1].refusal.cause);
+	ipams_free(&net);
+}

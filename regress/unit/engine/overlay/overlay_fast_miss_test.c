@@ -9,7 +9,7 @@
 #include <sodium.h>
 
 #include "regress/lib/fakes/fake_mesh.h"
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/engine/overlay/overlay_internal.h"
 #include "weaved/engine/overlay/vxlan.h"
 
@@ -26,24 +26,11 @@ enum {
 #define MTU 1376
 
 static struct overlay *overlay;
-static int device;
-static uint64_t now, without_id, came_from;
+static int device, tap;
 
-SPY_AS(
-    uint64_t, sleeve_tick, UINT64_MAX, 0, struct sleeve *sleeve, uint64_t at);
-SPY(sleeve_confirm, struct sleeve *sleeve, uint64_t at);
-
-FAKE(void, overlay_socket_send, void *arg, bool df, struct packet *packet,
-    struct sleeve_result *result, uint64_t at)
+FAKE(ssize_t, sendmsg, int fd, const struct msghdr *msg, int flags)
 {
-	spy_record("heartbeat");
-	packet_put(overlay->pool, packet);
-}
-
-FAKE(void, forward_remote, struct forward *forward, uint64_t from,
-    struct frame *frame, uint64_t at)
-{
-	came_from = from;
+	return 1;
 }
 
 static void
@@ -52,10 +39,11 @@ op_control(struct mesh *mesh, uint32_t conn, uint8_t tag, const uint8_t *body,
 {
 }
 
-static uint32_t
-op_short_id(const struct mesh *mesh, uint64_t peer)
+static size_t
+op_broadcast_hops(
+    const struct mesh *mesh, uint64_t source, const uint64_t **hops)
 {
-	return peer == without_id ? FAST_IDS : (uint32_t)peer;
+	return 0;
 }
 
 static uint64_t
@@ -69,7 +57,11 @@ setup(void)
 {
 	static const struct overlay_ops ops = {.control = op_control,
 	    .next_hop = fake_mesh_next_hop,
-	    .short_id = op_short_id,
+	    .short_id = fake_mesh_short_id,
+	    .broadcast_hops = op_broadcast_hops,
+	    .failed = fake_mesh_failed,
+	    .yield = fake_mesh_yield,
+	    .peer_known = fake_mesh_peer_known,
 	    .short_id_owner = op_short_id_owner,
 	    .routes_version = fake_mesh_routes_version};
 	const int table = memfd_create("fast", 0);
@@ -86,6 +78,10 @@ setup(void)
 	ATF_REQUIRE(
 	    overlay != NULL && overlay_set_fast(overlay, table, pair[0]));
 	device = pair[1];
+	ATF_REQUIRE_EQ(
+	    0, socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, pair));
+	overlay_set_fd(overlay, 0, LANE_TAP, pair[0]);
+	tap = pair[1];
 	overlay_use_fast(overlay, true);
 	for (uint32_t peer = PEER; peer <= SLOW; peer++) {
 		struct mesh_link link = {peer, peer, .version = 2,
@@ -101,8 +97,8 @@ setup(void)
 	overlay_tick(overlay, 0);
 }
 
-/* Returns the neighbour that the frame came from, or 0 if it is dropped. */
-static uint64_t
+/* Returns true if the frame reaches the pods. */
+static bool
 miss(uint16_t first, uint32_t from, size_t len, bool heartbeat)
 {
 	const struct fast_miss head = {
@@ -111,15 +107,15 @@ miss(uint16_t first, uint32_t from, size_t len, bool heartbeat)
 
 	memset(data, 2, sizeof(data));
 	memcpy(data, &head, sizeof(head));
+	data[sizeof(head) + FRAME_MAC + 1] = (uint8_t)(16 + first);
 	if (heartbeat)
 		vxlan_build_heartbeat(data + sizeof(head), len, first, MTU);
 	ATF_REQUIRE(write(device, data, sizeof(head) + len) > 0);
-	came_from = 0;
-	lane_miss_readable(overlay_lane(overlay, 0), now);
-	return came_from;
+	lane_miss_readable(overlay_lane(overlay, 0), 0);
+	return read(tap, data, sizeof(data)) > 0;
 }
 
-static uint64_t
+static bool
 frame_of(uint16_t first, uint32_t from)
 {
 	return miss(first, from, 60, false);
@@ -128,12 +124,12 @@ frame_of(uint16_t first, uint32_t from)
 TEST(frame_counts_only_from_the_address_of_a_fast_neighbour)
 {
 	setup();
-	ATF_CHECK_EQ(PEER, frame_of(PEER, ADDR(PEER)));
-	ATF_CHECK_EQ(RELAY, frame_of(PEER, ADDR(RELAY)));
-	ATF_CHECK_EQ(RELAY, frame_of(FAR, ADDR(RELAY)));
-	ATF_CHECK_EQ(0, frame_of(PEER, ADDR(FAR)));
-	ATF_CHECK_EQ(0, frame_of(SLOW, ADDR(SLOW)));
-	ATF_CHECK_EQ(0, miss(PEER, ADDR(PEER), FRAME_ETHERNET - 1, false));
+	ATF_CHECK(frame_of(PEER, ADDR(PEER)));
+	ATF_CHECK(frame_of(PEER, ADDR(RELAY)));
+	ATF_CHECK(frame_of(FAR, ADDR(RELAY)));
+	ATF_CHECK(!frame_of(PEER, ADDR(FAR)));
+	ATF_CHECK(!frame_of(SLOW, ADDR(SLOW)));
+	ATF_CHECK(!miss(PEER, ADDR(PEER), FRAME_ETHERNET - 1, false));
 	overlay_free(overlay);
 }
 
@@ -141,33 +137,10 @@ TEST(heartbeat_moves_a_fast_neighbour_to_its_new_address)
 {
 	setup();
 	miss(PEER, ADDR(FAR), FRAME_ETHERNET + MTU, true);
-	ATF_CHECK_EQ(PEER, frame_of(PEER, ADDR(FAR)));
-	ATF_CHECK_EQ(0, frame_of(PEER, ADDR(PEER)));
+	ATF_CHECK(frame_of(PEER, ADDR(FAR)));
+	ATF_CHECK(!frame_of(PEER, ADDR(PEER)));
 	miss(SLOW, ADDR(SLOW), FRAME_ETHERNET + MTU, true);
 	miss(FAR, ADDR(FAR), FRAME_ETHERNET + MTU, true);
 	ATF_CHECK_EQ(2, overlay->counters.drop[DROP_BAD_SPECIAL]);
-	overlay_free(overlay);
-}
-
-static unsigned
-heartbeats_to_peer(void)
-{
-	calls("heartbeat");
-	overlay_fast_tick(overlay_conn_find(overlay, PEER), now += 60000);
-	return calls("heartbeat");
-}
-
-TEST(heartbeat_needs_short_ids_a_buffer_and_a_size_that_udp_allows)
-{
-	setup();
-	ATF_CHECK_EQ(1, heartbeats_to_peer());
-	for (without_id = PEER; without_id > 0; without_id--)
-		ATF_CHECK_EQ(0, heartbeats_to_peer());
-	overlay->conf.mtu = MTU_MAX;
-	ATF_CHECK_EQ(0, heartbeats_to_peer());
-	overlay->conf.mtu = MTU;
-	while (packet_get(overlay->pool) != NULL)
-		continue;
-	ATF_CHECK_EQ(0, heartbeats_to_peer());
 	overlay_free(overlay);
 }

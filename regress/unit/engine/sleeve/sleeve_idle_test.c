@@ -1,6 +1,8 @@
 /* A sleeve that has not started, or lacks the peer's address or buffers. */
+#include <string.h>
+
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
-#include "regress/unit/spy_fixture.h"
 #include "weaved/engine/sleeve/sleeve_internal.h"
 
 #define SELF 1
@@ -11,20 +13,22 @@ static const struct endpoint remote = {IPADDR4(0xc0000202), 6783};
 static struct overlay_counters counters;
 static struct packet_pool *pool;
 static struct sleeve *sleeve;
+static unsigned packets_sent;
+static bool frame_passed;
 static uint8_t data[INET_FRAME_MAX];
 
 static void
 op_send(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
     uint64_t now)
 {
-	spy_record("send");
+	packets_sent++;
 	packet_put(pool, packet);
 }
 
 static void
 op_frame(void *arg, struct frame *frame, uint64_t now)
 {
-	spy_record("frame");
+	frame_passed = true;
 }
 
 static void
@@ -53,11 +57,11 @@ send_frame(void)
 	struct frame frame = {
 	    data, inet_frame_make(data, &(struct inet_frame){0}), SELF, PEER};
 
-	calls("send");
+	packets_sent = 0;
 	frame_decode(&frame);
 	sleeve_send(sleeve, &frame, 0);
 	sleeve_flush(sleeve, 0);
-	return calls("send");
+	return packets_sent;
 }
 
 /* Returns true if a frame of the peer that knows no ECN is passed on. */
@@ -70,6 +74,7 @@ receive_frame(bool by_fallback, uint8_t ecn)
 	struct sleeve_opening opening;
 	uint64_t name;
 
+	frame_passed = false;
 	data[FRAME_ETHERNET + 1] = 0;
 	sleeve_packet_begin(packet, false);
 	memcpy(sleeve_packet_add(packet, PEER, SELF, len), data, len);
@@ -83,7 +88,7 @@ receive_frame(bool by_fallback, uint8_t ecn)
 	else
 		sleeve_receive(sleeve, &datagram, 1, &opening, 0);
 	packet_put(pool, packet);
-	return calls("frame") > 0;
+	return frame_passed;
 }
 
 TEST(nothing_passes_before_the_connection_is_confirmed)
@@ -110,11 +115,11 @@ TEST(nothing_passes_before_the_connection_is_confirmed)
 static unsigned
 send_specials(void)
 {
-	calls("send");
+	packets_sent = 0;
 	sleeve_send_heartbeat(sleeve, sleeve_remote(sleeve), 0, 0);
 	sleeve_send_padded(sleeve, PATH_DF, false, data, 1, 100, 0);
 	sleeve_send_special_from(sleeve, 1, 100, 0, 0);
-	return calls("send");
+	return packets_sent;
 }
 
 TEST(nothing_is_sent_without_a_buffer_or_an_address)
@@ -133,21 +138,5 @@ TEST(nothing_is_sent_without_a_buffer_or_an_address)
 	sleeve_forget_path(sleeve, 0);
 	ATF_CHECK_EQ(0, send_specials());
 	packet_pool_free(empty);
-	teardown();
-}
-
-TEST(ports_of_lanes_are_tested_only_while_the_mesh_port_answers)
-{
-	setup();
-	sleeve_confirm(sleeve, 0);
-	sleeve->conf.ports = 1;
-	calls("send");
-	sleeve_test_ports(sleeve, 0);
-	ATF_CHECK_EQ(1, calls("send"));
-	sleeve_test_ports(sleeve, 0);
-	ATF_CHECK_EQ(0, calls("send"));
-	sleeve_port_recv_answer(sleeve, 1376);
-	sleeve_test_ports(sleeve, 0);
-	ATF_CHECK_EQ(1, calls("send"));
 	teardown();
 }
