@@ -308,3 +308,17 @@ TEST(only_weave_net_rules_are_removed)
 	ATF_CHECK(foreign_rules_remove_weave("weave", true));
 	require_left("oifname weaver drop jump WEAVELIKE");
 }
+
+TEST(only_missing_accept_rules_are_added)
+{
+	const struct foreign_needs needs = {"weave", true, .inbound = true};
+
+	start();
+	net_run(ns,
+	    "nft 'table ip filter { chain FORWARD { " DROPS
+	    "iifname weave accept; }; }'");
+	foreign_rules_accept(&needs);
+	foreign_rules_accept(&needs);
+	net_run(ns,
+	    "test \"$(nft list ruleset | grep -o .ifname | xargs)\" = 'iifname oifname'");
+}

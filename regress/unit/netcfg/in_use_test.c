@@ -1,14 +1,42 @@
 /* Which addresses netcfg finds behind the bridge, with a fake kernel. */
+#include <errno.h>
 #include <string.h>
 
-#include "regress/lib/fakes/call_log.h"
-#include "regress/unit/netcfg/bridge_fixture.h"
+#include "common/log.h"
+#include "common/net/pod.h"
+#include "regress/unit/child_fixture.h"
 #include "weaved/netcfg/in_use.h"
+#include "weaved/netcfg/link_cache.h"
 
+#define BRIDGE 9
+
+static struct {
+	struct netlink_link ports[3]; /* by index; 0 is unused */
+	bool listing_fails, bridge_fails;
+} kernel;
+
+static char logged[1024];
 static uint32_t on_bridge; /* how many addresses the bridge has */
 static size_t rows, hidden;
 static uint32_t neighbours; /* with the MAC address that port 1 has learned */
 static bool quiet = true;
+
+FAKE(int, netlink_list_links, struct netlink *netlink,
+    void (*found)(void *, const struct netlink_link *), void *arg)
+{
+	for (size_t i = 0; i < NROWS(kernel.ports); i++)
+		if (kernel.ports[i].index != 0)
+			found(arg, &kernel.ports[i]);
+	errno = EIO;
+	return kernel.listing_fails ? -1 : 0;
+}
+
+/* The kernel sends no notifications. */
+FAKE(ssize_t, recv, int fd, void *data, size_t size, int flags)
+{
+	errno = EAGAIN;
+	return -1;
+}
 
 FAKE(int, netlink_get_link_by_index, struct netlink *netlink, int nsid,
     int index, struct netlink_link *link)
@@ -26,7 +54,7 @@ FAKE(int, netlink_list_addresses, struct netlink *netlink, int nsid, int index,
 	ATF_REQUIRE(ipnet_parse("10.32.0.1/12", &net));
 	for (uint32_t i = 0; index == BRIDGE && i < on_bridge; i++)
 		found(arg, &net);
-	return index == BRIDGE ? query("bridge") : -1;
+	return index == BRIDGE && !kernel.bridge_fails ? 0 : -1;
 }
 
 FAKE(int, netlink_list_fdb, struct netlink *netlink, int bridge,
@@ -45,6 +73,21 @@ FAKE(int, netlink_list_neighbours, struct netlink *netlink, int index,
 	return 0;
 }
 
+static struct netlink_link *
+add_port(int index)
+{
+	kernel.ports[index] = (struct netlink_link){index, .master = BRIDGE,
+	    .name = POD_PORT_PREFIX "1", .kind = "veth", .nsid = index};
+	link_cache_forget();
+	return &kernel.ports[index];
+}
+
+static void
+keep_line(void *arg, enum log_level level, const char *line)
+{
+	strlcat(logged, line, sizeof(logged));
+}
+
 static void
 count_row(const struct imsg_in_use *row)
 {
@@ -56,6 +99,8 @@ static bool
 list(void)
 {
 	rows = hidden = 0;
+	log_init(keep_line, NULL);
+	link_cache_forget();
 	return in_use_list(&(struct in_use){NULL, BRIDGE, "tap",
 	    settings.ipalloc_range, &settings.ip6map, quiet, count_row});
 }
@@ -99,14 +144,14 @@ TEST(hidden_port_gets_its_neighbours_up_to_a_limit)
 	ATF_CHECK(list() && rows == 2);
 	neighbours = IN_USE_MAX + 1;
 	ATF_CHECK(list() && rows < IN_USE_MAX);
-	CHECK_LOGGED("");
+	CHECK_HAS(logged, "");
 	quiet = false;
 	list();
-	ATF_CHECK_MSG(log_lines() == 1, "%s", calls.logged);
-	CHECK_LOGGED("addresses are in use behind interface");
-	fail_calls("bridge", EIO);
+	ATF_CHECK_MSG(log_lines() == 1, "%s", logged);
+	CHECK_HAS(logged, "addresses are in use behind interface");
+	kernel.bridge_fails = true;
 	list();
-	CHECK_LOGGED("cannot list the addresses of the bridge");
+	CHECK_HAS(logged, "cannot list the addresses of the bridge");
 }
 
 TEST(only_a_foreign_port_is_a_change)

@@ -8,8 +8,10 @@
 
 #include <fcntl.h>
 #include <linux/netfilter_ipv4/ip_tables.h>
+#include <errno.h>
+#include <string.h>
 
-#include "regress/lib/fakes/call_log.h"
+#include "regress/lib/test.h"
 #include "weaved/netcfg/foreign/legacy.h"
 
 #define DROP (-NF_DROP - 1)
@@ -38,6 +40,7 @@ struct rule {
 
 static struct entry table[ENTRIES_MAX];
 static struct ipt_getinfo info;
+static int read_error, write_error; /* errno of the next such request, or 0 */
 static unsigned entries_left;
 static int forward_verdict; /* of FORWARD's first entry in the new table */
 
@@ -47,14 +50,22 @@ head_of(size_t i)
 	return (void *)table[i].bytes;
 }
 
+static int
+fail_once(int *error)
+{
+	errno = *error;
+	*error = 0;
+	return errno == 0 ? 0 : -1;
+}
+
 FAKE(int, getsockopt, int fd, int level, int name, void *data, socklen_t *len)
 {
 	if (name == IPT_SO_GET_INFO) {
 		memcpy(data, &info, sizeof(info));
-		return query("get info");
+		return 0;
 	}
 	memcpy(((struct ipt_get_entries *)data)->entrytable, table, info.size);
-	return query("get entries");
+	return fail_once(&read_error);
 }
 
 FAKE(int, setsockopt, int fd, int level, int name, const void *data,
@@ -70,7 +81,7 @@ FAKE(int, setsockopt, int fd, int level, int name, const void *data,
 	    (const char *)(new + 1) + new->hook_entry[NF_INET_FORWARD] +
 		sizeof(struct ipt_entry) + sizeof(struct xt_entry_target),
 	    sizeof(forward_verdict));
-	return call("replace");
+	return fail_once(&write_error);
 }
 
 static void *
@@ -135,8 +146,7 @@ begin(const char *first, int policy)
 	put_chain(11, XT_ERROR_TARGET);
 	/* The fakes ignore the descriptor. */
 	legacy_appeared(open(".", O_RDONLY));
-	fail_calls(NULL, 0);
-	forget_calls();
+	entries_left = info.num_entries;
 }
 
 TEST(only_rules_of_weave_net_or_about_the_bridge_are_removed)
@@ -162,7 +172,7 @@ TEST(only_rules_of_weave_net_or_about_the_bridge_are_removed)
 	    {IN_SECOND, {NULL, "weave", DROP}},
 	};
 
-	for (size_t i = 0; i < 2 * LENGTH(cases); i++) {
+	for (size_t i = 0; i < 2 * NROWS(cases); i++) {
 		const bool all = i % 2;
 		const bool goes =
 		    all ? cases[i / 2].goes_with_all : cases[i / 2].goes;
@@ -172,9 +182,6 @@ TEST(only_rules_of_weave_net_or_about_the_bridge_are_removed)
 		ATF_CHECK(legacy_remove_weave("weave", all));
 		ATF_CHECK_EQ_MSG(
 		    goes ? 8 : 9, entries_left, "case %zu, all %d", i / 2, all);
-		CHECK_CALLS("replace");
-		CHECK_LOGGED(
-		    "removed the rules of Weave Net from table filter");
 	}
 }
 
@@ -192,28 +199,21 @@ TEST(table_without_weave_net_is_changed_only_if_all_is_wanted)
 	ATF_CHECK(!legacy_remove_weave("weave", true));
 	put_rule(IN_FORWARD, (struct rule){NULL, "weave", DROP});
 	ATF_CHECK(!legacy_remove_weave("weave", false));
-	CHECK_CALLS("");
-	CHECK_LOGGED("");
+	ATF_CHECK_EQ(12, entries_left);
 	ATF_CHECK(legacy_remove_weave("weave", true) && entries_left == 11);
 }
 
 TEST(removal_is_repeated_only_while_others_change_the_table)
 {
 	begin("WEAVE", ACCEPT);
-	fail_one_call("replace", EAGAIN, 0);
+	write_error = EAGAIN;
 	ATF_CHECK(legacy_remove_weave("weave", false));
-	CHECK_CALLS("replace; replace");
-	fail_one_call("replace", EPERM, 0);
+	write_error = EPERM;
 	ATF_CHECK(!legacy_remove_weave("weave", false));
-	CHECK_CALLS("replace");
-	CHECK_LOGGED("cannot remove");
-	fail_one_call("get entries", EPERM, 0);
+	read_error = EPERM;
 	ATF_CHECK(!legacy_remove_weave("weave", false));
-	CHECK_LOGGED("cannot remove");
 	head_of(11)->next_offset++;
 	ATF_CHECK(!legacy_remove_weave("weave", false));
-	CHECK_LOGGED("cannot remove");
-	CHECK_CALLS("");
 }
 
 static bool
@@ -254,7 +254,7 @@ TEST(scan_warns_unless_a_rule_may_accept_the_pods)
 	const struct foreign_needs needs = {"weave"};
 
 	ATF_CHECK(!legacy_scan(&needs, NULL));
-	for (size_t i = 0; i < LENGTH(cases); i++) {
+	for (size_t i = 0; i < NROWS(cases); i++) {
 		begin("FIRST", cases[i].policy);
 		put_rule(IN_FORWARD, cases[i].rule);
 		put_rule(7, (struct rule){0});

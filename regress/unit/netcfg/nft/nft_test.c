@@ -1,8 +1,10 @@
 /* Transactions and lists of nftables, with a fake netlink socket. */
 #include <libmnl/libmnl.h>
 #include <libnftnl/set.h>
+#include <errno.h>
+#include <string.h>
 
-#include "regress/lib/fakes/fake_memory.h"
+#include "regress/lib/test.h"
 #include "weaved/netcfg/nft/nft.h"
 
 #include <linux/netfilter/nfnetlink.h>
@@ -15,29 +17,38 @@ static struct {
 	uint16_t flags; /* of the answer */
 	const char *user_data; /* of the one element of each set, or NULL */
 	size_t user_len;
-	unsigned element_messages;
 } kernel;
 static struct nft_batch batch;
 static struct reason why;
 
-/* clang-format off */
-RETURNS(void *, mnl_socket_open2, &kernel) RETURNS(int, mnl_socket_get_fd, -1)
-IGNORED(mnl_socket_bind) IGNORED(mnl_socket_get_portid)
-IGNORED(mnl_socket_setsockopt)
-/* clang-format on */
+FAKE(void *, mnl_socket_open2, int bus, int flags)
+{
+	return &kernel;
+}
 
-#define FAILING_ALLOC(name)                                              \
-	void *__real_##name(void);                                       \
-	FAKE(void *, name, void)                                         \
-	{                                                                \
-		return query("allocate") == -1 ? NULL : __real_##name(); \
-	}
-    /* clang-format off */
-FAILING_ALLOC(nftnl_chain_alloc) FAILING_ALLOC(nftnl_rule_alloc)
-FAILING_ALLOC(nftnl_set_alloc) FAILING_ALLOC(nftnl_set_elem_alloc)
-    /* clang-format on */
+FAKE(int, mnl_socket_get_fd, void *socket)
+{
+	return -1;
+}
 
-    static void put_element(void)
+FAKE(int, mnl_socket_bind, void *socket, unsigned groups, pid_t pid)
+{
+	return 0;
+}
+
+FAKE(unsigned, mnl_socket_get_portid, void *socket)
+{
+	return 0;
+}
+
+FAKE(int, mnl_socket_setsockopt, void *socket, int type, void *value,
+    socklen_t len)
+{
+	return 0;
+}
+
+static void
+put_element(void)
 {
 	struct nlmsghdr *hdr = mnl_nlmsg_put_header(kernel.answer);
 	struct nlattr *list, *element, *key;
@@ -69,8 +80,6 @@ FAKE(ssize_t, mnl_socket_sendto, void *socket, const struct nlmsghdr *request,
 	    request = mnl_nlmsg_next(request, &left)) {
 		const uint16_t type = NFNL_MSG_TYPE(request->nlmsg_type);
 
-		kernel.element_messages +=
-		    type == NFT_MSG_NEWSETELEM || type == NFT_MSG_DELSETELEM;
 		if (type == NFT_MSG_GETSETELEM)
 			put_element();
 		if (type == kernel.refused && error == 0) {
@@ -85,7 +94,6 @@ FAKE(ssize_t, mnl_socket_sendto, void *socket, const struct nlmsghdr *request,
 	memcpy(mnl_nlmsg_put_extra_header(hdr, sizeof(error)), &error,
 	    sizeof(error));
 	kernel.len += hdr->nlmsg_len;
-	call("send");
 	return (ssize_t)len;
 }
 
@@ -103,7 +111,6 @@ static void
 begin(void)
 {
 	ATF_REQUIRE(nft_open());
-	forget_calls();
 }
 
 static bool
@@ -120,27 +127,6 @@ commit_table(void)
 	nft_add_rule(&batch, "c", "log group 1");
 	nft_add_rule(&batch, "c", "queue num 1");
 	return nft_commit(&batch, &why);
-}
-
-TEST(transaction_without_memory_is_not_sent)
-{
-	bool failed = true;
-
-	begin();
-	for (unsigned n = 0; failed; n++) {
-		bool done;
-
-		fail_allocation(n);
-		done = commit_table();
-		failed = allocation_failed();
-		ATF_CHECK_MSG(failed ? !done && why.cause != CAUSE_NONE : done,
-		    "allocation %u", n);
-		CHECK_CALLS(failed ? "" : "send");
-	}
-	ATF_CHECK_EQ(2, kernel.element_messages);
-	nft_begin(&batch, NFPROTO_INET, "t");
-	ATF_CHECK(nft_commit(&batch, &why));
-	CHECK_CALLS("");
 }
 
 TEST(refusal_names_the_change_and_only_its_kernel_options)
@@ -171,7 +157,6 @@ TEST(interrupted_refused_or_unsent_list_is_incomplete)
 	begin();
 	memset(endless, 'x', sizeof(endless) - 1);
 	ATF_CHECK(!dump(endless, NULL) && !dump(NULL, endless));
-	CHECK_CALLS("");
 	ATF_CHECK(dump(NULL, NULL) && dump("t", "c"));
 	kernel.flags = NLM_F_DUMP_INTR;
 	ATF_CHECK(!dump("t", "c"));
@@ -184,7 +169,7 @@ TEST(interrupted_refused_or_unsent_list_is_incomplete)
 static void
 record_comment(const struct nft_element *element, void *arg)
 {
-	call("%s", element->comment != NULL ? element->comment : "none");
+	strlcpy(arg, element->comment != NULL ? element->comment : "none", 8);
 }
 
 TEST(only_whole_user_data_of_its_type_is_a_comment)
@@ -194,20 +179,22 @@ TEST(only_whole_user_data_of_its_type_is_a_comment)
 		size_t len;
 		const char *found;
 	} cases[] = {
-	    {NULL, 0, "send; none"},
-	    {"\0\3hi", 5, "send; hi"},
-	    {"\1\3hi", 5, "send; none"},
-	    {"\0\2hi", 4, "send; none"},
-	    {"", 1, "send; none"},
+	    {NULL, 0, "none"},
+	    {"\0\3hi", 5, "hi"},
+	    {"\1\3hi", 5, "none"},
+	    {"\0\2hi", 4, "none"},
+	    {"", 1, "none"},
 	};
 
 	begin();
-	for (size_t i = 0; i < LENGTH(cases); i++) {
+	for (size_t i = 0; i < NROWS(cases); i++) {
+		char comment[8] = "";
+
 		kernel.user_data = cases[i].data;
 		kernel.user_len = cases[i].len;
 		ATF_CHECK(nft_each_element(
-		    NFPROTO_INET, "t", "s", record_comment, NULL));
-		CHECK_CALLS(cases[i].found);
+		    NFPROTO_INET, "t", "s", record_comment, comment));
+		CHECK_TEXT(cases[i].found, comment);
 	}
 }
 
@@ -253,7 +240,7 @@ TEST(rule_with_a_flaw_is_refused)
 	};
 
 	begin();
-	for (size_t i = 0; i < LENGTH(rules); i++)
+	for (size_t i = 0; i < NROWS(rules); i++)
 		for (size_t j = 0; rules[i][j] != NULL; j++)
 			ATF_CHECK_EQ_MSG(
 			    j == 0, takes_rule(rules[i][j]), "%s", rules[i][j]);

@@ -13,14 +13,6 @@
 
 #define KEPT_MS 60000 /* how long the kernel remembers a connection */
 
-uint64_t __wrap_proc_now(void);
-bool __wrap_denied_read(const char *, const char *, uint32_t,
-    void (*)(const struct policy_denied *));
-uint64_t __wrap_denied_sum_counters(uint8_t, const char *, const char *);
-bool __wrap_nft_commit(struct nft_batch *, struct reason *);
-void __wrap_pipe_send(
-    struct pipe *, uint32_t, uint32_t, int, const void *, size_t);
-
 static uint64_t now = 100000;
 static uint64_t last_packet; /* of one element in "spare" and in "losers" */
 static uint64_t lost;
@@ -30,43 +22,35 @@ static bool removed, no_losers;
 static uint64_t lost_by_unknown;
 static unsigned reported[POLICY_FLOW_LOG_LOST + 1];
 
-uint64_t
-__wrap_proc_now(void)
+FAKE(uint64_t, proc_now, void)
 {
 	return now;
 }
 
-/* The kernel's ages are rounded up. */
-bool
-__wrap_denied_read(const char *table, const char *set, uint32_t seconds,
-    void (*found)(const struct policy_denied *))
+FAKE(bool, nft_each_element, uint8_t family, const char *table, const char *set,
+    void (*found)(const struct nft_element *, void *), void *arg)
 {
 	if (strcmp(set, "seen") == 0)
 		now += dump_ms;
 	if (strcmp(set, "spare") == 0 ||
 	    (strcmp(set, "losers") == 0 && !no_losers))
-		found(&(struct policy_denied){
-		    .ago = (uint32_t)howmany(now - last_packet, 1000)});
+		found(&(struct nft_element){.key.len = 16,
+			  .expires = KEPT_MS - MIN(KEPT_MS, now - last_packet)},
+		    arg);
+	if (strcmp(set, "unnamed") == 0)
+		found(&(struct nft_element){.packets = unnamed}, arg);
+	if (strcmp(set, "lost") == 0)
+		found(&(struct nft_element){.packets = lost}, arg);
 	return !removed;
 }
 
-uint64_t
-__wrap_denied_sum_counters(uint8_t family, const char *table, const char *set)
-{
-	if (strcmp(set, "unnamed") == 0)
-		return unnamed;
-	return strcmp(set, "lost") == 0 ? lost : 0;
-}
-
-bool
-__wrap_nft_commit(struct nft_batch *batch, struct reason *why)
+FAKE(bool, nft_commit, struct nft_batch *batch, struct reason *why)
 {
 	nft_cancel(batch);
 	return true;
 }
 
-void
-__wrap_pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
+FAKE(void, pipe_send, struct pipe *pipe, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len)
 {
 	const struct policy_flow_log *part = data;

@@ -1,6 +1,8 @@
 /* When dropped packets of encryption-scope get a warning. */
+#include <string.h>
+
 #include "regress/lib/causes.h"
-#include "regress/lib/fakes/call_log.h"
+#include "regress/lib/test.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 
 /* Each counts for the node 192.0.2.N and port 80, where N is its index. */
@@ -13,7 +15,7 @@ static struct reason why;
 FAKE(bool, nft_each_element, uint8_t family, const char *table, const char *set,
     void (*found)(const struct nft_element *, void *), void *arg)
 {
-	for (size_t i = 0; i < LENGTH(counts); i++)
+	for (size_t i = 0; i < NROWS(counts); i++)
 		if (strcmp(counts[i].set, set) == 0)
 			found(&(struct nft_element){{{192, 0, 2, (uint8_t)i, 0,
 							80}},

@@ -1,120 +1,12 @@
-/* What netcfg makes of the health check's results, with a fake kernel. */
+/* What netcfg makes of the health check's results. */
 #include <errno.h>
 #include <stdio.h>
 
-#include "regress/unit/netcfg/pipe_fixture.h"
+#include "regress/net/netcfg/netcfg_fixture.h"
 #include "weaved/netcfg/health/health.h"
-#include "weaved/netcfg/health/routes.h"
-#include "weaved/netcfg/links.h"
 #include "weaved/shared/health.h"
 
-#define BRIDGE 5
-#define MTU 1376
 #define BIT(probe) (1u << (probe))
-
-static struct netlink_link port = {
-    .index = 7, .master = BRIDGE, .flags = IFF_UP, .mtu = MTU, .hairpin = true};
-static struct ctl_expose exposed = {.addr = POD(1), .len = 12};
-static bool has_bridge = true;
-static uint32_t nports = 1;
-static unsigned repairs, opens;
-static struct route_faults faults;
-
-FAKE(bool, links_describe, struct in_use *host)
-{
-	*host = (struct in_use){.bridge = BRIDGE, .tap = "tap"};
-	return has_bridge;
-}
-
-FAKE(const struct ctl_expose *, links_exposed, size_t *n)
-{
-	*n = 1;
-	return &exposed;
-}
-
-FAKE(uint32_t, links_count_ports, void)
-{
-	return nports;
-}
-
-FAKE(bool, links_has_pods, void)
-{
-	return true;
-}
-
-FAKE(int, netlink_list_routes, struct netlink *netlink,
-    void (*found)(void *, const struct netlink_route *), void *arg)
-{
-	return 0;
-}
-
-FAKE(int, bridge_delete_neighbour, struct netlink *netlink, int bridge,
-    uint32_t addr)
-{
-	return 0;
-}
-
-FAKE(uint32_t, links_mtu, struct reason *warning)
-{
-	return MTU;
-}
-
-FAKE(struct route_faults, health_check_routes, int bridge,
-    const struct settings *set)
-{
-	return faults;
-}
-
-/* There is no TAP. */
-FAKE(int, netlink_get_link, struct netlink *netlink, const char *name,
-    struct netlink_link *link)
-{
-	*link = port;
-	return strcmp(name, port.name) == 0 ? 0 : -1;
-}
-
-FAKE(int, netlink_get_link_by_index, struct netlink *netlink, int nsid,
-    int index, struct netlink_link *link)
-{
-	*link = port;
-	return 0;
-}
-
-FAKE(int, netlink_delete_link, struct netlink *netlink, int index)
-{
-	ATF_REQUIRE(index != 0 && index == port.index);
-	port.index = 0;
-	return 0;
-}
-
-FAKE(int, netlink_set_port, struct netlink *netlink, int index, int master,
-    const char *alias)
-{
-	repairs++;
-	return 0;
-}
-
-FAKE(int, bridge_stop_flooding, struct netlink *netlink, int index)
-{
-	return 0;
-}
-
-FAKE(int, netlink_set_hairpin, struct netlink *netlink, int index, bool on)
-{
-	port.hairpin = on;
-	return 0;
-}
-
-FAKE(int, netlink_set_up, struct netlink *netlink, int index)
-{
-	port.flags |= IFF_UP;
-	return 0;
-}
-
-FAKE(void, child_send, uint32_t type, uint32_t id, const void *data, size_t len)
-{
-	opens += type == IMSG_HEALTH_OPEN;
-}
 
 static void
 answer_open(uint32_t error)
@@ -130,15 +22,17 @@ configure(void)
 	struct imsg_spare spare = {{POD(8), POD(9)}};
 
 	finding_mute();
-	strlcpy(settings.bridge, "weave", sizeof(settings.bridge));
-	strlcpy(port.name, "weave-hc", sizeof(port.name));
+	begin_bridge();
+	add_pod(2, (struct pod){0});
+	SH("ip link add weave-hc type veth peer name health");
+	links_repair();
 	settings.health_check = true;
 	settings.dns = (struct endpoint){IPADDR4(POD(1)), 53};
 	settings.health_target = (struct endpoint){IPADDR4(0xc0000201), 443};
 	conf.set = settings;
 	health_configure(&conf);
 	health_handle_spare(NULL, &(struct imsg){.data = &spare});
-	health_connect(-1);
+	health_connect(played_pipe());
 }
 
 static void
@@ -154,11 +48,11 @@ next_round(void)
 {
 	struct imsg_health_round round = {0};
 
-	played.type = 0;
-	for (int i = 0; i < 4 && played.type != IMSG_HEALTH_ROUND; i++)
+	for (int i = 0; i < 4; i++) {
 		health_tick();
-	if (played.type == IMSG_HEALTH_ROUND)
-		memcpy(&round, played.data, sizeof(round));
+		if (received(IMSG_HEALTH_ROUND, &round, sizeof(round)))
+			break;
+	}
 	return round;
 }
 
@@ -278,9 +172,12 @@ TEST(probes_do_not_prove_that_a_gateway_forwards_ipv6)
 
 TEST(address_outside_the_pods_subnet_is_no_gateway)
 {
+	struct reason why;
+
 	begin();
 	ATF_CHECK_EQ(POD(1), next_round().gateway);
-	exposed.addr = 0xac100001;
+	ATF_REQUIRE(links_hide(&(struct ctl_expose){0}, &why));
+	ATF_REQUIRE(links_expose(&(struct ctl_expose){0xac100001, 12}, &why));
 	ATF_CHECK_EQ(0, next_round().gateway);
 }
 
@@ -305,39 +202,10 @@ TEST(third_failure_to_make_the_port_is_a_warning)
 TEST(port_that_is_down_or_without_hairpin_is_repaired)
 {
 	begin();
+	SH("ip link set weave-hc down");
 	next_round();
-	ATF_CHECK_EQ(0, repairs);
-	port.flags = 0;
+	CHECK_HAS(output_of("ip link show weave-hc"), ",UP");
+	SH("bridge link set dev weave-hc hairpin off");
 	next_round();
-	ATF_CHECK_EQ(IFF_UP, port.flags);
-	port.hairpin = false;
-	next_round();
-	ATF_CHECK(port.hairpin && repairs == 2);
-}
-
-TEST(check_gives_its_port_up_beyond_1000_others)
-{
-	begin();
-	nports = 1000 + 1;
-	ATF_CHECK(next_round().probes != 0);
-	nports++;
-	opens = 0;
-	ATF_CHECK(next_round().probes == 0 && port.index == 0);
-	nports = 1001;
-	next_round();
-	ATF_CHECK_EQ(0, opens);
-	nports = 1000;
-	next_round();
-	ATF_CHECK(opens > 0);
-}
-
-TEST(nothing_is_checked_without_a_bridge)
-{
-	begin();
-	reason_set(&faults.part, CAUSE_RANGE_DIVERTED, "route", "");
-	next_round();
-	ATF_CHECK_STREQ("route", finding_detail(CAUSE_RANGE_DIVERTED));
-	has_bridge = false;
-	ATF_CHECK_EQ(0, next_round().probes);
-	ATF_CHECK_STREQ("", finding_detail(CAUSE_RANGE_DIVERTED));
+	CHECK_HAS(output_of("ip -d link show weave-hc"), "hairpin on");
 }

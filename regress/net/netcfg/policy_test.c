@@ -1,0 +1,266 @@
+/* What netcfg accepts from the kube process, and which pods it blocks. */
+#include <errno.h>
+
+#include "regress/net/netcfg/netcfg_fixture.h"
+#include "weaved/netcfg/policy/domains.h"
+#include "weaved/netcfg/policy/requests.h"
+#include "weaved/netcfg/policy/ruleset_sync.h"
+
+#define SERIAL 7
+
+static struct reason why;
+
+/* Starts to enforce policies, on a kernel that refuses so many transactions. */
+static void
+start(unsigned refused)
+{
+	begin_bridge();
+	ATF_REQUIRE(requests_init(child_base(), ignore_change));
+	refusals = refused;
+	ruleset_sync_start(
+	    &(struct ruleset_conf){.bridge = "weave"}, links_netlink());
+}
+
+static void
+connect_kube(void)
+{
+	if (own.ns == 0)
+		start(0);
+	requests_connect(played_pipe());
+}
+
+static void
+begin(bool whole)
+{
+	play(POLICY_BEGIN, &(struct policy_begin){SERIAL, whole},
+	    sizeof(struct policy_begin));
+}
+
+static void
+commit(uint32_t serial)
+{
+	play(POLICY_COMMIT, &serial, sizeof(serial));
+}
+
+static void
+add_set(uint32_t number)
+{
+	play(POLICY_SET, &(struct policy_set){number},
+	    sizeof(struct policy_set));
+}
+
+/* Adds n addresses to the set 1, from this one on. */
+static void
+add_members(uint32_t first, uint16_t n)
+{
+	struct policy_members message = {.set = 1, .n = n};
+
+	for (uint32_t i = 0; i < n; i++)
+		message.members[i].first = message.members[i].last = first + i;
+	play(POLICY_MEMBERS, &message, policy_members_len(n));
+}
+
+static uint32_t
+result(void)
+{
+	struct policy_result answer;
+
+	AWAIT(received(POLICY_RESULT, &answer, sizeof(answer)));
+	return answer.error;
+}
+
+/* Connects a kube process that has put the empty set 1 in force. */
+static void
+synchronise(void)
+{
+	connect_kube();
+	begin(true);
+	add_set(1);
+	commit(SERIAL);
+	ATF_REQUIRE_EQ(0, result());
+}
+
+static const char *
+rules(void)
+{
+	return output_of("nft list ruleset inet");
+}
+
+TEST(message_outside_a_change_closes_the_pipe)
+{
+	synchronise();
+	add_set(2);
+	ATF_CHECK(sender_is_blamed());
+	synchronise();
+	commit(SERIAL);
+	ATF_CHECK(sender_is_blamed());
+}
+
+TEST(invalid_message_closes_the_pipe)
+{
+	synchronise();
+	begin(false);
+	add_set(0);
+	ATF_CHECK(sender_is_blamed());
+}
+
+TEST(commit_of_another_change_closes_the_pipe)
+{
+	connect_kube();
+	begin(true);
+	commit(SERIAL + 1);
+	ATF_CHECK(sender_is_blamed());
+}
+
+TEST(only_a_whole_change_may_replace_one_that_is_arriving)
+{
+	synchronise();
+	begin(false);
+	begin(true);
+	commit(SERIAL);
+	ATF_CHECK_EQ(0, result());
+	begin(false);
+	begin(false);
+	ATF_CHECK(sender_is_blamed());
+}
+
+TEST(committed_change_cannot_be_replaced)
+{
+	connect_kube();
+	begin(true);
+	/* netcfg reads this together with the next message. */
+	imsg_compose(played, POLICY_COMMIT, 0, -1, &(uint32_t){SERIAL},
+	    sizeof(uint32_t));
+	begin(true);
+	ATF_CHECK(sender_is_blamed());
+}
+
+TEST(change_that_contradicts_the_mirror_closes_the_pipe)
+{
+	connect_kube();
+	begin(true);
+	add_members(POD(1), 1);
+	ATF_CHECK(sender_is_blamed());
+	synchronise();
+	begin(false);
+	add_set(1);
+	commit(SERIAL);
+	ATF_CHECK(sender_is_blamed());
+}
+
+/* The last message would still fit. */
+TEST(oversized_change_is_refused_as_a_whole)
+{
+	const size_t n = (16u << 20) / policy_members_len(1000) + 1;
+
+	synchronise();
+	begin(false);
+	for (uint32_t i = 0; i < n; i++)
+		add_members(POD(1000 * i), 1000);
+	add_set(2);
+	commit(SERIAL);
+	ATF_CHECK_EQ(ENOSPC, result());
+	CHECK_LACKS(rules(), "10.32.0.77");
+}
+
+TEST(large_change_reaches_the_kernel)
+{
+	synchronise();
+	begin(false);
+	for (uint32_t i = 0; i < 6; i++)
+		add_members(POD(1000 * i), 1000);
+	commit(SERIAL);
+	ATF_CHECK_EQ(0, result());
+	CHECK_TEXT("6000\n",
+	    output_of(
+		"nft list ruleset | grep -oE '10\\.32\\.[0-9.]+[, ]' | wc -l"));
+}
+
+TEST(overlong_list_closes_the_pipe)
+{
+	static const struct policy_nodes nodes = {
+	    1, 1, .n = POLICY_NODES_MAX + 1};
+	static const struct policy_exempt exempt = {.n = EXEMPT_MAX + 1};
+
+	connect_kube();
+	play(POLICY_NODES, &nodes, sizeof(nodes));
+	ATF_CHECK(sender_is_blamed());
+	connect_kube();
+	play(POLICY_EXEMPT, &exempt, sizeof(exempt));
+	ATF_CHECK(sender_is_blamed());
+}
+
+TEST(invalid_answer_ends_the_learner)
+{
+	start(0);
+	domains_connect(played_pipe());
+	play(IMSG_LEARNED, &(struct learned){.nids = 1, .name = "a b"},
+	    sizeof(struct learned));
+	ATF_CHECK(sender_is_blamed());
+}
+
+TEST(refused_first_table_fails_pods_unless_policies_are_forbidden)
+{
+	start(ALL);
+	ATF_CHECK(!ruleset_sync_block_pod(POD(7), &why));
+	connect_kube();
+	play(POLICY_FORBIDDEN, NULL, 0);
+	ATF_CHECK(ruleset_sync_block_pod(POD(7), &why));
+}
+
+TEST(block_that_cannot_be_removed_is_still_reported)
+{
+	struct policy_state state = {0};
+
+	connect_kube();
+	refusals = ALL;
+	play(POLICY_FORBIDDEN, NULL, 0);
+	ruleset_sync_state(&state);
+	ATF_CHECK(state.closed);
+}
+
+TEST(full_list_refuses_only_new_addresses)
+{
+	start(0);
+	for (uint32_t i = 1; i <= 2048; i++)
+		ATF_REQUIRE(ruleset_sync_block_pod(POD(i), &why));
+	ATF_CHECK(ruleset_sync_block_pod(POD(1), &why));
+	ATF_CHECK(!ruleset_sync_block_pod(POD(2049), &why));
+}
+
+TEST(pod_stays_blocked_if_kernel_refuses_unblocking)
+{
+	synchronise();
+	ATF_REQUIRE(ruleset_sync_block_pod(POD(7), &why));
+	refusals = ALL;
+	ATF_CHECK(!ruleset_sync_unblock_pod(POD(7), &why));
+	refusals = 0;
+	synchronise();
+	CHECK_HAS(rules(), "10.32.0.7");
+	ATF_CHECK(ruleset_sync_unblock_pod(POD(7), &why));
+	CHECK_LACKS(rules(), "10.32.0.7");
+}
+
+/* A pod without a label may have taken the address of another. */
+TEST(block_ends_only_with_the_port_whose_label_has_the_address)
+{
+	struct netlink_link port;
+	int thief;
+
+	synchronise();
+	ATF_REQUIRE(ruleset_sync_block_pod(POD(7), &why));
+	thief = pod_namespace();
+	SH("ip link add vethwepl1 up master weave type veth peer name eth0 netns %s",
+	    path_of(thief));
+	ATF_REQUIRE(succeeds_in(thief, "ip address add 10.32.0.7/12 dev eth0"));
+	ruleset_sync_ports_changed();
+	SH("ip link del vethwepl1");
+	ruleset_sync_ports_changed();
+	CHECK_HAS(rules(), "10.32.0.7");
+
+	port = add_pod(7, (struct pod){.namespace = "shop"});
+	ruleset_sync_ports_changed();
+	SH("ip link del %s", port.name);
+	ruleset_sync_ports_changed();
+	CHECK_LACKS(rules(), "10.32.0.7");
+}
