@@ -6,6 +6,8 @@
 #define UNIT_WEAVECTL_DAEMON_FIXTURE_H
 
 #include <atf-c.h>
+#include <errno.h>
+#include <jansson.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +16,7 @@
 #include "common/addr.h"
 #include "common/ctl_policy.h"
 #include "regress/lib/fakes/status_rows.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/printed.h"
 #include "weavectl/hosts.h"
 #include "weavectl/parse.h"
 
@@ -44,22 +46,8 @@ static struct {
 	char *out, *err;
 } played = {.version = CTL_VERSION, .redirected = -1};
 
-struct ctlclient *__wrap_ctlclient_open(
-    const char *, const char *, int, char *);
-int __wrap_ctlclient_query(struct ctlclient *, uint32_t, const void *, size_t,
-    ctlclient_row, void *, char *);
-uint32_t __wrap_ctlclient_version(const struct ctlclient *);
-enum cause __wrap_ctlclient_refusal(const struct ctlclient *);
-void __wrap_ctlclient_set_timeout(struct ctlclient *, int);
-void __wrap_ctlclient_close(struct ctlclient *);
-void __wrap_setup_leave(struct call *, const struct ctl_status *, void *);
-int __wrap_isatty(int);
-int __wrap_usleep(useconds_t);
-unsigned __wrap_sleep(unsigned);
-
-struct ctlclient *
-__wrap_ctlclient_open(
-    const char *path, const char *software, int timeout_ms, char *error)
+FAKE(struct ctlclient *, ctlclient_open, const char *path, const char *software,
+    int timeout_ms, char *error)
 {
 	played.connects++;
 	if (played.on_connect != NULL)
@@ -104,8 +92,7 @@ record(const char *verb, const char *object)
 	    verb, object);
 }
 
-int
-__wrap_ctlclient_query(struct ctlclient *client, uint32_t type,
+FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
     const void *data, size_t len, ctlclient_row row, void *arg, char *error)
 {
 	const struct ctl_hosts *hosts = data;
@@ -134,51 +121,55 @@ __wrap_ctlclient_query(struct ctlclient *client, uint32_t type,
 	return 0;
 }
 
-uint32_t
-__wrap_ctlclient_version(const struct ctlclient *client)
+FAKE(uint32_t, ctlclient_version, const struct ctlclient *client)
 {
 	ATF_REQUIRE(client != NULL);
 	return played.version;
 }
 
-enum cause
-__wrap_ctlclient_refusal(const struct ctlclient *client)
+FAKE(enum cause, ctlclient_refusal, const struct ctlclient *client)
 {
 	return played.refusal;
 }
 
-void
-__wrap_ctlclient_set_timeout(struct ctlclient *client, int timeout_ms)
+FAKE(void, ctlclient_set_timeout, struct ctlclient *client, int timeout_ms)
 {
 }
 
-void
-__wrap_ctlclient_close(struct ctlclient *client)
+FAKE(void, ctlclient_close, struct ctlclient *client)
 {
 }
 
-/* The real function would change this machine. */
-void
-__wrap_setup_leave(
-    struct call *call, const struct ctl_status *status, void *settings)
+/* No weaved is installed, so "leave" finds no files or service to change. */
+FAKE(json_t *, programs_settings, const char *const *arguments, bool quiet)
 {
-	record("undo", "setup");
+	return NULL;
 }
 
-int
-__wrap_isatty(int fd)
+/* The kernel shows no links, and no Docker answers. */
+FAKE(struct netlink *, netlink_open, int ns)
+{
+	errno = EPERM;
+	return NULL;
+}
+
+FAKE(char *, http_ask, const struct sockaddr *to, socklen_t to_len, int seconds,
+    const char *request)
+{
+	return NULL;
+}
+
+FAKE(int, isatty, int fd)
 {
 	return played.typed != NULL && fd != played.redirected;
 }
 
-int
-__wrap_usleep(useconds_t us)
+FAKE(int, usleep, useconds_t us)
 {
 	return 0;
 }
 
-unsigned
-__wrap_sleep(unsigned seconds)
+FAKE(unsigned, sleep, unsigned seconds)
 {
 	return 0;
 }

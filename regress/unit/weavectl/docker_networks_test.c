@@ -4,7 +4,7 @@
 
 #include "common/names.h"
 #include "regress/lib/fakes/status_rows.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/printed.h"
 #include "weavectl/docker_networks.h"
 #include "weavectl/http.h"
 
@@ -16,10 +16,7 @@
 
 static const char *answer;
 
-char *__wrap_http_ask(const struct sockaddr *, socklen_t, int, const char *);
-
-char *
-__wrap_http_ask(const struct sockaddr *to, socklen_t to_len, int seconds,
+FAKE(char *, http_ask, const struct sockaddr *to, socklen_t to_len, int seconds,
     const char *request)
 {
 	return answer != NULL ? strdup(answer) : NULL;

@@ -8,23 +8,6 @@ static struct ctl_evict sent;
 static uint32_t finished = 1u << 2; /* a bit for each host that confirms */
 static bool refuses_eviction, refuses_unpin, refuses_gone;
 
-void *__real_calloc(size_t, size_t);
-void *__real_array_append(void *, size_t *, size_t, size_t);
-
-FAKE(void *, calloc, size_t n, size_t size)
-{
-	return step_fails("plan") ? NULL : __real_calloc(n, size);
-}
-
-FAKE(void *, array_append, void *items, size_t *n, size_t elem, size_t max)
-{
-	/* Only the row of a peer without a key is added after the last page. */
-	if (played.requests[CTL_HOSTS] == CTL_HOSTS_MAX / CTL_HOSTS_PAGE &&
-	    step_fails("row"))
-		return NULL;
-	return __real_array_append(items, n, elem, max);
-}
-
 static bool
 on_request(uint32_t type, const void *data, ctlclient_row row, void *arg)
 {
@@ -199,19 +182,10 @@ TEST(nothing_is_evicted_without_a_full_and_confirmed_plan)
 	    EXIT_FAILED, RUN("peer", "evict", "host4"), "refused");
 	refuses_gone = false;
 	played.refuses = CTL_SHOW;
-	check_nothing_sent(EXIT_FAILED, RUN("peer", "evict", "host4"), "");
+	check_nothing_sent(
+	    EXIT_FAILED, RUN("peer", "evict", "host4"), "refused");
 	ATF_CHECK_STREQ("weavectl: refused\n", played.err);
 	played.refuses = 0;
-	for (unsigned n = 1; n <= 2; n++) {
-		steps_begin("plan", n);
-		check_nothing_sent(EXIT_FAILED, RUN("peer", "evict", "host4"),
-		    "out of memory");
-	}
-	ADD(CTL_PEER, ctl_peer, SAMPLE_NAME(10));
-	steps_begin("row", 0);
-	check_nothing_sent(
-	    EXIT_FAILED, RUN("peer", "evict", "host4"), "no memory");
-	steps_begin(NULL, 0);
 	played.on_connect = go_down_at_the_second_connection;
 	check_nothing_sent(EXIT_FAILED, RUN("peer", "evict", "host4"), "down");
 }

@@ -1,31 +1,36 @@
 /* The HTTP client, with a played socket. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/test.h"
 #include "weavectl/http.h"
 
+static bool resets; /* the server ends with a reset */
 static size_t unread; /* bytes of the answer */
 
 FAKE(int, socket, int domain, int type, int protocol)
 {
-	return step_fails("socket") ? -1 : dup(STDERR_FILENO);
+	return dup(STDERR_FILENO);
 }
 
 FAKE(int, connect, int fd, const struct sockaddr *to, socklen_t len)
 {
-	return step_fails("connect") ? -1 : 0;
+	return 0;
 }
 
 FAKE(ssize_t, send, int fd, const void *data, size_t len, int flags)
 {
-	return step_fails("send") ? -1 : (ssize_t)len;
+	return (ssize_t)len;
 }
 
 FAKE(ssize_t, read, int fd, void *data, size_t size)
 {
 	const size_t n = size < unread ? size : unread;
 
-	if (step_fails("read"))
+	errno = ECONNRESET;
+	if (n == 0 && resets)
 		return -1;
 	memset(data, 'a', n);
 	unread -= n;
@@ -43,19 +48,11 @@ ask(size_t answer_len)
 
 TEST(answer_is_whole_or_missing)
 {
-	for (unsigned n = 1; n == 1 || failed_at(""); n++) {
-		char *answer;
+	char *answer = ask(100);
 
-		steps_begin("", n);
-		answer = ask(100);
-		if (failed_at(""))
-			ATF_CHECK(answer == NULL && steps.later[0] == '\0');
-		else
-			ATF_CHECK(answer != NULL && strlen(answer) == 100);
-		free(answer);
-	}
-	steps_begin("read", 2);
-	ATF_CHECK_ERRNO(EIO, ask(100) == NULL);
-	steps_begin(NULL, 0);
+	ATF_CHECK(answer != NULL && strlen(answer) == 100);
+	free(answer);
+	resets = true;
+	ATF_CHECK_ERRNO(ECONNRESET, ask(100) == NULL);
 	ATF_CHECK_ERRNO(EMSGSIZE, ask(SIZE_MAX) == NULL);
 }

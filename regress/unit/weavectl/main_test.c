@@ -1,7 +1,9 @@
 /* How the real program treats -h and wrong words. It reaches no daemon. */
 #include <sys/wait.h>
+#include <stdio.h>
+#include <stdlib.h>
 
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/test.h"
 #include "weavectl/call.h"
 
 #define LONG "0123456789012345678901234567890123456789012345678"

@@ -202,7 +202,7 @@ TEST(leave_prints_no_text_with_json)
 	begin();
 	played.json = true;
 	ATF_CHECK_EQ(EXIT_DONE, RUN("leave"));
-	ATF_CHECK_STREQ("undo setup;", played.changes);
+	ATF_CHECK_EQ(1, played.requests[CTL_ERASE]);
 	ATF_CHECK_STREQ("", played.out);
 }
 

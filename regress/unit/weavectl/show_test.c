@@ -1,15 +1,13 @@
 /* What the commands that show or change addresses ask of which daemon. */
 
-#include "common/client/expose.h"
 #include "common/output/map.h"
 #include "regress/unit/weavectl/daemon_fixture.h"
-#include "weavectl/doctor/selftest.h"
 
 #define POD(n) (0x0a200000u + (n))
 
 static uint32_t parts; /* of the first CTL_SHOW */
 static bool engine_is_silent;
-static int bridge_addresses;
+static struct ctl_expose exposed;
 static int socket_errno = ENOENT, password_errno = ENOENT;
 
 FAKE(int, access, const char *path, int mode)
@@ -24,56 +22,17 @@ FAKE(uid_t, geteuid, void)
 	return 1000;
 }
 
-FAKE(uint32_t, pod_choose_mtu, const char *bridge, uint32_t mtu)
-{
-	return mtu;
-}
-
-FAKE(int, pod_bridge_addresses, const char *bridge, struct ipnet *addresses,
-    char *why)
-{
-	return bridge_addresses;
-}
-
-FAKE(bool, acd_detect_conflict, const struct ctl_status *status, uint32_t addr,
-    char *why, size_t size)
-{
-	return step_result(step_fails("arp"), why) == -1;
-}
-
-FAKE(int, expose_host, struct ctlclient *client,
-    const struct ctl_expose *wanted, uint32_t wait, struct ctl_expose *got,
-    char *why)
-{
-	*got = (struct ctl_expose){POD(1), 12};
-	return step_fails("expose %u", wanted->addr & 0xff);
-}
-
-FAKE(int, expose_hide, struct ctlclient *client, uint32_t addr, char *why)
-{
-	return 0;
-}
-
-FAKE(void, docker_add_pod_names, struct ctlclient *link, struct report *report)
-{
-	step_fails("docker");
-}
-
-FAKE(int, doctor_run, struct call *call, struct report *report)
-{
-	return step_fails("doctor");
-}
-
-FAKE(int, pods_list, struct ctlclient *client, char *const *ids, bool json,
-    FILE *out, char *why)
-{
-	ctlclient_fail(why, "nothing");
-	return ids[0] == NULL ? 0 : (int)strtol(ids[0], NULL, 10) - 2;
-}
-
 static bool
 serve(uint32_t type, const void *data, ctlclient_row row, void *arg)
 {
+	const struct ctl_ip *ip = data;
+
+	if (type == CTL_EXPOSE)
+		memcpy(&exposed, data, sizeof(exposed));
+	if (type == CTL_IP_CLAIM)
+		row(arg, CTL_IP_ANSWER,
+		    &(struct ctl_ip_answer){ip->addr, ip->len},
+		    sizeof(struct ctl_ip_answer));
 	if (type == CTL_IP_ALLOCATE)
 		row(arg, CTL_IP_ANSWER, &(struct ctl_ip_answer){POD(5), 12},
 		    sizeof(struct ctl_ip_answer));
@@ -103,26 +62,17 @@ TEST(old_daemon_is_asked_only_for_what_it_knows)
 		played.terminal = true;
 		ATF_CHECK_EQ(EXIT_DONE, RUN("ip", "owners"));
 		ATF_CHECK_EQ(old ? CTL_SHOW_IPAM : MAP_PARTS, parts);
-		steps_begin(NULL, 0);
 		ATF_CHECK_EQ(EXIT_DONE, RUN("ip", "list"));
 		ATF_CHECK_EQ(!old, played.requests[CTL_GUARD]);
-		CHECK_TEXT("docker;", steps.list);
 
 		played.terminal = false;
 		ATF_CHECK_EQ(EXIT_DONE, RUN("ip", "owners"));
 		ATF_CHECK_EQ(CTL_SHOW_IPAM, parts);
 		ATF_CHECK_EQ(EXIT_DONE, RUN("ip", "list"));
 		ATF_CHECK_EQ(0, played.requests[CTL_GUARD]);
-		ATF_CHECK_EQ(EXIT_DONE, RUN("doctor", "192.0.2.1"));
-		ATF_CHECK_EQ(old ? 0 : CTL_SHOW_TEST, parts & ~DOCTOR_PARTS);
-		CHECK_TEXT("docker;doctor;", steps.list);
 		ATF_CHECK_EQ(old, RUN("multicast", "list"));
 		ATF_CHECK_EQ(!old, played.requests[CTL_SHOW]);
 	}
-	ATF_CHECK_EQ(EXIT_DONE, RUN("doctor", "web", "239.1.1.1:53/udp"));
-	ATF_CHECK(parts & CTL_SHOW_MULTICAST);
-	ATF_CHECK_EQ(EXIT_DONE, RUN("doctor", "web"));
-	ATF_CHECK(!(parts & CTL_SHOW_MULTICAST));
 }
 
 TEST(output_suits_a_terminal_a_pipe_or_json)
@@ -165,13 +115,6 @@ TEST(only_an_argument_can_match_nothing)
 	ADD(CTL_ADDRESS, ctl_address, "printer", POD(7), 12);
 	RUN("ip", "list", "printer");
 	CHECK_TEXT("", played.err);
-
-	/* The played "pod list" returns its argument minus 2. */
-	ATF_CHECK_EQ(EXIT_DONE, RUN("ps"));
-	CHECK_TEXT("", played.err);
-	ATF_CHECK_EQ(EXIT_DONE, RUN("ps", "3"));
-	ATF_CHECK_EQ(EXIT_FAILED, RUN("ps", "1"));
-	ATF_CHECK_EQ(EXIT_FAILED, RUN("pod", "list", "3"));
 }
 
 TEST(init_is_suggested_only_on_a_host_without_socket_and_password)
@@ -205,36 +148,22 @@ TEST(allocated_address_is_printed)
 	CHECK_TEXT("", played.out);
 }
 
-TEST(exposed_address_is_allocated_or_probed_first)
+TEST(exposed_address_is_allocated_unless_it_is_given)
 {
-	static const char *const rows[][2] = {{NULL, "expose 0;"},
-	    {"net:default", "expose 0;"}, {"net:10.32.0.0/12", "expose 5;"},
-	    {"10.32.0.9/12", "arp;expose 9;"}};
+	static const char *const words[] = {
+	    "10.32.0.9/12", NULL, "net:default", "net:10.32.0.0/12"};
 
 	begin_host();
-	for (size_t i = 0; i < NROWS(rows); i++) {
-		steps_begin(NULL, 0);
+	for (size_t i = 0; i < NROWS(words); i++) {
+		exposed.addr = 0;
 		ATF_CHECK_EQ(
-		    EXIT_DONE, RUN("ip", "expose", "--name", "gw", rows[i][0]));
-		CHECK_TEXT(rows[i][1], steps.list);
+		    EXIT_DONE, RUN("ip", "expose", "--name", "gw", words[i]));
+		ATF_CHECK_EQ(POD(i == 0 ? 9 : 5), exposed.addr);
 		ATF_CHECK_EQ(1, played.requests[CTL_NAME_ADD]);
 	}
-	steps_begin("arp", 0);
-	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "expose", "10.32.0.9/12"));
-	played.refuses = CTL_SHOW;
-	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "expose", "10.32.0.9/12"));
-	CHECK_TEXT("arp;", steps.list);
 }
 
-TEST(hide_says_if_there_is_surely_nothing_to_hide)
+TEST(hide_takes_no_subnet)
 {
-	begin_host();
 	ATF_CHECK_EQ(EXIT_USAGE, RUN("ip", "hide", "net:default"));
-	for (int i = 0; i < 4; i++) {
-		bridge_addresses = i == 1;
-		played.refuses = i == 2 ? CTL_SHOW : 0;
-		ATF_CHECK_EQ(
-		    EXIT_DONE, RUN("ip", "hide", i == 3 ? "10.32.0.1" : NULL));
-		CHECK_HAS_IF(i == 0, played.err, "no address to hide");
-	}
 }

@@ -4,16 +4,17 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/printed.h"
 #include "weavectl/command.h"
+#include "weavectl/parse.h"
 
-static const char *const *answer; /* "" fails, and NULL follows the last */
+static const char *const *answer; /* a target; "" fails, NULL ends */
+static unsigned rows = 1; /* of each answer */
 static unsigned short height;
 
 FAKE(struct ctlclient *, ctlclient_open, const char *path, const char *software,
     int timeout_ms, char *error)
 {
-	step_fails("connect");
 	return (struct ctlclient *)&height;
 }
 
@@ -24,21 +25,16 @@ FAKE(void, ctlclient_close, struct ctlclient *client)
 FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
     const void *data, size_t len, ctlclient_row row, void *arg, char *error)
 {
+	struct ctl_target target;
+
 	ATF_REQUIRE(client != NULL);
-	return *answer != NULL && **answer == '\0'
-	    ? ctlclient_fail(error, "down")
-	    : 0;
-}
-
-FAKE(uint32_t, call_parts, const struct call *call)
-{
-	return CTL_SHOW_STATUS;
-}
-
-FAKE(
-    void, call_print, const struct call *call, struct report *report, FILE *out)
-{
-	fputs(*answer != NULL ? *answer : "end\n", out);
+	if (*answer != NULL && **answer == '\0')
+		return ctlclient_fail(error, "down");
+	strlcpy(
+	    (char *)&target, *answer != NULL ? *answer : "end", sizeof(target));
+	for (unsigned i = 0; i < rows; i++)
+		row(arg, CTL_TARGET, &target, sizeof(target));
+	return 0;
 }
 
 FAKE(int, poll, struct pollfd *fds, nfds_t n, int ms)
@@ -62,8 +58,11 @@ FAKE(int, ioctl, int fd, unsigned long request, struct winsize *size)
 static void
 watch(struct call call, const char *const *answers)
 {
+	char error[PARSE_ERROR_MAX], status[] = "status", targets[] = "targets";
+	char *words[] = {status, targets, NULL};
+
+	ATF_REQUIRE(parse_command(words, &call, error));
 	answer = answers;
-	steps_begin(NULL, 0);
 	capture_begin();
 	ATF_CHECK_EQ(EXIT_FAILED, capture_end(watch_run(&call)));
 }
@@ -73,23 +72,26 @@ TEST(only_changes_and_the_first_failure_of_an_outage_are_printed)
 	const struct call call = {.json = true};
 
 	watch(call,
-	    (const char *[]){"a\n", "a\n", "b\n", "", "", "b\n", "b\n", NULL});
-	CHECK_TEXT("a\nb\nb\nend\n", printed.out);
+	    (const char *[]){"host-a", "host-a", "host-b", "", "", "host-b",
+		"host-b", NULL});
+	ATF_CHECK_EQ(1, occurrences(printed.out, "host-a"));
+	ATF_CHECK_EQ(2, occurrences(printed.out, "host-b"));
 	CHECK_TEXT("weavectl: down\n", printed.err);
-	CHECK_TEXT("connect;connect;connect;", steps.list);
-	watch(call, (const char *[]){"", "a\n", NULL});
+	watch(call, (const char *[]){"", "host-a", NULL});
 	CHECK_TEXT("", printed.out);
 }
 
 TEST(terminal_shows_the_lines_that_fit)
 {
-	const char *const answers[] = {"one\ntwo\nthree\n", NULL};
+	const char *const answers[] = {"host-a", NULL};
 
+	rows = 10;
 	watch((struct call){.terminal = true}, answers);
-	CHECK_HAS(printed.out, "one\033[K\ntwo\033[K\nthree\033[K\n\033[J");
+	ATF_CHECK_EQ(10, occurrences(printed.out, "host-a"));
 	height = 4;
 	watch((struct call){.terminal = true}, answers);
-	CHECK_HAS(printed.out, "two\033[K\n\033[J");
+	CHECK_HAS(printed.out, "host-a");
+	ATF_CHECK(occurrences(printed.out, "host-a") < height);
 	watch((struct call){0}, answers);
-	CHECK_HAS(printed.out, "\none\ntwo\nthree\n");
+	ATF_CHECK_EQ(10, occurrences(printed.out, "host-a"));
 }

@@ -5,13 +5,14 @@
 #include <sys/socket.h>
 
 #include <poll.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/client/ctlclient.h"
 #include "common/clock.h"
 #include "common/imsg.h"
 #include "common/output/report.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/test.h"
 
 static int daemon_end = -1;
 static uint32_t greeting = CTL_HELLO; /* the type that answers the hello */

@@ -1,8 +1,11 @@
 /* Which routes and name servers of the host rule a range out. */
 #include <linux/rtnetlink.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "common/net/netcheck.h"
-#include "regress/lib/fakes/fake_links.h"
+#include "regress/unit/child_fixture.h"
 
 static const char *route;
 static char resolv_conf[] = "nameserver 10.32.0.1.1\nnameserver 192.0.2.53\n"
@@ -12,9 +15,25 @@ static char error[512];
 FAKE(int, netlink_list_routes, struct netlink *netlink,
     void (*found)(void *, const struct netlink_route *), void *arg)
 {
-	found(arg,
-	    &(struct netlink_route){net_of(route), .table = RT_TABLE_MAIN});
+	struct netlink_route row = {.table = RT_TABLE_MAIN};
+
+	ATF_REQUIRE(ipnet_parse(route, &row.dst));
+	found(arg, &row);
 	return 0;
+}
+
+FAKE(int, netlink_get_link, struct netlink *netlink, const char *name,
+    struct netlink_link *link)
+{
+	errno = ENODEV;
+	return -1;
+}
+
+FAKE(int, netlink_get_link_by_index, struct netlink *netlink, int nsid,
+    int index, struct netlink_link *link)
+{
+	errno = ENODEV;
+	return -1;
 }
 
 /* Only the file of systemd-resolved exists. */

@@ -18,18 +18,12 @@ static struct {
 } routes[4];
 static size_t nroutes;
 
-int __wrap_netlink_query(
-    struct netlink *, struct nl_msg *, netlink_parse, void *);
-int __wrap_netlink_dump_unbuffered(
-    struct netlink *, struct nl_msg *, netlink_parse, void *);
-
 /* The result of each lookup in turn: a link, ROUTE_LOCAL, or ROUTE_NONE. */
 static int results[4];
 static size_t lookups;
 
-int
-__wrap_netlink_query(
-    struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
+FAKE(int, netlink_query, struct netlink *netlink, struct nl_msg *msg,
+    netlink_parse parse, void *arg)
 {
 	const int result = lookups < 4 ? results[lookups++] : ROUTE_NONE;
 	const struct rtmsg head = {AF_INET,
@@ -44,9 +38,8 @@ __wrap_netlink_query(
 	return result == ROUTE_NONE ? -1 : 0;
 }
 
-int
-__wrap_netlink_dump_unbuffered(
-    struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
+FAKE(int, netlink_dump_unbuffered, struct netlink *netlink, struct nl_msg *msg,
+    netlink_parse parse, void *arg)
 {
 	const size_t n =
 	    nlmsg_hdr(msg)->nlmsg_type == RTM_GETROUTE ? nroutes : 0;

@@ -1,7 +1,7 @@
 /* What the status says about encryption-scope. The tests make up the row. */
 #include "common/output/scope.h"
 #include "regress/lib/fakes/status_rows.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/printed.h"
 
 static const char *
 text_of(struct ctl_scope row)

@@ -7,25 +7,31 @@
 
 #include <linux/capability.h>
 
+#include <errno.h>
+#include <limits.h>
 #include <seccomp.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/files/landlock.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/test.h"
 #include "weavectl/doctor/confine.h"
 
 #define ADMIN (1u << CAP_NET_ADMIN)
 #define RAW (1u << CAP_NET_RAW)
 
+static int granted = INT_MAX;
 static uid_t uid;
 static int abi = 5; /* of Landlock */
 static uint32_t permitted = UINT32_MAX, kept, ambient;
 static bool allows_nft;
 
+/* The kernel grants "granted" requests, and refuses the next one. */
 static int
-result_of(const char *name)
+answer(void)
 {
-	return step_fails("%s", name) ? -1 : 0;
+	errno = EPERM;
+	return granted-- == 0 ? -1 : 0;
 }
 
 FAKE(uid_t, geteuid, void)
@@ -36,24 +42,25 @@ FAKE(uid_t, geteuid, void)
 FAKE(int, prctl, int option, unsigned long value, unsigned long cap)
 {
 	if (option != PR_CAP_AMBIENT)
-		return result_of(option == PR_SET_KEEPCAPS ? "keep" : "prctl");
+		return answer();
 	ambient |= 1u << (cap & 31);
 	return 0;
 }
 
 FAKE(int, setgroups, size_t n, const gid_t *list)
 {
-	return result_of("groups");
+	return answer();
 }
 
 FAKE(int, setresgid, gid_t real, gid_t effective, gid_t saved)
 {
-	return result_of("gid");
+	return answer();
 }
 
 FAKE(int, setresuid, uid_t real, uid_t effective, uid_t saved)
 {
-	return result_of("uid");
+	uid = effective;
+	return answer();
 }
 
 FAKE(long, syscall, long number, void *header,
@@ -63,9 +70,7 @@ FAKE(long, syscall, long number, void *header,
 		data[0].permitted = permitted;
 	else if (number == SYS_capset)
 		kept = data[0].permitted;
-	else
-		return result_of("enforce");
-	return result_of("capabilities");
+	return answer();
 }
 
 FAKE(int, landlock_version, void)
@@ -75,7 +80,7 @@ FAKE(int, landlock_version, void)
 
 FAKE(int, landlock_deny, struct landlock_access denied)
 {
-	return step_fails("landlock") ? -1 : 100;
+	return answer() == -1 ? -1 : 100;
 }
 
 FAKE(void, landlock_allow, int rules, const char *path, uint64_t files)
@@ -85,17 +90,17 @@ FAKE(void, landlock_allow, int rules, const char *path, uint64_t files)
 
 FAKE(scmp_filter_ctx, seccomp_init, uint32_t action)
 {
-	return step_fails("filter") ? NULL : &abi;
+	return answer() == -1 ? NULL : &abi;
 }
 
 FAKE(int, seccomp_rule_add, scmp_filter_ctx filter, uint32_t action, int number)
 {
-	return result_of("rule");
+	return answer();
 }
 
 FAKE(int, seccomp_load, scmp_filter_ctx filter)
 {
-	return result_of("load");
+	return answer();
 }
 
 FAKE(void, seccomp_release, scmp_filter_ctx filter)
@@ -104,17 +109,15 @@ FAKE(void, seccomp_release, scmp_filter_ctx filter)
 
 TEST(any_failed_step_fails_the_sandbox)
 {
-	for (unsigned n = 1; n == 1 || failed_at(""); n++) {
-		bool entered;
+	bool entered = false;
 
-		steps_begin("", n);
+	for (int n = 0; !entered; n++) {
+		uid = 0;
+		granted = n;
 		entered = confine_enter(false);
-		ATF_CHECK_EQ_MSG(!failed_at(""), entered, "%s", steps.list);
-		CHECK_TEXT("", steps.later);
+		ATF_REQUIRE_EQ_MSG(granted >= 0, entered, "request %d", n);
 	}
-	CHECK_HAS(steps.list, "keep;groups;gid;uid;capabilities;");
-	CHECK_HAS(steps.list, "enforce;filter;");
-	CHECK_HAS(steps.list, "rule;load;");
+	ATF_CHECK(uid != 0);
 }
 
 TEST(witness_keeps_only_its_capabilities_and_the_path)
@@ -133,9 +136,7 @@ TEST(witness_keeps_only_its_capabilities_and_the_path)
 	/* An ordinary user, on a kernel without Landlock. */
 	uid = 1000;
 	permitted = abi = 0;
-	steps_begin(NULL, 0);
 	ATF_CHECK(confine_enter(true));
 	ATF_CHECK_EQ(0, kept);
-	CHECK_LACKS(steps.list, "uid");
-	CHECK_LACKS(steps.list, "landlock");
+	ATF_CHECK_EQ(1000, uid);
 }

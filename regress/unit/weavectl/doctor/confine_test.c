@@ -6,10 +6,7 @@
 #include "regress/lib/test.h"
 #include "weavectl/doctor/confine.h"
 
-pid_t __wrap_fork(void);
-
-pid_t
-__wrap_fork(void)
+FAKE(pid_t, fork, void)
 {
 	errno = EAGAIN;
 	return -1;

@@ -1,6 +1,10 @@
 /* Which drop counter doctor blames, with played files and programs. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "common/net/netlink_message.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/test.h"
 #include "weavectl/doctor/drops.h"
 
 static struct {
@@ -8,6 +12,8 @@ static struct {
 	const char *format; /* of the text, with one counter */
 } source;
 static char text[512];
+static bool programs_hang;
+static unsigned hung; /* programs that have used up their time */
 static const char *tables[2]; /* of iptables-legacy, for each family */
 
 static FILE *
@@ -33,7 +39,6 @@ FAKE(FILE *, fopen, const char *path, const char *mode)
 
 FAKE(FILE *, confine_run, const char *const *argv)
 {
-	step_fails("%s %s", argv[0], argv[3]);
 	return strcmp(argv[0], source.name) == 0 ? open_text(text) : NULL;
 }
 
@@ -41,7 +46,8 @@ FAKE(bool, confine_end, FILE *output)
 {
 	if (output != NULL)
 		fclose(output);
-	return !failed_at("");
+	hung += programs_hang;
+	return !programs_hang;
 }
 
 FAKE(int, netlink_dump, struct netlink *netlink, struct nl_msg *msg,
@@ -112,9 +118,7 @@ TEST(program_that_hangs_is_not_run_again)
 	source.name = "snmp";
 	source.format = "#";
 	tables[0] = tables[1] = "raw\nfilter\n";
+	programs_hang = true;
 	blamed();
-	ATF_CHECK_EQ(8, occurrences(steps.list, ";"));
-	steps_begin("", 1);
-	blamed();
-	CHECK_TEXT("iptables-legacy-save raw;", steps.list);
+	ATF_CHECK_EQ(1, hung);
 }

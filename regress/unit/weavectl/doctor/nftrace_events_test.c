@@ -5,9 +5,11 @@
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
+#include <limits.h>
+#include <string.h>
 
 #include "common/net/netlink_message.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/test.h"
 #include "weavectl/doctor/nftrace.h"
 
 #define FROM "10.32.0.1:61000"
@@ -25,11 +27,12 @@ struct event {
 };
 
 static struct nftrace trace;
+static int tables = INT_MAX; /* how many the kernel accepts */
 static struct nl_msg *pending; /* what recv(2) returns next, or NULL */
 
 FAKE(int, netlink_netns_socket, int ns, int domain, int type, int protocol)
 {
-	return step_fails("socket") ? -1 : 100;
+	return 100;
 }
 
 FAKE(int, netlink_list_links, struct netlink *netlink,
@@ -42,19 +45,7 @@ FAKE(int, netlink_list_links, struct netlink *netlink,
 
 FAKE(ssize_t, send, int fd, const void *data, size_t len, int flags)
 {
-	const struct nlmsghdr *hdr = data;
-	unsigned chains = 0, rules = 0;
-
-	for (int rest = (int)len; nlmsg_ok(hdr, rest);
-	    hdr = nlmsg_next((struct nlmsghdr *)(uintptr_t)hdr, &rest)) {
-		chains += NFNL_MSG_TYPE(hdr->nlmsg_type) == NFT_MSG_NEWCHAIN;
-		rules += NFNL_MSG_TYPE(hdr->nlmsg_type) == NFT_MSG_NEWRULE;
-	}
-	return step_fails("%u rules%s%s", chains == 0 ? 0 : rules / chains,
-		   memmem(data, len, "some-link", 9) ? " at links" : "",
-		   memmem(data, len, trace.to.bytes, 16) ? " for IPv6" : "")
-	    ? -1
-	    : (ssize_t)len;
+	return tables-- > 0 ? (ssize_t)len : -1;
 }
 
 FAKE(ssize_t, recv, int fd, void *data, size_t size, int flags)
@@ -141,20 +132,15 @@ accept_in(const char *table, uint64_t handle)
 
 TEST(only_the_first_table_is_required)
 {
-	begin(FROM, TO);
-	CHECK_TEXT("socket;6 rules;6 rules;6 rules at links;", steps.list);
-	steps_begin("", 3);
-	begin("[fd00::1]:61000", "[fd00::2]:80");
-	CHECK_HAS(steps.list, "socket;4 rules for IPv6;");
-	ATF_CHECK(trace.fd != -1);
-	for (unsigned n = 1; n <= 3; n++) {
-		steps_begin(n < 3 ? "" : NULL, n);
-		if (n == 3)
-			pending = nlmsg_alloc_simple(NLMSG_ERROR, 0);
+	for (int n = 0; n <= 2; n++) {
+		tables = n;
 		begin(FROM, TO);
-		ATF_CHECK_EQ(-1, trace.fd);
-		ATF_CHECK_EQ(n > 1, occurrences(steps.list, "rules"));
+		ATF_CHECK_EQ(n > 0, trace.fd != -1);
 	}
+	tables = 1;
+	pending = nlmsg_alloc_simple(NLMSG_ERROR, 0);
+	begin(FROM, TO);
+	ATF_CHECK_EQ(-1, trace.fd);
 }
 
 TEST(request_and_answer_are_distinguished)

@@ -6,19 +6,14 @@
 #include "regress/lib/test.h"
 #include "weavectl/doctor/nftrace.h"
 
-FILE *__wrap_confine_run(const char *const[]);
-bool __wrap_confine_end(FILE *);
-
-FILE *
-__wrap_confine_run(const char *const argv[])
+FAKE(FILE *, confine_run, const char *const argv[])
 {
 	static char listing[] = "\t\tip ttl 1 drop # handle 7\n";
 
 	return fmemopen(listing, strlen(listing), "r");
 }
 
-bool
-__wrap_confine_end(FILE *output)
+FAKE(bool, confine_end, FILE *output)
 {
 	return output != NULL && fclose(output) == 0;
 }

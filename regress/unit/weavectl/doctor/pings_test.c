@@ -23,34 +23,23 @@ static struct {
 } reply;
 static bool pending; /* the reply has not been read */
 
-int __wrap_doctor_socket(struct ipaddr, struct ipaddr, int, int);
-uint32_t __wrap_doctor_path_mtu(struct endpoint);
-int __wrap_connect(int, const struct sockaddr *, socklen_t);
-ssize_t __wrap_send(int, const void *, size_t, int);
-ssize_t __wrap_recv(int, void *, size_t, int);
-int __wrap_poll(struct pollfd *, nfds_t, int);
-
-int
-__wrap_doctor_socket(
-    struct ipaddr from, struct ipaddr to, int type, int protocol)
+FAKE(int, doctor_socket, struct ipaddr from, struct ipaddr to, int type,
+    int protocol)
 {
 	return open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-uint32_t
-__wrap_doctor_path_mtu(struct endpoint at)
+FAKE(uint32_t, doctor_path_mtu, struct endpoint at)
 {
 	return 1376;
 }
 
-int
-__wrap_connect(int fd, const struct sockaddr *to, socklen_t len)
+FAKE(int, connect, int fd, const struct sockaddr *to, socklen_t len)
 {
 	return 0;
 }
 
-ssize_t
-__wrap_send(int fd, const void *data, size_t len, int flags)
+FAKE(ssize_t, send, int fd, const void *data, size_t len, int flags)
 {
 	reply.ip = (struct iphdr){.version = 4, .ihl = 5};
 	memcpy(&reply.icmp, data, ICMP_MINLEN);
@@ -65,16 +54,14 @@ __wrap_send(int fd, const void *data, size_t len, int flags)
 	return (ssize_t)len;
 }
 
-ssize_t
-__wrap_recv(int fd, void *data, size_t len, int flags)
+FAKE(ssize_t, recv, int fd, void *data, size_t len, int flags)
 {
 	memcpy(data, &reply, sizeof(reply));
 	pending = false;
 	return (ssize_t)sizeof(reply.ip) + ICMP_MINLEN - (fault == TRUNCATED);
 }
 
-int
-__wrap_poll(struct pollfd *fds, nfds_t n, int timeout_ms)
+FAKE(int, poll, struct pollfd *fds, nfds_t n, int timeout_ms)
 {
 	return pending;
 }

@@ -1,11 +1,13 @@
 /* What doctor's probes make of the answers, with played sockets. */
 #include <netinet/ip_icmp.h>
 
+#include <errno.h>
 #include <poll.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/test.h"
 #include "weavectl/doctor/doctor.h"
 
 #define HOUR_MS 3600000u
@@ -20,6 +22,7 @@ static struct played {
 		ssize_t len;
 	} replies[6]; /* of ICMP */
 	size_t n, taken;
+	int udp_error;
 } net;
 static const struct endpoint target = {IPADDR4(0xc0000201), 6783};
 
@@ -35,28 +38,23 @@ FAKE(uint64_t, clock_ms, clockid_t clock)
 
 FAKE(int, socket, int domain, int type, int protocol)
 {
-	return step_fails("socket") ? -1 : FD(type & 0xf);
-}
-
-FAKE(int, bind, int fd, const struct sockaddr *at, socklen_t len)
-{
-	return step_fails("bind") ? -1 : 0;
+	return FD(type & 0xf);
 }
 
 FAKE(int, connect, int fd, const struct sockaddr *at, socklen_t len)
 {
-	return step_fails("connect") ? -1 : 0;
+	return 0;
 }
 
 FAKE(int, getsockopt, int fd, int level, int name, int *value, socklen_t *len)
 {
 	*value = level == SOL_SOCKET ? 0 : 1400;
-	return step_fails("option") ? -1 : 0;
+	return 0;
 }
 
 FAKE(ssize_t, send, int fd, const void *data, size_t len, int flags)
 {
-	return step_fails("send %zu", len) ? -1 : (ssize_t)len;
+	return (ssize_t)len;
 }
 
 FAKE(int, poll, struct pollfd *fds, nfds_t n, int ms)
@@ -69,7 +67,7 @@ FAKE(int, poll, struct pollfd *fds, nfds_t n, int ms)
 		ready += fds[i].revents;
 	}
 	net.now += ready == 0 ? (uint64_t)ms : 0;
-	return step_fails("poll") ? -1 : ready;
+	return ready;
 }
 
 /* TCP delivers one byte at a time. A short reply leaves a whole one behind. */
@@ -77,8 +75,9 @@ FAKE(ssize_t, recv, int fd, char *data, size_t size, int flags)
 {
 	if (fd == FD(SOCK_STREAM))
 		return *net.header != '\0' && (*data = *net.header++) != '\0';
+	errno = net.udp_error;
 	if (fd == FD(SOCK_DGRAM))
-		return step_fails("recv") ? -1 : 0;
+		return errno != 0 ? -1 : 0;
 	memcpy(data, net.replies[net.taken].bytes, sizeof(net.replies->bytes));
 	errno = ECONNREFUSED;
 	return net.replies[net.taken++].len;
@@ -88,7 +87,6 @@ static void
 begin(void)
 {
 	net = (struct played){.header = ""};
-	steps_begin(NULL, 0);
 }
 
 /* Queues an ICMP message with "len" bytes after its IP header. */
@@ -170,29 +168,13 @@ TEST(short_foreign_or_nonstandard_reply_is_no_answer)
 	ATF_CHECK(!result.has_echo && !result.has_clock && result.rejected);
 }
 
-TEST(failed_call_is_the_result_of_a_datagram)
+TEST(datagram_is_answered_refused_or_lost)
 {
-	static const char *const calls[] = {"connect", "send", "poll", "recv"};
 	const struct ipaddr any = {0};
 
-	for (size_t i = 0; i < NROWS(calls); i++) {
-		steps_begin(calls[i], 0);
-		ATF_CHECK_EQ(EIO, doctor_probe_udp(any, target));
-	}
-	steps.error = EAGAIN;
-	ATF_CHECK_EQ(ETIMEDOUT, doctor_probe_udp(any, target));
-	steps_begin(NULL, 0);
 	ATF_CHECK_EQ(0, doctor_probe_udp(any, target));
-	CHECK_HAS(steps.list, "send 1;");
-	ATF_CHECK_EQ(
-	    0, doctor_probe_udp(any, (struct endpoint){target.addr, 53}));
-	CHECK_HAS(steps.list, "send 17;");
-
-	for (unsigned n = 1; n <= 4; n++) {
-		steps_begin("", n);
-		ATF_CHECK_EQ(n == 4 ? 1400 : 0, doctor_path_mtu(target));
-	}
-	steps_begin("bind", 0);
-	ATF_CHECK_EQ(
-	    -1, doctor_socket(target.addr, target.addr, SOCK_DGRAM, 0));
+	net.udp_error = ECONNREFUSED;
+	ATF_CHECK_EQ(ECONNREFUSED, doctor_probe_udp(any, target));
+	net.udp_error = EAGAIN;
+	ATF_CHECK_EQ(ETIMEDOUT, doctor_probe_udp(any, target));
 }

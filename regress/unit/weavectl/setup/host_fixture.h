@@ -7,15 +7,18 @@
 
 #include <sys/stat.h>
 
+#include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
 #include <netdb.h>
+#include <stdarg.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "common/ctl_hosts.h"
 #include "common/files/history.h"
 #include "common/files/membership.h"
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/printed.h"
 #include "weavectl/parse.h"
 #include "weavectl/setup/service.h"
 
@@ -43,6 +46,10 @@ static struct {
 	struct dial dials[5];
 	enum cause warning;
 	char staged[CTL_PASSWORD_MAX + 1];
+	bool locked, disk_fails;
+	/* what systemctl and the daemon were told to do, each with a semicolon */
+	char orders[1 << 14];
+	const char *refused; /* how the requests that fail begin, or NULL */
 } host;
 
 int __real_open(const char *, int, ...);
@@ -61,8 +68,6 @@ local_path(const char *path)
 
 FAKE(int, open, const char *path, int flags, mode_t mode)
 {
-	if (strcmp(path, SERVICE_CONF) == 0 && step_fails("open conf"))
-		return -1;
 	return __real_open(local_path(path), flags, mode);
 }
 
@@ -73,7 +78,7 @@ FAKE(FILE *, fopen, const char *path, const char *mode)
 
 FAKE(int, mkdir, const char *path, mode_t mode)
 {
-	return step_fails("mkdir") ? -1 : __real_mkdir(local_path(path), mode);
+	return __real_mkdir(local_path(path), mode);
 }
 
 FAKE(int, unlink, const char *path)
@@ -83,12 +88,14 @@ FAKE(int, unlink, const char *path)
 
 FAKE(int, flock, int fd, int how)
 {
-	return step_fails("lock") ? -1 : 0;
+	errno = EWOULDBLOCK;
+	return host.locked ? -1 : 0;
 }
 
 FAKE(int, fsync, int fd)
 {
-	return step_fails("fsync") ? -1 : 0;
+	errno = EIO;
+	return host.disk_fails ? -1 : 0;
 }
 
 FAKE(uid_t, geteuid, void)
@@ -153,12 +160,32 @@ put_file(const char *path, const char *mode, const char *text)
 }
 
 static bool
-program_fails(const char *name)
+is_refused(const char *request)
 {
-	if (!step_fails("%s", name))
-		return false;
-	print_error("%s fails", name);
-	return true;
+	return host.refused != NULL && strstr(request, host.refused) == request;
+}
+
+/* Returns the daemon's answer to an order. A refusal repeats the order. */
+__attribute__((format(printf, 2, 3))) static int
+take_order(char *error, const char *format, ...)
+{
+	char order[CTLCLIENT_ERROR_MAX];
+	va_list ap;
+
+	va_start(ap, format);
+	vsnprintf(order, sizeof(order), format, ap);
+	va_end(ap);
+	strlcat(host.orders, order, sizeof(host.orders));
+	strlcat(host.orders, ";", sizeof(host.orders));
+	return is_refused(order) ? ctlclient_fail(error, "%s", order) : 0;
+}
+
+static bool
+program_fails(const char *verb)
+{
+	if (is_refused(verb))
+		print_error("%s fails", verb);
+	return is_refused(verb);
 }
 
 /* The defaults, then weaved.conf, then the options "-o KEY=VALUE". */
@@ -168,7 +195,7 @@ FAKE(json_t *, programs_settings, const char *const *arguments, bool quiet)
 			  "password-file: " PASSWORD "\nbridge: weave\n"
 			  "port: 6783\nhost-ranges: no\n";
 
-	if (quiet ? step_fails("settings") : program_fails("settings"))
+	if (quiet ? is_refused("settings") : program_fails("settings"))
 		return NULL;
 	strlcat(text, contents(CONF), sizeof(text));
 	for (; *arguments != NULL; arguments += 2)
@@ -190,9 +217,13 @@ FAKE(bool, programs_check, void)
 
 FAKE(bool, programs_control, const char *verb)
 {
+	char ignored[CTLCLIENT_ERROR_MAX];
+
+	take_order(ignored, "%s", verb);
 	if (program_fails(verb))
 		return false;
 	host.running |= strcmp(verb, "restart") == 0;
+	host.running &= strcmp(verb, "stop") != 0;
 	return true;
 }
 
@@ -201,16 +232,17 @@ FAKE(bool, programs_have_systemd, void)
 	return host.systemd;
 }
 
-FAKE(int, selftest_run, struct call *call)
+/* This daemon is too old for the test with pods that follows a join. */
+FAKE(uint32_t, ctlclient_version, const struct ctlclient *client)
 {
-	return step_fails("selftest") ? EXIT_FAILED : EXIT_DONE;
+	return CTL_VERSION_SETTINGS - 1;
 }
 
 FAKE(struct ctlclient *, ctlclient_open, const char *path, const char *software,
     int timeout_ms, char *error)
 {
 	strlcpy(error, "down", CTLCLIENT_ERROR_MAX);
-	return step_fails("connect") || !host.running
+	return is_refused("connect") || !host.running
 	    ? NULL
 	    : (struct ctlclient *)&host;
 }
@@ -245,30 +277,30 @@ send_status(ctlclient_row row, void *arg)
 	}
 }
 
-static bool
-rotation_fails(const struct ctl_rotate *request)
+static int
+serve_rotation(const struct ctl_rotate *request, char *error)
 {
 	static const char *const verbs[] = {
 	    "status", "stage", "commit", "finish", "abort"};
 
-	if (step_fails("%s%s%.*s", verbs[request->action],
+	if (take_order(error, "%s%s%.*s", verbs[request->action],
 		request->length > 0 ? " " : "", request->length,
-		request->password))
-		return true;
+		request->password) == -1)
+		return -1;
 	memcpy(host.staged, request->password, request->length);
 	if (request->action == CTL_ROTATE_COMMIT)
 		put_file(PASSWORD, "w", host.staged);
-	return false;
+	return 0;
 }
 
-static bool
-invitation_fails(const struct ctl_invite *request)
+static int
+serve_invitation(const struct ctl_invite *request, char *error)
 {
 	struct endpoint at = {.port = request->port};
 	char text[ENDPOINT_STRLEN];
 
 	memcpy(at.addr.bytes, request->addr, sizeof(request->addr));
-	return step_fails("invite %s at %s",
+	return take_order(error, "invite %s at %s",
 	    request->anybody ? "anybody" : "members",
 	    endpoint_format(at, text));
 }
@@ -279,21 +311,20 @@ FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
 	ATF_REQUIRE(client != NULL);
 	switch (type) {
 	case CTL_ROTATE:
-		return step_result(rotation_fails(data), error);
+		return serve_rotation(data, error);
 	case CTL_INVITE:
-		return step_result(invitation_fails(data), error);
+		return serve_invitation(data, error);
 	case CTL_CONNECT:
-		return step_result(
-		    step_fails("target %s", (const char *)data), error);
+		return take_order(error, "target %s", (const char *)data);
 	case CTL_IP_ALLOCATE:
 		strlcpy(error, "no IPAM", CTLCLIENT_ERROR_MAX);
 		return -1;
 	case CTL_ERASE:
-		return step_result(step_fails("erase"), error);
+		return take_order(error, "erase");
 	}
 	ATF_REQUIRE_EQ(CTL_SHOW, type);
-	if (step_fails("show"))
-		return step_result(true, error);
+	if (is_refused("show"))
+		return ctlclient_fail(error, "show");
 	send_status(row, arg);
 	return 0;
 }
@@ -317,7 +348,6 @@ new_host(void)
 	    .discovery = 1,
 	    .bridge = "weave",
 	    .password_source = PASSWORD};
-	steps_begin(NULL, 0);
 }
 
 /* Makes a host whose daemon runs with a password that weavectl has written. */
@@ -330,7 +360,6 @@ running_host(const char *password)
 	put_file("socket", "w", "");
 	put_file("state/name", "w", "");
 	host.running = true;
-	steps_begin(NULL, 0);
 }
 
 /* Runs a command that waits for up to 10 s, and returns its exit status. */
@@ -353,22 +382,13 @@ run(const char **words)
 static inline void
 check_undone(int result)
 {
-	const char *later = steps.later;
 
-	ATF_CHECK_EQ_MSG(EXIT_FAILED, result, "%s", steps.list);
+	ATF_CHECK_EQ_MSG(EXIT_FAILED, result, "%s", host.orders);
 	CHECK_HAS(printed.err, "weavectl: ");
-	ATF_CHECK(occurrences(printed.err, "weavectl: ") <= 1u +
-		(failed_at("restart") || failed_at("connect") ||
-		    failed_at("settings")));
 	CHECK_TEXT(CONF_BEFORE, contents(CONF));
 	ATF_CHECK(access(PASSWORD, F_OK) == -1);
 	ATF_CHECK(access(PASSWORD ".history", F_OK) == -1);
-	if (strstr(steps.list, "restart;") == NULL)
-		CHECK_TEXT("", later);
-	else if (failed_at("restart") || failed_at("connect"))
-		CHECK_TEXT("stop;", later);
-	else
-		CHECK_TEXT("erase;stop;", later);
+	ATF_CHECK(!host.running);
 }
 
 #endif

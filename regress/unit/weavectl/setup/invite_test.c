@@ -1,6 +1,7 @@
 /* "weavectl init" and "peer token": range, password, and a token's contents. */
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <linux/rtnetlink.h>
 
 #include "common/net/netcheck.h"
 #include "common/sockaddr.h"
@@ -15,7 +16,8 @@ struct link {
 
 static const struct link *links =
     (const struct link[]){{"eth0", "192.0.2.1"}, {NULL}};
-static uint32_t routed, name_server; /* addresses that the host uses, or 0 */
+static uint32_t routed; /* the host has a route to this address, unless 0 */
+static bool routes_unknown;
 static struct token token;
 
 FAKE(int, getifaddrs, struct ifaddrs **all)
@@ -23,8 +25,6 @@ FAKE(int, getifaddrs, struct ifaddrs **all)
 	static struct ifaddrs list[16];
 	static union sockaddr_ip addresses[16];
 
-	if (step_fails("links"))
-		return -1;
 	for (size_t i = 0; links[i].name != NULL; i++) {
 		const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 		struct addrinfo *found;
@@ -47,27 +47,40 @@ FAKE(int, getifaddrs, struct ifaddrs **all)
 
 FAKE(void, freeifaddrs, struct ifaddrs *all)
 {
-	ATF_REQUIRE(!failed_at("links"));
 }
 
 FAKE(struct netlink *, netlink_open, int ns)
 {
-	return step_fails("netlink") ? NULL : (struct netlink *)&host;
+	return (struct netlink *)&host;
 }
 
 FAKE(void, netlink_close, struct netlink *netlink)
 {
 }
 
-FAKE(bool, netcheck, struct netlink *netlink, struct subnet range,
-    const char *bridge, char *error, size_t size)
+FAKE(int, netlink_get_link, struct netlink *netlink, const char *name,
+    struct netlink_link *link)
 {
-	return !subnet_contains(range, routed);
+	errno = ENODEV;
+	return -1;
 }
 
-FAKE(uint32_t, netcheck_find_name_server, struct subnet range)
+FAKE(int, netlink_get_link_by_index, struct netlink *netlink, int nsid,
+    int index, struct netlink_link *link)
 {
-	return subnet_contains(range, name_server) ? name_server : 0;
+	*link = (struct netlink_link){index, .name = "eth0"};
+	return 0;
+}
+
+FAKE(int, netlink_list_routes, struct netlink *netlink,
+    void (*found)(void *, const struct netlink_route *), void *arg)
+{
+	if (routed != 0)
+		found(arg,
+		    &(struct netlink_route){ipnet_from_ipv4(routed, 32),
+			.index = 2, .table = RT_TABLE_MAIN});
+	errno = EIO;
+	return routes_unknown ? -1 : 0;
 }
 
 /* Parses the printed token, and returns its addresses. */
@@ -98,19 +111,19 @@ TEST(wrong_arguments_change_nothing)
 	for (size_t i = 0; i < NROWS(rows); i++) {
 		ATF_CHECK_EQ(EXIT_USAGE, run(rows[i]));
 		CHECK_HAS(printed.err, "unexpected argument");
-		CHECK_TEXT("", steps.list);
+		CHECK_TEXT("", host.orders);
 	}
 	host.uid = 1000;
 	ATF_CHECK_EQ(EXIT_FAILED, RUN("peer", "token"));
 	CHECK_HAS(printed.err, "only root");
-	CHECK_TEXT("", steps.list);
+	CHECK_TEXT("", host.orders);
 }
 
 TEST(init_avoids_ranges_with_routes_or_name_servers)
 {
 	new_host();
 	routed = 0x0a200001;
-	name_server = 0x0a300001;
+	put_file("etc/resolv.conf", "w", "nameserver 10.48.0.1\n");
 	host.terminal = true;
 	ATF_CHECK_EQ(EXIT_DONE, RUN("init"));
 	CHECK_HAS(printed.out, "addresses from 10.64.0.0/12");
@@ -120,7 +133,7 @@ TEST(init_avoids_ranges_with_routes_or_name_servers)
 	CHECK_TEXT("10.64.0.0/12", token.values[1]);
 	ATF_CHECK(strlen(token.password) >= 43);
 	CHECK_HAS(contents(PASSWORD), token.password);
-	CHECK_HAS(steps.list, "enable;");
+	CHECK_HAS(host.orders, "enable;");
 }
 
 TEST(init_chooses_no_range_if_there_is_one_or_the_mesh_has_none)
@@ -133,34 +146,35 @@ TEST(init_chooses_no_range_if_there_is_one_or_the_mesh_has_none)
 	new_host();
 	put_file(CONF, "a", "ipalloc-range: 10.9.0.0/16\n");
 	ATF_CHECK_EQ(EXIT_DONE, RUN("init"));
-	CHECK_LACKS(steps.list, "netlink");
+	ATF_CHECK_EQ(1, occurrences(contents(CONF), "ipalloc-range"));
 
 	running_host("secret");
 	put_file("state/address-book", "w", "header\nhost\n");
 	host.terminal = true;
 	ATF_CHECK_EQ(EXIT_DONE, RUN("init"));
 	CHECK_TEXT(CONF_BEFORE, contents(CONF));
-	CHECK_LACKS(steps.list, "restart");
+	CHECK_LACKS(host.orders, "restart");
 	CHECK_LACKS(printed.out, "addresses from");
 	CHECK_HAS(printed.err, "nothing changed");
 }
 
 TEST(failed_step_undoes_init_until_weaved_runs)
 {
-	static const char *const fatal[] = {
-	    "lock", "netlink", "fsync", "check", "restart"};
-
-	for (size_t i = 0; i < NROWS(fatal); i++) {
+	for (int fault = 0; fault < 5; fault++) {
 		new_host();
-		steps_begin(fatal[i], 0);
+		host.locked = fault == 0;
+		routes_unknown = fault == 1;
+		host.disk_fails = fault == 2;
+		if (fault > 2)
+			host.refused = fault == 3 ? "check" : "restart";
 		check_undone(RUN("init"));
-		CHECK_HAS_IF(failed_at("netlink"), printed.err, "a free one");
+		CHECK_HAS_IF(routes_unknown, printed.err, "a free one");
 		ATF_CHECK(!membership_has_left("state", NULL));
 	}
 
 	/* The mesh stays if only the token fails. */
 	new_host();
-	steps_begin("show", 0);
+	host.refused = "show";
 	ATF_CHECK_EQ(EXIT_FAILED, RUN("init"));
 	CHECK_TEXT("weavectl: show\n", printed.err);
 	ATF_CHECK(service_owns_password(PASSWORD));
@@ -175,10 +189,10 @@ TEST(host_that_has_left_needs_a_new_password)
 
 	new_host();
 	ATF_REQUIRE_EQ(0, membership_mark_left("state"));
-	steps_begin("restart", 0);
+	host.refused = "restart";
 	ATF_CHECK_EQ(EXIT_FAILED, RUN("init"));
 	ATF_CHECK(membership_has_left("state", NULL));
-	steps_begin(NULL, 0);
+	host.refused = NULL;
 	ATF_CHECK_EQ(EXIT_DONE, RUN("init"));
 	ATF_CHECK(!membership_has_left("state", NULL));
 }
@@ -205,7 +219,7 @@ TEST(token_has_only_addresses_that_others_can_dial)
 	    "192.0.2.5:6783 192.0.2.2:7000 192.0.2.3:6783", token_addresses());
 
 	running_host("secret");
-	steps_begin("links", 0);
+	links = (const struct link[]){{"lo", "127.0.0.1"}, {NULL}};
 	ATF_CHECK_EQ(EXIT_FAILED, RUN("peer", "token"));
 	CHECK_HAS(printed.err, "has no address");
 	CHECK_TEXT("", printed.out);
@@ -252,7 +266,7 @@ TEST(token_needs_one_password_in_a_trusted_file)
 	token_addresses();
 	CHECK_TEXT("from systemd", token.password);
 
-	steps_begin("settings", 0);
+	host.refused = "settings";
 	ATF_CHECK_EQ(EXIT_FAILED, RUN("peer", "token"));
 	CHECK_TEXT("weavectl: settings fails\n", printed.err);
 }

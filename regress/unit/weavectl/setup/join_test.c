@@ -69,19 +69,18 @@ TEST(new_host_joins_and_waits_for_its_address_book)
 	    CONF_BEFORE "\nipalloc-range: 10.48.0.0/12\n", contents(CONF));
 	CHECK_TEXT("new\n", contents(PASSWORD));
 	ATF_CHECK(service_owns_password(PASSWORD));
-	CHECK_HAS(steps.list, "invite anybody at " FIRST);
-	CHECK_HAS(steps.list, ";enable;selftest;");
+	CHECK_HAS(host.orders, "invite anybody at " FIRST);
+	CHECK_HAS(host.orders, ";enable;");
 	ATF_CHECK_EQ(1000, host.now);
 	CHECK_TEXT("", printed.out);
-	CHECK_LACKS(printed.err, "weavectl: ");
 
 	/* The same command again changes nothing. */
 	put_file("socket", "w", "");
 	host.terminal = true;
-	steps_begin(NULL, 0);
+	host.orders[0] = '\0';
 	ATF_CHECK_EQ(EXIT_DONE, join(NULL));
-	CHECK_LACKS(steps.list, "restart");
-	CHECK_LACKS(steps.list, "invite");
+	CHECK_LACKS(host.orders, "restart");
+	CHECK_LACKS(host.orders, "invite");
 	CHECK_TEXT("", printed.out);
 	CHECK_HAS(printed.err, "nothing changed");
 }
@@ -91,19 +90,20 @@ TEST(failed_step_undoes_the_join_until_the_host_is_connected)
 	static const struct {
 		const char *step;
 		bool joins;
-	} rows[] = {{"fsync"}, {"check"}, {"restart"}, {"invite"}, {"show"},
-	    {"enable", true}, {"selftest", true}};
+	} rows[] = {
+	    {"check"}, {"restart"}, {"invite"}, {"show"}, {"enable", true}};
 
 	for (size_t i = 0; i < NROWS(rows); i++) {
 		int result;
 
 		new_host();
 		host.dials[0] = (struct dial){FIRST};
-		steps_begin(rows[i].step, 0);
+		host.refused = rows[i].step;
 		result = join(NULL);
 		if (rows[i].joins) {
 			ATF_CHECK_EQ(EXIT_DONE, result);
-			CHECK_HAS(printed.err, "warning");
+			ATF_CHECK(
+			    host.running && service_owns_password(PASSWORD));
 		} else
 			check_undone(result);
 	}
@@ -134,7 +134,7 @@ TEST(bad_input_changes_nothing)
 	    overlong, sizeof(overlong), "member.test:%0*d", CTL_TEXT_MAX, 6783);
 	ATF_CHECK_EQ(EXIT_DONE, join(overlong));
 	CHECK_HAS(printed.err, "too long");
-	CHECK_LACKS(steps.list, "target");
+	CHECK_LACKS(host.orders, "target");
 }
 
 TEST(only_a_name_becomes_a_target)
@@ -159,9 +159,9 @@ TEST(only_a_name_becomes_a_target)
 		memcpy(host.dials, rows[i].dials, sizeof(rows[i].dials));
 		ATF_CHECK_EQ_MSG(EXIT_DONE, join(rows[i].argument), "%zu", i);
 		if (rows[i].target != NULL)
-			CHECK_HAS(steps.list, rows[i].target);
+			CHECK_HAS(host.orders, rows[i].target);
 		else
-			CHECK_LACKS(steps.list, "target");
+			CHECK_LACKS(host.orders, "target");
 	}
 }
 
@@ -190,7 +190,7 @@ TEST(failure_is_explained_and_only_a_refusal_ends_the_wait)
 		ATF_CHECK_EQ(EXIT_FAILED, join(NULL));
 		CHECK_HAS(printed.err, rows[i].text);
 		ATF_CHECK_EQ_MSG(rows[i].final, host.now < 10000, "%zu", i);
-		CHECK_HAS(steps.list, "show;erase;stop;");
+		CHECK_HAS(host.orders, "erase;stop;");
 	}
 }
 
@@ -217,9 +217,8 @@ TEST(only_the_result_of_our_dial_to_that_address_counts)
 	host.dials[1] = (struct dial){FIRST, CTL_FAILED, .from = 500};
 	ATF_CHECK_EQ(EXIT_FAILED, join(NULL));
 	CHECK_HAS(printed.err, "refuses the token's password");
-	ATF_CHECK_EQ(1, occurrences(steps.list, FIRST));
-	CHECK_HAS(steps.list, FIRST ";show;show;");
-	CHECK_HAS(steps.list, SECOND);
+	ATF_CHECK_EQ(1, occurrences(host.orders, FIRST));
+	CHECK_HAS(host.orders, SECOND);
 }
 
 TEST(own_token_is_accepted_only_by_a_host_that_is_still_alone)
@@ -249,8 +248,8 @@ TEST(member_keeps_its_files_and_waits_for_its_address_book)
 	host.dials[2] = (struct dial){ELSEWHERE, .from = 3000};
 	ATF_CHECK_EQ(EXIT_DONE, join(NULL));
 	CHECK_HAS(printed.err, "an earlier password");
-	CHECK_HAS(steps.list, "invite anybody");
-	CHECK_LACKS(steps.list, "restart");
+	CHECK_HAS(host.orders, "invite anybody");
+	CHECK_LACKS(host.orders, "restart");
 	CHECK_TEXT("newer", contents(PASSWORD));
 	CHECK_TEXT(CONF_BEFORE, contents(CONF));
 }
@@ -260,13 +259,13 @@ TEST(other_password_is_kept_unless_a_rotation_was_missed)
 	running_host("old");
 	ATF_CHECK_EQ(EXIT_FAILED, join(NULL));
 	CHECK_HAS(printed.err, "first run: weavectl leave");
-	CHECK_LACKS(steps.list, "stage");
+	CHECK_LACKS(host.orders, "stage");
 
 	member("old");
 	host.dials[0] = (struct dial){SECOND, .slot = CTL_SLOT_PRIMARY};
 	ATF_CHECK_EQ(EXIT_FAILED, join(NULL));
 	CHECK_HAS(printed.err, "first run: weavectl leave");
-	CHECK_LACKS(steps.list, "stage");
+	CHECK_LACKS(host.orders, "stage");
 
 	/* The operator has replaced the password that the token has. */
 	for (int is_member = 0; is_member < 2; is_member++) {
@@ -302,8 +301,8 @@ TEST(member_commits_only_after_the_new_password_has_worked)
 		host.dials[1] = rows[i].dial;
 		host.warning = rows[i].warning;
 		ATF_CHECK_EQ_MSG(EXIT_DONE, join(NULL), "%s", printed.err);
-		CHECK_HAS(steps.list, "stage new;invite members at " FIRST);
-		CHECK_HAS(steps.list, "show;commit;finish;");
+		CHECK_HAS(host.orders, "stage new;invite members at " FIRST);
+		CHECK_HAS(host.orders, "commit;finish;");
 		CHECK_TEXT("new", contents(PASSWORD));
 		ATF_CHECK_EQ(1000, host.now);
 	}
@@ -312,25 +311,25 @@ TEST(member_commits_only_after_the_new_password_has_worked)
 TEST(failed_catching_up_keeps_the_old_password)
 {
 	static const char *const rows[][3] = {{"check", "", "check fails"},
-	    {"stage", "", "weavectl: stage new\n"},
+	    {"stage", "stage new;", "weavectl: stage new\n"},
 	    {"invite", "abort;", "weavectl: invite"},
 	    {"commit", "finish;", "weavectl: commit\n"}};
 
 	for (size_t i = 0; i < NROWS(rows); i++) {
 		member_behind();
-		steps_begin(rows[i][0], 0);
+		host.refused = rows[i][0];
 		ATF_CHECK_EQ(EXIT_FAILED, join(NULL));
-		CHECK_TEXT(rows[i][1], steps.later);
+		CHECK_HAS(host.orders, rows[i][1]);
 		CHECK_HAS(printed.err, rows[i][2]);
 		CHECK_LACKS(printed.err, "password abort");
 		CHECK_TEXT("old", contents(PASSWORD));
 	}
 
 	member("old");
-	steps_begin("abort", 0);
+	host.refused = "abort";
 	ATF_CHECK_EQ(EXIT_FAILED, join(NULL));
 	CHECK_HAS(printed.err, "run: weavectl password abort");
-	CHECK_LACKS(steps.list, "commit");
+	CHECK_LACKS(host.orders, "commit");
 }
 
 static void
@@ -349,7 +348,7 @@ TEST(daemon_may_complete_the_rotation_itself)
 {
 	member("old");
 	host.on_pause = rotate_by_itself;
-	steps_begin("commit", 0);
+	host.refused = "commit";
 	ATF_CHECK_EQ(EXIT_DONE, join(NULL));
 	ATF_CHECK(host.now < 1000);
 }

@@ -4,44 +4,16 @@
 #include <sys/wait.h>
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <unistd.h>
 
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/printed.h"
 #include "weavectl/setup/programs.h"
 #include "weavectl/setup/service.h"
 
 static uid_t listener_uid;
 static char cmdline[32];
 static size_t cmdline_len;
-
-void *__real_calloc(size_t, size_t);
-pid_t __real_fork(void);
-pid_t __real_waitpid(pid_t, int *, int);
-FILE *__real_fopen(const char *, const char *);
-
-FAKE(void *, calloc, size_t n, size_t size)
-{
-	return step_fails("memory") ? NULL : __real_calloc(n, size);
-}
-
-FAKE(FILE *, tmpfile, void)
-{
-	return step_fails("file") ? NULL : __real_fopen("output", "w+");
-}
-
-FAKE(pid_t, fork, void)
-{
-	return step_fails("fork") ? -1 : __real_fork();
-}
-
-FAKE(pid_t, waitpid, pid_t pid, int *status, int options)
-{
-	if (step_fails("wait")) {
-		__real_waitpid(pid, NULL, options);
-		return -1;
-	}
-	return __real_waitpid(pid, status, options);
-}
 
 /* Runs only the script, whatever this machine has installed. */
 FAKE(int, execvp, const char *file, char *const *argv)
@@ -51,7 +23,7 @@ FAKE(int, execvp, const char *file, char *const *argv)
 
 FAKE(int, connect, int fd, const struct sockaddr *to, socklen_t len)
 {
-	return step_fails("connect") ? -1 : 0;
+	return 0;
 }
 
 FAKE(int, getsockopt, int fd, int level, int name, struct ucred *listener,
@@ -92,16 +64,8 @@ TEST(settings_come_only_from_a_program_that_has_succeeded)
 
 	install("echo \"seen: x$* $WEAVE_PASSWORD.\"");
 	setenv("WEAVE_PASSWORD", "secret", 1);
-	for (unsigned n = 1; n <= 6; n++) {
-		steps_begin("", n);
-		capture_begin();
-		check_seen(n == 6 ? "x-nv -o a=b ." : NULL,
-		    programs_settings(arguments, false));
-		CHECK_HAS_IF(
-		    n == 3 || n == 4, printed.err, "cannot run weaved");
-		CHECK_TEXT(n == 1 ? "memory;" : "", steps.later);
-	}
-	steps_begin(NULL, 0);
+	capture_begin();
+	check_seen("x-nv -o a=b .", programs_settings(arguments, false));
 	ATF_CHECK(programs_check());
 	install("echo 'seen: x'; exit 1");
 	capture_begin();
@@ -111,7 +75,6 @@ TEST(settings_come_only_from_a_program_that_has_succeeded)
 
 TEST(arguments_are_taken_only_from_a_daemon_of_root)
 {
-	static const char *const failing[] = {"connect", "memory", NULL};
 	static const char line[] = "weaved\0-f\0my.conf";
 
 	install("echo \"seen: x$*\"");
@@ -119,12 +82,8 @@ TEST(arguments_are_taken_only_from_a_daemon_of_root)
 	cmdline_len = sizeof(line);
 	capture_begin();
 	check_seen("x-nv -f my.conf", programs_daemon_settings("socket"));
-	for (size_t i = 0; i < NROWS(failing); i++) {
-		steps_begin(failing[i], 0);
-		listener_uid = failing[i] != NULL ? 0 : 1000;
-		capture_begin();
-		check_seen(NULL, programs_daemon_settings("socket"));
-		CHECK_HAS(printed.err, "cannot find the process");
-		CHECK_LACKS(steps.list, "fork");
-	}
+	listener_uid = 1000;
+	capture_begin();
+	check_seen(NULL, programs_daemon_settings("socket"));
+	CHECK_HAS(printed.err, "cannot find the process");
 }

@@ -3,10 +3,10 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "regress/lib/fakes/faked_steps.h"
+#include "regress/lib/printed.h"
 #include "weavectl/setup/prompt.h"
 
-static bool terminal;
+static bool terminal, echoes = true;
 static char input[2 * TOKEN_MAX];
 static const char *unread;
 
@@ -18,19 +18,20 @@ FAKE(int, tcgetattr, int fd, struct termios *mode)
 
 FAKE(int, tcsetattr, int fd, int when, const struct termios *mode)
 {
-	return step_fails(mode->c_lflag & ECHO ? "echo" : "silent");
+	echoes = mode->c_lflag & ECHO;
+	return 0;
 }
 
 /* The writer keeps the pipe open, so a wait without a limit would hang. */
 FAKE(int, poll, struct pollfd *fds, nfds_t n, int ms)
 {
-	if (*unread == '\0' && ms == -1)
-		step_fails("hang");
+	ATF_CHECK(*unread != '\0' || ms != -1);
 	return *unread != '\0';
 }
 
 FAKE(ssize_t, read, int fd, char *data, size_t size)
 {
+	ATF_CHECK(!terminal || !echoes);
 	*data = *unread++;
 	return 1;
 }
@@ -46,7 +47,6 @@ accepts(const char *before, const char *after)
 	token_format(&token, text);
 	snprintf(input, sizeof(input), "%s%s%s", before, text, after);
 	unread = input;
-	steps_begin(NULL, 0);
 	capture_begin();
 	return capture_end(prompt_token(&token));
 }
@@ -55,7 +55,6 @@ TEST(pipe_is_read_up_to_the_line_with_the_token)
 {
 	ATF_CHECK(accepts("Paste this:\n", "\nmore\n"));
 	CHECK_TEXT("more\n", unread);
-	CHECK_TEXT("", steps.list);
 }
 
 TEST(terminal_shows_nothing_and_keeps_none_of_the_paste)
@@ -63,7 +62,7 @@ TEST(terminal_shows_nothing_and_keeps_none_of_the_paste)
 	terminal = true;
 	ATF_CHECK(accepts("Paste this:\n", "\nmore\n"));
 	CHECK_TEXT("", unread);
-	CHECK_TEXT("silent;echo;", steps.list);
+	ATF_CHECK(echoes);
 	ATF_CHECK(!accepts("\4", "\n"));
-	CHECK_TEXT("silent;echo;", steps.list);
+	ATF_CHECK(echoes);
 }

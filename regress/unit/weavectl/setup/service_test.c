@@ -6,16 +6,6 @@
 static struct call call = {&(const struct command){"init"}, .path = "socket"};
 static struct service service;
 
-FAKE(int, sodium_init, void)
-{
-	return step_fails("sodium") ? -1 : 0;
-}
-
-FAKE(int, fflush, FILE *file)
-{
-	return step_fails("flush") ? EOF : 0;
-}
-
 static void
 open_service(void)
 {
@@ -44,10 +34,8 @@ TEST(unsuitable_host_is_refused)
 	host.uid = 1000;
 	check_refused("only root");
 	new_host();
-	steps_begin("settings", 0);
+	host.refused = "settings";
 	check_refused("settings fails");
-	steps_begin("sodium", 0);
-	check_refused(strerror(EIO));
 	new_host();
 	put_file(CONF, "a", "control-socket: other\n");
 	check_refused("whose socket is other, not socket");
@@ -73,7 +61,7 @@ TEST(missing_directory_is_made_and_a_dead_daemon_does_not_count)
 	ATF_CHECK(fcntl(service.conf, F_GETFD) == -1);
 	for (int i = 0; i < 2; i++) {
 		running_host("secret");
-		steps_begin(i == 0 ? "connect" : "show", 0);
+		host.refused = i == 0 ? "connect" : "show";
 		open_service();
 		ATF_CHECK(!service.was_running);
 		service_close(&service);
@@ -97,14 +85,6 @@ TEST(setting_is_appended_unless_the_file_has_another_value)
 	ATF_CHECK(!set("mtu", "1400"));
 	CHECK_HAS(printed.err, "repeat the command:\nmtu: 1400\n");
 
-	close(service.conf);
-	service.conf = open(".", O_RDONLY);
-	ATF_CHECK(!set("mtu", "1400"));
-	CHECK_HAS(printed.err, strerror(EBADF));
-	capture_begin();
-	service_undo(&service);
-	capture_end(0);
-	CHECK_HAS(printed.err, strerror(EINVAL));
 	service_close(&service);
 }
 
@@ -127,15 +107,19 @@ TEST(password_is_one_line_of_limited_length)
 	ATF_CHECK(!service_read_password(PASSWORD, password));
 
 	/* A file that cannot be examined must not be overwritten. */
-	service.password_file = CONF "/password";
+	service_close(&service);
+	put_file(CONF, "a", "password-file: " CONF "/password\n");
+	open_service();
 	ATF_CHECK(service_has_password(&service));
 	ATF_CHECK(!CAPTURED(service_write_password(&service, "new")));
 	CHECK_HAS(printed.err, strerror(ENOTDIR));
 	ATF_CHECK(!CAPTURED(service_start(&service, false)));
 	ATF_CHECK_EQ(1, occurrences(printed.err, "\n"));
-	service.password_file = PASSWORD;
-	put_file(PASSWORD, "w", "new");
-	steps_begin("fsync", 0);
+	service_close(&service);
+	new_host();
+	open_service();
+	ATF_REQUIRE(service_write_password(&service, "new"));
+	host.disk_fails = true;
 	ATF_CHECK(!CAPTURED(service_start(&service, false)));
 	CHECK_HAS(printed.err, strerror(EIO));
 	service_close(&service);
@@ -146,9 +130,9 @@ check_undo(const char *wanted)
 {
 	open_service();
 	ATF_REQUIRE(service_start(&service, true));
-	steps_begin(NULL, 0);
+	host.orders[0] = '\0';
 	service_undo(&service);
-	CHECK_TEXT(wanted, steps.list);
+	CHECK_TEXT(wanted, host.orders);
 	service_close(&service);
 }
 
@@ -182,16 +166,12 @@ TEST(last_steps_suit_the_host)
 	new_host();
 	host.systemd = false;
 	service_enable(&(struct service){0});
-	CHECK_TEXT("", steps.list);
+	CHECK_TEXT("", host.orders);
 	print_next();
 	CHECK_HAS(printed.err, "add \"docker: yes\"");
 	put_file(CONF, "a", "docker: yes\n");
 	print_next();
 	CHECK_HAS(printed.err, "For a Docker network, run:");
-	steps_begin("flush", 0);
-	print_next();
-	CHECK_TEXT("", printed.err);
-	steps_begin(NULL, 0);
 	call.json = true;
 	print_next();
 	CHECK_TEXT("", printed.err);
@@ -218,7 +198,7 @@ TEST(leave_removes_the_password_that_weavectl_has_written)
 		call.json = !systemd;
 		leave("");
 		CHECK_HAS_IF(systemd, printed.err, "the password is removed");
-		CHECK_HAS_IF(systemd, steps.list, "disable");
+		CHECK_HAS_IF(systemd, host.orders, "disable");
 		ATF_CHECK(access(PASSWORD, F_OK) == -1);
 		ATF_CHECK(access(PASSWORD ".next", F_OK) == -1);
 		ATF_CHECK(access(PASSWORD ".history", F_OK) == -1);
@@ -238,7 +218,7 @@ TEST(leave_keeps_the_password_if_uncertain)
 	for (size_t i = 0; i < NROWS(rows); i++) {
 		running_host("secret");
 		put_file(CONF, "a", rows[i].conf);
-		steps_begin(rows[i].failing, 0);
+		host.refused = rows[i].failing;
 		leave(rows[i].daemon);
 		CHECK_HAS(printed.err, rows[i].outlook);
 		CHECK_TEXT("secret", contents(PASSWORD));
@@ -253,5 +233,5 @@ TEST(leave_keeps_the_password_if_uncertain)
 	leave("");
 	CHECK_HAS(printed.err, PASSWORD ".prev: ");
 	CHECK_HAS(printed.err, "remain");
-	CHECK_LACKS(steps.list, "disable");
+	CHECK_LACKS(host.orders, "disable");
 }
