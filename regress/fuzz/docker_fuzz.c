@@ -22,14 +22,19 @@
 #include "weaved/docker/driver.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"
+#include "weaved/privsep/ctlpipe.h"
 
 #define INPUT_MAX 65536 /* fits into a socket's buffer */
 #define TURNS (INPUT_MAX / 4096 + 4) /* of the event loop, to read an input */
+#define RANGE 0x0a200000
+#define ASYNC_ID 1
 #define OWNER DOCKER_OWNER_PREFIX "1"
 
 static struct {
 	struct event_base *base;
-	struct request *request; /* waits for its answer */
+	const struct ctlpipe_ops *client;
+	uint32_t request; /* the type of the one that waits, or 0 */
+	bool is_async;
 	bool asked[DOCKER_QUESTIONS];
 	bool stopped; /* a question would make systemd start Docker again */
 	unsigned replies;
@@ -72,40 +77,55 @@ child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 }
 
 void
-queue_send(
-    struct request *request, uint32_t type, size_t len, request_done *done)
+child_protocol_error(enum proc_id proc)
 {
-	if (fake.request != NULL || !ctl_valid(type, &request->data, len) ||
+	abort();
+}
+
+void
+ctlpipe_init(const struct ctlpipe_ops *ops)
+{
+	fake.client = ops;
+}
+
+bool
+ctlpipe_idle(void)
+{
+	return true;
+}
+
+void
+ctlpipe_query(uint32_t type, const void *data, size_t len)
+{
+	if (fake.request != 0 || !ctl_valid(type, data, len) ||
 	    (request_find(type, CLIENTS_DOCKER)->who & CLIENTS_DOCKER) == 0 ||
-	    (type == CTL_ENDPOINT &&
-		!docker_endpoint_ok(&request->data.endpoint)))
+	    (type == CTL_ENDPOINT && !docker_endpoint_ok(data)))
 		abort();
-	request->done = done;
-	fake.request = request;
+	fake.request = type;
+	fake.is_async = false;
 }
 
-/* Docker's containers have the odd addresses. */
-void
-queue_lookup(struct request *request, uint32_t addr, request_done *done)
+uint32_t
+ctlpipe_query_async(uint32_t type, const void *data, size_t len)
 {
-	request->ipam = (struct ctl_ipam){.range_addr = 0x0a200000,
+	ctlpipe_query(type, data, len);
+	fake.is_async = true;
+	return ASYNC_ID;
+}
+
+/* Docker's containers have the odd addresses of the default subnet. */
+static void
+show_addresses(void)
+{
+	const struct ctl_ipam ipam = {.range_addr = RANGE,
 	    .range_len = 12,
-	    .subnet_addr = 0x0a200000,
+	    .subnet_addr = RANGE,
 	    .subnet_len = 24};
-	request->address = (struct ctl_address){OWNER, addr};
-	if (addr % 2 == 0)
-		request->address.id[0] = '\0';
-	request->done = done;
-	fake.request = request;
-}
+	struct ctl_address row = {OWNER};
 
-void
-queue_release(struct request *request, const char *owner, request_done *done)
-{
-	if (strcmp(owner, OWNER) != 0)
-		abort();
-	request->done = done;
-	fake.request = request;
+	fake.client->row(CTL_IPAM, &ipam, sizeof(ipam));
+	for (row.addr = RANGE + 1; row.addr < RANGE + 256; row.addr += 2)
+		fake.client->row(CTL_ADDRESS, &row, sizeof(row));
 }
 
 void
@@ -126,12 +146,17 @@ evhttp_send_reply(struct evhttp_request *http, int code, const char *reason,
 static bool
 grant(void)
 {
-	bool any = fake.request != NULL;
-	struct request *request;
+	const bool any = fake.request != 0;
 
-	while ((request = fake.request) != NULL) {
-		fake.request = NULL;
-		request->done(request, NULL);
+	while (fake.request != 0) {
+		if (fake.request == CTL_SHOW)
+			show_addresses();
+		fake.request = 0;
+		if (fake.is_async)
+			fake.client->async(
+			    ASYNC_ID, CTL_END, &(struct ctl_end){0});
+		else
+			fake.client->done(NULL);
 	}
 	return any;
 }
@@ -216,6 +241,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (fake.base == NULL) {
 		fake.base = event_base_new();
 		log_init(quiet, NULL);
+		queue_init();
 		watcher_init();
 	}
 	if (*text == '/')

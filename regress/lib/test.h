@@ -51,6 +51,9 @@
 	type __wrap_##name(__VA_ARGS__); \
 	type __wrap_##name(__VA_ARGS__)
 
+/* Declares the function that a FAKE() replaces, as __real_NAME(). */
+#define REAL(name) extern __typeof__(name) __real_##name
+
 #define NROWS(table) (sizeof(table) / sizeof((table)[0]))
 
 /* Checks of text. They evaluate each argument once, and show the text. */

@@ -3,8 +3,9 @@
 #define UNIT_MEMORY_FIXTURE_H
 
 #include <stdlib.h>
+#include <string.h>
 
-#include "regress/unit/process_fixture.h"
+#include "regress/lib/test.h"
 
 /*
  * Lets allocation 1, 2, ... of the body fail, until the body has run without a
@@ -29,7 +30,25 @@ memory_next(unsigned nth)
 	return more;
 }
 
+/* Lets n allocations succeed, and the next one fail. */
+static inline void
+fail_allocation(unsigned n)
+{
+	countdown = n + 1;
+}
+
+/* Ends fail_allocation(). Returns true if an allocation has failed. */
+static inline bool
+allocation_failed(void)
+{
+	const bool failed = countdown == 0;
+
+	countdown = 0;
+	return failed;
+}
+
 REAL(malloc);
+REAL(realloc);
 REAL(calloc);
 REAL(reallocarray);
 REAL(strdup);
@@ -44,14 +63,19 @@ FAKE(void *, calloc, size_t n, size_t size)
 	return memory_fails() ? NULL : __real_calloc(n, size);
 }
 
+FAKE(void *, realloc, void *old, size_t size)
+{
+	return memory_fails() ? NULL : __real_realloc(old, size);
+}
+
 FAKE(void *, reallocarray, void *old, size_t n, size_t size)
 {
 	return memory_fails() ? NULL : __real_reallocarray(old, n, size);
 }
 
-FAKE(char *, strdup, const char *text)
+FAKE(char *, strdup, const char *string)
 {
-	return memory_fails() ? NULL : __real_strdup(text);
+	return memory_fails() ? NULL : __real_strdup(string);
 }
 
 #endif

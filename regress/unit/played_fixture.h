@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include <setjmp.h>
+#include <stdarg.h>
 #include <time.h>
 
 #include "regress/unit/process_fixture.h"
@@ -243,6 +244,33 @@ answer_to(struct played *it)
 	return take(&it->got[IMSG_END]) > 0
 	    ? LAST_GOT(*it, IMSG_END, reason)->cause
 	    : UNANSWERED;
+}
+
+static char notes[4096];
+
+/* Describes something that has left the child, for transcript(). */
+__attribute__((format(printf, 1, 2))) static inline void
+note(const char *format, ...)
+{
+	va_list ap;
+
+	if (notes[0] != '\0')
+		strlcat(notes, "; ", sizeof(notes));
+	va_start(ap, format);
+	vsnprintf(
+	    notes + strlen(notes), sizeof(notes) - strlen(notes), format, ap);
+	va_end(ap);
+}
+
+/* Returns the notes since the last question, separated by "; ". */
+static inline const char *
+transcript(void)
+{
+	static char text[sizeof(notes)];
+
+	strlcpy(text, notes, sizeof(text));
+	notes[0] = '\0';
+	return text;
 }
 
 #endif

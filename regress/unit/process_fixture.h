@@ -1,5 +1,6 @@
 /*
- * What the process under test shows at its borders: its log, findings and messages, and whether it exits.
+ * What the process under test shows at its borders: its log, findings and
+ * messages, and whether it exits.
  */
 #ifndef UNIT_PROCESS_FIXTURE_H
 #define UNIT_PROCESS_FIXTURE_H
@@ -13,9 +14,6 @@
 
 #include "common/log.h"
 #include "regress/unit/child_fixture.h"
-
-/* Declares the function that a FAKE() replaces, as __real_NAME(). */
-#define REAL(name) extern __typeof__(name) __real_##name
 
 /* Checks that the statement ends the process, and logs these words. */
 #define CHECK_FATAL(words, statement)              \

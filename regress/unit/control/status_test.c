@@ -1,5 +1,5 @@
 /* Which rows the status has, and that it claims nothing without evidence. */
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/control/status.h"
 
 #define NOW 5000

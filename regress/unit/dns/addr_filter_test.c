@@ -1,18 +1,18 @@
 /* Which addresses of a name a container gets; the test plays netcfg. */
-#include "regress/unit/netcfg/pipe_fixture.h"
+#include "regress/unit/played_fixture.h"
 #include "weaved/dns/addr_filter.h"
 
 #define UNANSWERED_MAX 512
 
 static size_t kept;
 
-FAKE(struct event_base *, child_base, void)
-{
-	static struct event_base *base;
+static struct played netcfg;
 
-	if (base == NULL)
-		base = event_base_new();
-	return base;
+static void
+begin(void)
+{
+	start_child(dns_main);
+	connect_as(&netcfg, IMSG_PIPE, PROC_NETCFG);
 }
 
 static void
@@ -36,14 +36,16 @@ count_kept(struct subnet network, bool strict)
 	struct addr_filter *filter = query(strict);
 
 	kept = SIZE_MAX;
-	play(IMSG_DNS_NETWORKS, &networks, sizeof(networks));
+	advance(0);
+	PLAY(&netcfg, IMSG_DNS_NETWORKS, netcfg.got[IMSG_DNS_CLIENT].id,
+	    networks);
 	addr_filter_free(filter);
 	return kept;
 }
 
 TEST(network_with_impossible_length_contains_nothing)
 {
-	addr_filter_connect(-1);
+	begin();
 	ATF_CHECK_EQ(1, count_kept((struct subnet){POD(2), 32}, true));
 	ATF_CHECK_EQ(0, count_kept((struct subnet){POD(2), 64}, true));
 }
@@ -52,7 +54,7 @@ TEST(without_range_every_address_is_outside_it)
 {
 	const struct subnet other = {POD(256), 24};
 
-	addr_filter_connect(-1);
+	begin();
 	ATF_CHECK_EQ(0, count_kept(other, false));
 	settings.ipalloc_range = (struct subnet){0};
 	ATF_CHECK_EQ(1, count_kept(other, false));
@@ -62,13 +64,13 @@ TEST(queries_are_refused_while_netcfg_hangs)
 {
 	struct addr_filter *filter;
 
-	addr_filter_connect(-1);
+	begin();
 	for (int i = 0; i < UNANSWERED_MAX; i++) {
 		ATF_REQUIRE((filter = query(false)) != NULL);
 		addr_filter_free(filter);
 	}
 	ATF_CHECK(query(false) == NULL);
-	addr_filter_connect(-1);
+	connect_as(&netcfg, IMSG_PIPE, PROC_NETCFG);
 	ATF_CHECK((filter = query(false)) != NULL);
 	addr_filter_free(filter);
 }

@@ -1,17 +1,15 @@
 /*
- * Whom the dns process serves, and whether it looks a name up or relays it. Its
- * sockets, the other processes and the upstream servers are fakes.
+ * Whom the dns process serves, and whether it looks a name up or relays it. The
+ * test plays its sockets, the other processes and the upstream server.
  */
 #include <sys/socket.h>
 
 #include <fcntl.h>
+#include <errno.h>
 #include <net/if.h>
-#include <setjmp.h>
 
-#include "regress/lib/fakes/call_log.h"
-#include "weaved/dns/addr_filter.h"
-#include "weaved/dns/upstream.h"
-#include "weaved/privsep/ctlpipe.h"
+#include "regress/unit/played_fixture.h"
+#include "weaved/dns/message.h"
 
 #define LOOPBACK 0x7f000001
 #define TYPE_A 1
@@ -23,23 +21,17 @@
 #define PER_ADDRESS 64
 #define ALL_SENDERS 480
 
-static jmp_buf started;
-static const struct dispatch_entry *table;
-static size_t entries;
-static const struct ctlpipe_ops *control;
-static bool control_busy;
-static event_callback_fn ready, udp_ready, tcp_ready;
-static struct event_base *base;
-static uint64_t now;
-/* the timer that was set last */
-static struct event *timer;
-static uint64_t timer_ms;
-/* the last relayed query */
-static upstream_done *relay_done;
-static void *relayed;
-/* the last request to netcfg */
-static addr_filter_done *filter_done;
-static void *filtered;
+static struct played control, netcfg;
+/* A byte to these sockets makes the process fetch what "sender" describes. */
+static int udp, tcp;
+/* the last query to the upstream server, and the server's end of its socket */
+static struct {
+	uint8_t query[300];
+	size_t len;
+	int fd;
+} relayed;
+
+REAL(recvmsg);
 /* the next query or connection */
 static struct {
 	uint32_t addr;
@@ -49,43 +41,6 @@ static struct {
 	size_t len;
 	int fd;
 } sender = {POD(7), "docker0"};
-
-FAKE(void, child_init, enum proc_id proc, const struct dispatch_entry *list,
-    size_t n, void *arg)
-{
-	table = list;
-	entries = n;
-}
-
-FAKE(void, ctlpipe_init, const struct ctlpipe_ops *ops)
-{
-	control = ops;
-	longjmp(started, 1);
-}
-
-FAKE(struct event_base *, child_base, void)
-{
-	return base;
-}
-
-FAKE(uint64_t, proc_now, void)
-{
-	return now;
-}
-
-FAKE(int, event_after, struct event *event, uint64_t ms)
-{
-	timer = event;
-	timer_ms = ms;
-	return 0;
-}
-
-FAKE(struct event *, watch_new, struct event_base *unused, int fd, short what,
-    event_callback_fn callback, void *arg)
-{
-	ready = callback;
-	return NULL;
-}
 
 static size_t
 describe_sender(struct sockaddr_in *from, struct cmsghdr *cmsg)
@@ -98,23 +53,28 @@ describe_sender(struct sockaddr_in *from, struct cmsghdr *cmsg)
 
 FAKE(ssize_t, recvmsg, int fd, struct msghdr *msg, int flags)
 {
-	const size_t len = describe_sender(msg->msg_name, msg->msg_control);
+	char byte;
 
-	memcpy(msg->msg_iov->iov_base, sender.query, len);
-	sender.len = 0;
-	return len == 0 ? -1 : (ssize_t)len;
+	if (msg->msg_name == NULL)
+		return __real_recvmsg(fd, msg, flags);
+	if (read(fd, &byte, 1) != 1)
+		return -1;
+	memcpy(msg->msg_iov->iov_base, sender.query, sender.len);
+	return (ssize_t)describe_sender(msg->msg_name, msg->msg_control);
 }
 
 FAKE(int, accept4, int fd, struct sockaddr_in *from, socklen_t *len, int flags)
 {
+	char byte;
+
 	from->sin_addr.s_addr = htonl(sender.addr);
-	return sender.fd;
+	return read(fd, &byte, 1) == 1 ? sender.fd : -1;
 }
 
 FAKE(int, getsockopt, int fd, int level, int name, void *data, socklen_t *len)
 {
 	describe_sender(&(struct sockaddr_in){0}, data);
-	return query("getsockopt");
+	return refuses("getsockopt") ? -1 : 0;
 }
 
 FAKE(int, ioctl, int fd, unsigned long request, struct ifreq *link)
@@ -130,68 +90,76 @@ FAKE(ssize_t, sendto, int fd, const uint8_t *answer, size_t len, int flags,
 	static const char *const codes[16] = {
 	    "ok", "formerr", "servfail", "nxdomain", "notimp", "refused"};
 
-	call("%s %d with %d", codes[answer[3] & 15], answer[0] << 8 | answer[1],
+	note("%s %d with %d", codes[answer[3] & 15], answer[0] << 8 | answer[1],
 	    answer[7]);
 	return (ssize_t)len;
 }
 
-FAKE(bool, ctlpipe_idle, void)
+FAKE(int, socket, int family, int type, int protocol)
 {
-	return !control_busy;
+	if (relayed.fd != 0)
+		close(relayed.fd);
+	return socket_for_child(SOCK_DGRAM, &relayed.fd);
 }
 
-FAKE(void, ctlpipe_query, uint32_t type, const void *data, size_t len)
+FAKE(int, connect, int fd, const struct sockaddr *name, socklen_t len)
 {
-	call("lookup");
+	errno = ENETUNREACH;
+	return refuses("connect") ? -1 : 0;
 }
 
-FAKE(struct upstream *, upstream_query, const uint8_t *message, size_t len,
-    bool tcp, upstream_done *done, void *arg)
+/* A query for the root zone probes the server. */
+FAKE(ssize_t, send, int fd, const uint8_t *query, size_t len, int flags)
 {
-	relay_done = done;
-	relayed = arg;
-	return call("relay") == -1 ? NULL : arg;
+	note("%s", query[DNS_HEADER_LEN] == 0 ? "probe" : "relay");
+	memcpy(relayed.query, query, len);
+	relayed.len = len;
+	return (ssize_t)len;
 }
 
-FAKE(void, upstream_free, struct upstream *upstream)
+static void
+upstream_answers(void)
 {
+	relayed.query[2] |= 0x80;
+	ATF_REQUIRE(write(relayed.fd, relayed.query, relayed.len) > 0);
+	advance(0);
 }
 
-FAKE(struct addr_filter *, addr_filter_query, uint32_t asker, bool strict,
-    const struct dns_found *found, addr_filter_done *done, void *arg)
+static void
+on_control(const struct imsg *imsg)
 {
-	filter_done = done;
-	filtered = arg;
-	return call("filter") == -1 ? NULL : arg;
+	if (imsg->hdr.type == CTL_NAME_LOOKUP)
+		note("lookup");
 }
 
-FAKE(void, addr_filter_free, struct addr_filter *filter)
+static void
+end_lookup(const char *error)
 {
+	reply_end(&control, control.got[CTL_NAME_LOOKUP].id, error);
+	take(&control.got[CTL_NAME_LOOKUP]);
+	advance(0);
 }
 
-FAKE(void, outage_suspect, void)
+static void
+wake(int fd)
 {
-}
-
-static event_callback_fn
-give_socket(uint32_t type)
-{
-	for (size_t i = 0; i < entries; i++)
-		if (table[i].type == type)
-			table[i].handler(
-			    NULL, &(struct imsg){{.type = type}, .fd = -1});
-	return ready;
+	ATF_REQUIRE_EQ(1, write(fd, "", 1));
+	advance(0);
 }
 
 static void
 begin(void)
 {
-	base = event_base_new();
 	strlcpy(settings.bridge, "weave", sizeof(settings.bridge));
-	if (setjmp(started) == 0)
-		dns_main();
-	udp_ready = give_socket(IMSG_DNS_UDP);
-	tcp_ready = give_socket(IMSG_DNS_TCP);
+	settings.dns_upstream = (struct endpoint){IPADDR4(0xc0000235), 53};
+	start_child(dns_main);
+	control.on_message = on_control;
+	connect_as_control(&control);
+	connect_as(&netcfg, IMSG_PIPE, PROC_NETCFG);
+	play(&parent, IMSG_DNS_UDP, 0, socket_for_child(SOCK_STREAM, &udp),
+	    NULL, 0);
+	play(&parent, IMSG_DNS_TCP, 0, socket_for_child(SOCK_STREAM, &tcp),
+	    NULL, 0);
 }
 
 /* Sends a query by UDP. Each label of the name follows its length. */
@@ -207,7 +175,7 @@ ask(const char *name, uint8_t type)
 	memcpy(
 	    sender.query + sizeof(header) + len, (uint8_t[]){0, type, 0, 1}, 4);
 	sender.len = sizeof(header) + len + 4;
-	udp_ready(-1, EV_READ, NULL);
+	wake(udp);
 }
 
 static void
@@ -222,14 +190,7 @@ give_row(const char *name)
 	struct ctl_name row = {.addr = POD(9)};
 
 	strlcpy(row.name, name, sizeof(row.name));
-	control->row(CTL_NAME, &row, sizeof(row));
-}
-
-static void
-expire(void)
-{
-	event_get_callback(timer)(
-	    -1, EV_TIMEOUT, event_get_callback_arg(timer));
+	PLAY(&control, CTL_NAME, control.got[CTL_NAME_LOOKUP].id, row);
 }
 
 TEST(only_this_host_and_its_containers_are_served)
@@ -238,20 +199,17 @@ TEST(only_this_host_and_its_containers_are_served)
 	    {"docker0", "relay"}, {"podman1", "relay"}, {"weave", "lookup"}};
 
 	begin();
-	for (size_t i = 0; i < LENGTH(cases); i++) {
+	for (size_t i = 0; i < NROWS(cases); i++) {
 		sender.link = cases[i][0];
 		ask_outside();
-		CHECK_CALLS(cases[i][1]);
+		CHECK_TEXT(cases[i][1], transcript());
 	}
 	sender.link = "eth0";
 	sender.addr = LOOPBACK;
 	ask_outside();
-	CHECK_CALLS("relay");
-	relay_done(relayed, sender.query, DNS_HEADER_LEN);
-	CHECK_CALLS("ok 0 with 0");
-	ask_outside();
-	relay_done(relayed, NULL, 0);
-	CHECK_CALLS("relay; servfail 0 with 0");
+	CHECK_TEXT("relay", transcript());
+	upstream_answers();
+	CHECK_TEXT("ok 0 with 0", transcript());
 }
 
 /* Returns true if the process has kept the connection. */
@@ -262,15 +220,16 @@ connects(void)
 
 	ATF_REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
 	sender.fd = pair[0];
-	tcp_ready(-1, EV_READ, NULL);
+	wake(tcp);
 	return fcntl(pair[0], F_GETFD) != -1;
 }
 
 TEST(connection_from_an_unknown_or_outer_interface_is_closed)
 {
 	begin();
-	fail_one_call("getsockopt", ENOBUFS, 0);
+	refused_call = "getsockopt";
 	ATF_CHECK(!connects());
+	refused_call = "";
 	sender.link = "eth0";
 	ATF_CHECK(!connects());
 	sender.link = "weave";
@@ -279,71 +238,67 @@ TEST(connection_from_an_unknown_or_outer_interface_is_closed)
 	ATF_CHECK(!connects());
 	/* Connections do not count against datagrams. */
 	ask_outside();
-	CHECK_CALLS("lookup");
+	CHECK_TEXT("lookup", transcript());
 }
 
 TEST(result_of_the_lookup_decides_between_answer_and_relay)
 {
 	begin();
 	ask("\3web", TYPE_A);
-	control->done(NULL);
-	CHECK_CALLS("lookup; nxdomain 0 with 0");
+	end_lookup(NULL);
+	CHECK_TEXT("lookup; nxdomain 0 with 0", transcript());
 	ask("\3web\5weave\5local", TYPE_A);
 	give_row("a.web.weave.local.");
-	control->done(NULL);
-	CHECK_CALLS("lookup; ok 0 with 0");
+	end_lookup(NULL);
+	CHECK_TEXT("lookup; ok 0 with 0", transcript());
 	ask("\1a\3org", TYPE_A);
-	control->done(NULL);
-	CHECK_CALLS("lookup; relay");
+	end_lookup(NULL);
+	CHECK_TEXT("lookup; relay", transcript());
 
 	ask("\3web", TYPE_A);
 	give_row("web.weave.local.");
-	control->done(NULL);
-	filter_done(filtered, NULL);
-	CHECK_CALLS("lookup; filter; servfail 0 with 0");
-	ask("\3web", TYPE_A);
-	give_row("web.weave.local.");
-	fail_calls("filter", 0);
-	control->done(NULL);
-	CHECK_CALLS("lookup; filter; servfail 0 with 0");
-
+	end_lookup(NULL);
+	/* netcfg does not say which networks the container has. */
+	advance(4000);
+	CHECK_TEXT("lookup; servfail 0 with 0", transcript());
 	/* The host reaches all networks. */
 	sender.addr = LOOPBACK;
 	ask("\0017\0010\00232\00210\7in-addr\4arpa", TYPE_PTR);
 	give_row("web.weave.local.");
-	control->done(NULL);
-	CHECK_CALLS("lookup; ok 0 with 1");
+	end_lookup(NULL);
+	CHECK_TEXT("lookup; ok 0 with 1", transcript());
 
 	sender.addr = POD(7);
 	sender.link = "weave";
 	ask("\3web", TYPE_A);
-	control->row(CTL_CAUSE, &(struct ctl_cause){.cause = CAUSE_NAME_ASKER},
-	    sizeof(struct ctl_cause));
-	control->done("no");
-	CHECK_CALLS("lookup; refused 0 with 0");
+	PLAY(&control, CTL_CAUSE, control.got[CTL_NAME_LOOKUP].id,
+	    (struct ctl_cause){CAUSE_NAME_ASKER, CTL_END});
+	end_lookup("no");
+	CHECK_TEXT("lookup; refused 0 with 0", transcript());
 }
 
 TEST(only_a_dotted_name_is_relayed_if_its_lookup_fails_or_takes_long)
 {
 	begin();
 	ask("\1a\3org", TYPE_A);
-	control->done("no");
-	CHECK_CALLS("lookup; relay");
+	end_lookup("no");
+	upstream_answers();
+	CHECK_TEXT("lookup; relay; ok 0 with 0", transcript());
 	ask("\3web", TYPE_A);
-	control->done("no");
-	CHECK_CALLS("lookup; servfail 0 with 0");
+	end_lookup("no");
+	CHECK_TEXT("lookup; servfail 0 with 0", transcript());
 
 	ask("\1a\3org", TYPE_A);
-	ATF_CHECK_EQ(1000, timer_ms);
-	expire();
-	CHECK_CALLS("lookup; relay");
-	expire();
+	advance(1000);
+	CHECK_TEXT("lookup; relay", transcript());
+	upstream_answers();
+	end_lookup(NULL);
+	transcript();
 	ask("\3web", TYPE_A);
-	ATF_CHECK_EQ(10000, timer_ms);
-	expire();
+	advance(10000);
 	give_row("web.weave.local.");
-	control->done(NULL);
-	CHECK_CALLS("lookup");
+	end_lookup(NULL);
+	CHECK_TEXT("lookup", transcript());
 }
 
 /* Sends n queries, each with the next id, a millisecond apart. */
@@ -353,7 +308,7 @@ relay_many(unsigned n, bool many_senders)
 	for (unsigned i = 0; i < n; i++, now++) {
 		sender.addr += many_senders;
 		ask_outside();
-		CHECK_CALLS("relay");
+		CHECK_TEXT("relay", transcript());
 		sender.id++;
 	}
 }
@@ -365,27 +320,27 @@ TEST(full_relay_drops_the_new_query_unless_an_old_one_can_go)
 	sender.addr++;
 	relay_many(PER_ADDRESS, false);
 	ask_outside();
-	CHECK_CALLS("");
+	CHECK_TEXT("", transcript());
 	now += 1000;
 	ask_outside();
-	CHECK_CALLS("servfail 1 with 0; relay");
+	CHECK_TEXT("servfail 1 with 0; relay", transcript());
 
 	relay_many(ALL_SENDERS - PER_ADDRESS - 1, true);
 	ask_outside();
-	CHECK_CALLS("servfail 0 with 0; relay");
+	CHECK_TEXT("servfail 0 with 0; relay", transcript());
 }
 
 TEST(sender_has_only_so_many_lookups_waiting)
 {
 	begin();
-	control_busy = true;
+	control.stalls = true;
 	for (int i = 0; i < PER_ADDRESS; i++)
 		ask("\3web", TYPE_A);
 	ask("\11localhost", TYPE_A);
-	CHECK_CALLS("");
+	CHECK_TEXT("", transcript());
 	sender.addr++;
 	ask("\11localhost", TYPE_A);
-	CHECK_CALLS("ok 0 with 1");
+	CHECK_TEXT("ok 0 with 1", transcript());
 }
 
 TEST(answer_has_only_records_of_the_queried_type)
@@ -407,11 +362,38 @@ TEST(answer_has_only_records_of_the_queried_type)
 
 	begin();
 	sender.addr = LOOPBACK;
-	for (size_t i = 0; i < LENGTH(cases); i++) {
+	for (size_t i = 0; i < NROWS(cases); i++) {
 		ask(cases[i].name, cases[i].type);
 		if (cases[i].row != NULL)
 			give_row(cases[i].row);
-		control->done(NULL);
-		CHECK_CALLED(cases[i].answer);
+		if (control.got[CTL_NAME_LOOKUP].count > 0)
+			end_lookup(NULL);
+		CHECK_HAS(transcript(), cases[i].answer);
 	}
+}
+
+/* Returns true if netcfg learns of an outage after a query has failed. */
+static bool
+failure_is_reported_after(uint64_t ms)
+{
+	advance(ms);
+	refused_call = "connect";
+	ask_outside();
+	refused_call = "";
+	CHECK_HAS(transcript(), "servfail");
+	return take(&netcfg.got[IMSG_DNS_SILENT]) > 0;
+}
+
+TEST(outage_is_reported_from_ten_seconds_on_until_a_probe_is_answered)
+{
+	begin();
+	ATF_CHECK(!failure_is_reported_after(0));
+	ATF_CHECK(failure_is_reported_after(10000));
+	ask_outside();
+	ask_outside();
+	advance(5000);
+	CHECK_TEXT("relay; relay; servfail 0 with 0; probe; servfail 0 with 0",
+	    transcript());
+	upstream_answers();
+	ATF_CHECK(!failure_is_reported_after(1000));
 }

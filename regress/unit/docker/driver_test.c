@@ -2,9 +2,8 @@
 #include <event2/http.h>
 #include <event2/http_struct.h>
 
-#include "regress/lib/fakes/call_log.h"
+#include "regress/unit/docker/docker_fixture.h"
 #include "weaved/docker/driver.h"
-#include "weaved/docker/queue.h"
 
 #define POOL "'PoolID':'weave-10.32.0.0/12-10.32.0.0/12'"
 #define ZEROS "000000000000000000000000000000000000000000000000000000000000000"
@@ -16,9 +15,7 @@
 	"{" ENDPOINT(digit) ",'Interface':{'Address':'" address \
 			    "','MacAddress':'" mac "'}}"
 
-static char answer[1024], owner[CTL_IP_ID_MAX] = DOCKER_OWNER_PREFIX "old";
-static struct request *pending;
-static const char *failure; /* the daemon's answer to the pending request */
+static char answer[1024];
 
 FAKE(void, evhttp_send_reply, struct evhttp_request *http, int status,
     const char *reason, struct evbuffer *unused)
@@ -27,44 +24,6 @@ FAKE(void, evhttp_send_reply, struct evhttp_request *http, int status,
 
 	evbuffer_remove(evhttp_request_get_output_buffer(http), answer + len,
 	    sizeof(answer) - (size_t)len - 1);
-}
-
-FAKE(void, watcher_start, void)
-{
-}
-
-static void
-queue(struct request *request, request_done *done, const char *words)
-{
-	pending = request;
-	request->done = done;
-	failure = call("%s", words) == -1 ? "the daemon refuses" : NULL;
-}
-
-FAKE(void, queue_lookup, struct request *request, uint32_t addr,
-    request_done *done)
-{
-	request->ipam = (struct ctl_ipam){.range_addr = POD(0),
-	    .range_len = 12,
-	    .subnet_addr = POD(0),
-	    .subnet_len = 16};
-	request->address.addr = addr;
-	strlcpy(request->address.id, owner, sizeof(request->address.id));
-	queue(request, done, "lookup");
-}
-
-FAKE(void, queue_release, struct request *request, const char *id,
-    request_done *done)
-{
-	queue(request, done, "release");
-}
-
-FAKE(void, queue_send, struct request *request, uint32_t type, size_t len,
-    request_done *done)
-{
-	if (type != CTL_ENDPOINT)
-		strlcpy(owner, request->data.ip.id, sizeof(owner));
-	queue(request, done, type == CTL_ENDPOINT ? "endpoint" : "claim");
 }
 
 /* Makes a call, whose JSON has ' for ", and returns the status and the body. */
@@ -77,15 +36,12 @@ ask(const char *path, const char *json)
 	evhttp_uri_set_path(http->uri_elems, path);
 	for (const char *c = json; *c != '\0'; c++)
 		evbuffer_add(http->input_buffer, *c == '\'' ? "\"" : c, 1);
+	if (control.buf == NULL)
+		start_docker();
 	memset(answer, 0, sizeof(answer));
-	forget_calls();
+	transcript();
 	driver_call(http, NULL);
-	while (pending != NULL) {
-		struct request *request = pending;
-
-		pending = NULL;
-		request->done(request, failure);
-	}
+	advance(0);
 	evhttp_request_free(http);
 	return answer;
 }
@@ -118,8 +74,8 @@ TEST(pool_must_lie_within_the_range)
 	    {"{'Pool':'10.0.0.0/24'}", "must be within"},
 	};
 
-	check_answers("/IpamDriver.RequestPool", cases, LENGTH(cases));
-	fail_calls("lookup", 0);
+	check_answers("/IpamDriver.RequestPool", cases, NROWS(cases));
+	refused_type = CTL_SHOW;
 	CHECK_HAS(ask("/IpamDriver.RequestPool", "{}"), "the daemon refuses");
 }
 
@@ -129,9 +85,9 @@ TEST(wanted_address_is_taken_only_from_an_earlier_process)
 	static const char wanted[] = "{" POOL ",'Address':'10.32.0.7'}";
 
 	CHECK_HAS(ask(path, wanted), "10.32.0.7/12");
-	CHECK_CALLS("lookup; release; claim");
+	CHECK_TEXT("endpoint; release; claim", transcript());
 	ask(path, wanted);
-	CHECK_CALLS("lookup; claim");
+	CHECK_TEXT("claim", transcript());
 	CHECK_HAS(ask(path, "{'PoolID':'weave-10.32.0.0/12-10.32.0.0/12x'}"),
 	    "the pool is not weaved's");
 	CHECK_HAS(ask(path,
@@ -156,8 +112,8 @@ TEST(network_may_have_only_options_that_hold_anyway)
 	    {NETWORK("", "'other':''"), "leave it out"},
 	};
 
-	check_answers("/NetworkDriver.CreateNetwork", cases, LENGTH(cases));
-	fail_calls("lookup", 0);
+	check_answers("/NetworkDriver.CreateNetwork", cases, NROWS(cases));
+	refused_type = CTL_SHOW;
 	CHECK_HAS(ask("/NetworkDriver.CreateNetwork", NETWORK("", "")),
 	    "the daemon refuses");
 }
@@ -171,7 +127,7 @@ check_mac(uint64_t prefix, uint32_t addr, const char *requests)
 	snprintf(json, sizeof(json), CREATE("1", "10.32.0.7/12", "%s"),
 	    peername_format(prefix << 32 | addr, mac));
 	CHECK_HAS(ask("/NetworkDriver.CreateEndpoint", json), "200 {}");
-	CHECK_CALLS(requests);
+	CHECK_TEXT(requests, transcript());
 }
 
 TEST(mac_derived_from_another_address_claims_that_address)
@@ -183,12 +139,12 @@ TEST(mac_derived_from_another_address_claims_that_address)
 	    {CREATE("1", "10.32.0.7/12", ""), ":0a:20:00:07\""},
 	};
 
-	check_answers("/NetworkDriver.CreateEndpoint", cases, LENGTH(cases));
-	check_mac(CTL_MAC_PREFIX, POD(8), "lookup; claim; endpoint");
-	check_mac(CTL_MAC_PREFIX, POD(7), "lookup; endpoint");
-	check_mac(CTL_MAC_PREFIX, 0xc0000201, "lookup; endpoint");
-	check_mac(CTL_MAC_PREFIX + 1, POD(8), "lookup; endpoint");
-	fail_calls("endpoint", 0);
+	check_answers("/NetworkDriver.CreateEndpoint", cases, NROWS(cases));
+	check_mac(CTL_MAC_PREFIX, POD(8), "claim; endpoint");
+	check_mac(CTL_MAC_PREFIX, POD(7), "endpoint");
+	check_mac(CTL_MAC_PREFIX, 0xc0000201, "endpoint");
+	check_mac(CTL_MAC_PREFIX + 1, POD(8), "endpoint");
+	refused_type = CTL_ENDPOINT;
 	CHECK_HAS(ask("/NetworkDriver.CreateEndpoint", cases[3][0]),
 	    "the daemon refuses");
 }
@@ -203,5 +159,5 @@ TEST(only_a_known_container_has_overlapping_networks)
 
 	ask("/NetworkDriver.CreateEndpoint", CREATE("1", "10.32.0.7/12", ""));
 	ask("/NetworkDriver.CreateEndpoint", CREATE("2", "10.32.0.8/24", ""));
-	check_answers("/NetworkDriver.Join", joins, LENGTH(joins));
+	check_answers("/NetworkDriver.Join", joins, NROWS(joins));
 }

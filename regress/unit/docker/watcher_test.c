@@ -1,113 +1,119 @@
-/* What the watcher does with Docker's answers, which the test writes. */
-#include <event2/bufferevent.h>
-#include <jansson.h>
-
-#include "regress/lib/fakes/call_log.h"
-#include "regress/unit/clock_fixture.h"
-#include "weaved/docker/watcher.h"
+/* Which names follow from Docker's answers, which the test writes. */
+#include "regress/unit/docker/docker_fixture.h"
 
 #define ID "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define OTHER "f123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 #define STATUS(code) "HTTP/1.0 " #code " X\r\nServer: x\r\n\r\n"
 #define EVENT "{\"Type\":\"container\",\"Actor\":{\"ID\":\"" ID "\"}}\n"
+/* The container "web" has the alias "www" only in its first network. */
+#define WEB                                                                      \
+	"{\"Name\":\"/web\",\"NetworkSettings\":{\"Networks\":{"                 \
+	"\"a\":{\"IPAddress\":\"10.32.0.1\",\"Aliases\":[\"www\",\"no name\"]}," \
+	"\"b\":{\"IPAddress\":\"10.32.0.2\"}}}}"
 
-static struct bufferevent *answers[DOCKER_QUESTIONS], *newest;
+static int sockets[DOCKER_QUESTIONS]; /* Docker's ends, or -1 */
 
-FAKE(void, child_send, uint32_t type, uint32_t id, const void *data, size_t len)
+static void
+on_parent(const struct imsg *imsg)
 {
 	static const char *const names[] = {[DOCKER_EVENTS] = "events",
 	    [DOCKER_LIST] = "list",
 	    [DOCKER_INSPECT] = "inspect"};
 
-	call("%s", names[id]);
-	answers[id] = NULL;
-}
-
-struct bufferevent *__real_bufferevent_socket_new(
-    struct event_base *, int, int);
-
-FAKE(struct bufferevent *, bufferevent_socket_new, struct event_base *base,
-    int fd, int options)
-{
-	newest = __real_bufferevent_socket_new(base, fd, options);
-	evbuffer_unfreeze(bufferevent_get_input(newest), 0);
-	return newest;
-}
-
-FAKE(void, dns_register_container, const char *id, const json_t *description,
-    void (*done)(const char *))
-{
-	call("%s", description == NULL ? "gone" : "register");
-	done(NULL);
+	if (imsg->hdr.type != IMSG_DOCKER_ASK)
+		return;
+	note("%s", names[imsg->hdr.id]);
+	sockets[imsg->hdr.id] = -1;
 }
 
 static void
 give(enum docker_question question, const char *text)
 {
-	if (answers[question] == NULL) {
-		watcher_handle_answer(
-		    NULL, &(struct imsg){{.id = question}, .fd = -1});
-		answers[question] = newest;
-	}
-	evbuffer_add(
-	    bufferevent_get_input(answers[question]), text, strlen(text));
-	bufferevent_trigger(answers[question], EV_READ, 0);
+	if (sockets[question] == -1)
+		play(&parent, IMSG_DOCKER_ANSWER, question,
+		    socket_for_child(SOCK_STREAM, &sockets[question]), NULL, 0);
+	ATF_REQUIRE(send(sockets[question], text, strlen(text), 0) != -1);
+	advance(0);
 }
 
-/* Gives the rest of an answer, ends it, and lets the log's limit pass. */
+/* Gives the rest of an answer, and lets the pause before a retry pass. */
 static void
-finish(enum docker_question question, const char *text, short how)
+finish(enum docker_question question, const char *text)
 {
 	give(question, text);
-	errno = ECONNRESET;
-	bufferevent_trigger_event(answers[question], how, 0);
-	/* libevent frees the buffer in its loop. */
-	event_base_loop(child_base(), EVLOOP_NONBLOCK);
+	close(sockets[question]);
+	advance(0);
 	advance(1000);
 }
 
 static void
 begin(void)
 {
-	watcher_init();
-	watcher_start();
-	CHECK_CALLS("events");
+	start_docker();
+	parent.on_message = on_parent;
+	play(&parent, IMSG_DOCKER_RUNS, 0, -1, NULL, 0);
+	CHECK_TEXT("events", transcript());
 }
 
 TEST(containers_are_listed_once_the_events_flow)
 {
 	begin();
 	give(DOCKER_EVENTS, "HTTP/1.0 200 OK\r\n");
-	CHECK_CALLS("");
+	CHECK_TEXT("", transcript());
 	give(DOCKER_EVENTS, "\r\n");
-	finish(DOCKER_LIST, STATUS(200) "[{\"Id\":\"" ID "\"}]", BEV_EVENT_EOF);
-	finish(DOCKER_INSPECT, STATUS(200) "{}", BEV_EVENT_EOF);
-	CHECK_CALLS("list; inspect; register");
-	give(DOCKER_EVENTS, EVENT);
-	advance(0);
-	finish(DOCKER_INSPECT, STATUS(500) "{}", BEV_EVENT_EOF);
-	finish(DOCKER_INSPECT, STATUS(404) "{}", BEV_EVENT_EOF);
-	finish(DOCKER_EVENTS, "", BEV_EVENT_EOF);
-	CHECK_CALLS("inspect; inspect; gone");
-	CHECK_LOGGED("");
+	finish(DOCKER_LIST, STATUS(200) "[{\"Id\":\"" ID "\"}]");
+	finish(DOCKER_INSPECT, STATUS(200) WEB);
+	CHECK_TEXT("list; inspect; +web 1; +www 1; +web 2", transcript());
 }
 
-TEST(failed_request_is_logged_with_its_cause)
+TEST(container_is_inspected_again_after_a_failure_until_it_is_gone)
+{
+	begin();
+	give(DOCKER_EVENTS, STATUS(200) EVENT);
+	finish(DOCKER_INSPECT, STATUS(500) "{}");
+	/* Docker does not answer. */
+	give(DOCKER_INSPECT, "");
+	advance(2000);
+	advance(1000);
+	refused_type = CTL_NAME_ADD;
+	finish(DOCKER_INSPECT, STATUS(200) WEB);
+	finish(DOCKER_INSPECT, STATUS(404) "{}");
+	CHECK_TEXT(
+	    "list; inspect; inspect; inspect; +web 1; inspect", transcript());
+	CHECK_TEXT("", log_text);
+}
+
+TEST(refused_request_is_logged)
+{
+	begin();
+	finish(DOCKER_EVENTS, STATUS(404) EVENT);
+	ATF_CHECK(logged("events: Docker has refused"));
+	CHECK_TEXT("", transcript());
+}
+
+TEST(name_is_removed_unless_the_container_still_has_it)
 {
 	static const struct {
-		const char *answer;
-		short end;
-		const char *line;
+		struct ctl_name known;
+		bool stale;
 	} cases[] = {
-	    {STATUS(404), BEV_EVENT_EOF, "events: Docker has refused"},
-	    {STATUS(500) EVENT, BEV_EVENT_TIMEOUT, "Docker does not answer"},
-	    {"", BEV_EVENT_ERROR, "Connection reset"},
+	    {{ID, "WEB." NAMES_DOMAIN, .addr = POD(1), .primary = 1}},
+	    {{ID, "www." NAMES_DOMAIN, .addr = POD(1)}},
+	    {{ID, "www." NAMES_DOMAIN, .addr = POD(1), .primary = 1}, true},
+	    {{ID, "www." NAMES_DOMAIN, .addr = POD(2)}, true},
+	    {{ID, "old." NAMES_DOMAIN, .addr = POD(1)}, true},
+	    {{OTHER, "web." NAMES_DOMAIN, .addr = POD(1)}, true},
+	    {{"operator", "old." NAMES_DOMAIN, .addr = POD(1)}},
 	};
 
 	begin();
-	for (size_t i = 0; i < LENGTH(cases); i++) {
-		finish(DOCKER_EVENTS, cases[i].answer, cases[i].end);
-		CHECK_LOGGED(cases[i].line);
-		watcher_start();
-		CHECK_CALLS("events");
+	give(DOCKER_EVENTS, STATUS(200));
+	for (size_t i = 0; i < NROWS(cases); i++) {
+		known = cases[i].known;
+		known.local = known.pod = 1;
+		give(DOCKER_EVENTS, EVENT);
+		finish(DOCKER_INSPECT, STATUS(200) WEB);
+		ATF_CHECK_EQ_MSG(
+		    cases[i].stale, known.addr == 0, "case %zu", i);
 	}
 }

@@ -1,244 +1,131 @@
-/*
- * Which work the kube process starts, and when. The API server, the control
- * process and the modules that talk to them are fakes.
- */
-#include <setjmp.h>
+/* How the kube process keeps the daemon's targets and its own Node in step. */
+#include "regress/unit/kube/kube_fixture.h"
+#include "weaved/kube/nodes.h"
 
-#include "regress/lib/fakes/call_log.h"
-#include "regress/unit/clock_fixture.h"
-#include "weaved/kube/membership.h"
-#include "weaved/privsep/ctlpipe.h"
+#define BRIDGE "'" NODE_BRIDGE_ANNOTATION "':'10.32.0.1'"
+#define SCOPE                                                                \
+	"'" NODE_SCOPE_ANNOTATION "':'pod-to-node','" NODE_COVERS_ANNOTATION \
+	"':'" NODE_COVERS_FIRST "'"
+#define OWN_NODE_HAS(annotations) \
+	"{'type':'MODIFIED','object':" NODE("own", 0, annotations) "}\n"
 
-#define NODE 0xc0000201
+static struct played control;
+static struct ctl_target targets[4]; /* of the daemon */
+static uint32_t refused_type; /* the daemon refuses such requests */
 
-static jmp_buf started;
-static const struct dispatch_entry *table;
-static size_t entries;
-static void (*configure)(const struct imsg_conf *);
-static const struct ctlpipe_ops *control;
-static const struct membership_ops *membership;
-static bool asking, map_busy, choice;
-static uint64_t ports_due = UINT64_MAX;
-
-/* clang-format off */
-IGNORED(config_map_init) IGNORED(encryption_scope_init)
-IGNORED(encryption_scope_send) IGNORED(local_pods_begin)
-IGNORED(membership_takeover_done) IGNORED(node_health_update)
-IGNORED(own_node_changed) IGNORED(own_node_start) IGNORED(policies_init)
-IGNORED(tcp_probe_round) IGNORED(watch_loops_init) IGNORED(sync_targets_choose)
-
-RECORDED(encryption_scope_nodes_changed) RECORDED(policies_connect_learner)
-RECORDED(uninstall_watch)
-
-RETURNS(void *, api_new, &started) RETURNS(void *, watch_loop_new, &started)
-RETURNS(void *, node_health_start, &started) RETURNS(bool, api_ready, true)
-RETURNS(bool, api_is_unresolved, false) RETURNS(bool, watcher_synced, true)
-RETURNS(bool, watcher_complete, true) RETURNS(bool, nodes_listed, true)
-RETURNS(bool, ctlpipe_idle, !asking) RETURNS(bool, config_map_is_busy, map_busy)
-RETURNS(bool, nodes_have_choice, choice)
-RETURNS(uint64_t, own_node_due, UINT64_MAX)
-RETURNS(uint64_t, local_pods_due, ports_due)
-RETURNS(uint64_t, membership_tick, (call("tick"), UINT64_MAX))
-    /* clang-format on */
-
-    FAKE(void, child_init, enum proc_id proc, const struct dispatch_entry *list,
-	size_t n, void *arg)
+static void
+serve_request(const struct imsg *imsg)
 {
-	table = list;
-	entries = n;
-}
+	static const struct ctl_status status = {.tap = "weave-tap"};
+	const struct ctl_target *target = imsg->data;
+	const uint32_t type = imsg->hdr.type, id = imsg->hdr.id;
 
-FAKE(void, child_at_conf, void (*callback)(const struct imsg_conf *))
-{
-	configure = callback;
-}
-
-FAKE(void, child_run, void)
-{
-	longjmp(started, 1);
-}
-
-FAKE(void, child_send, uint32_t type, uint32_t id, const void *data, size_t len)
-{
-	if (type == IMSG_KUBE_MEMBER)
-		call("member");
-}
-
-FAKE(void, api_set_server, void *api, const char *host, uint16_t port)
-{
-	call("server %s %u", host, port);
-}
-
-FAKE(void *, membership_new, struct nodes *nodes, uint64_t peer,
-    const char *node, const struct membership_ops *ops, void *arg)
-{
-	membership = ops;
-	return &membership;
-}
-
-FAKE(size_t, nodes_addrs, const struct nodes *nodes, struct ipaddr *addrs,
-    size_t max)
-{
-	addrs[0] = ipaddr_from_ipv4(NODE);
-	addrs[1] = ipaddr_from_ipv4(NODE + 1);
-	return 2;
-}
-
-FAKE(bool, nodes_update_rolled_back, struct nodes *nodes, const char *name,
-    const char *version)
-{
-	call("%s runs %s", name, version);
-	return strcmp(version, "0.6") == 0;
-}
-
-FAKE(void, ctlpipe_init, const struct ctlpipe_ops *ops)
-{
-	control = ops;
-}
-
-FAKE(void, ctlpipe_query, uint32_t type, const void *data, size_t len)
-{
-	const struct ctl_target *target = data;
-
-	asking = true;
-	if (type == CTL_SHOW || type == CTL_GUARD)
-		call("%s", type == CTL_SHOW ? "show" : "ports");
-	else if (type == CTL_RMPEER)
-		call("take over");
-	else
-		call("%c%s", type == CTL_CONNECT ? '+' : '-', target->address);
+	if (type == CTL_HELLO)
+		return;
+	if (type == CTL_CONNECT || type == CTL_FORGET)
+		note("%c%s", type == CTL_CONNECT ? '+' : '-', target->address);
+	if (type == CTL_SHOW && type != refused_type) {
+		reply(&control, CTL_STATUS, id, &status, sizeof(status));
+		for (size_t i = 0; i < NROWS(targets); i++)
+			reply(&control, CTL_TARGET, id, &targets[i],
+			    sizeof(*targets));
+	}
+	reply_end(&control, id, type == refused_type ? "full" : NULL);
 }
 
 static void
-begin(const char *server)
+begin(void)
 {
-	struct imsg_conf conf = {.set = settings};
-
-	strlcpy(
-	    conf.set.kubernetes_api, server, sizeof(conf.set.kubernetes_api));
-	if (setjmp(started) == 0)
-		kube_main();
-	configure(&conf);
-}
-
-static void
-done(const char *error)
-{
-	asking = false;
-	control->done(error);
-}
-
-static void
-give_target(uint32_t type, const char *address)
-{
-	struct ctl_target target;
-
-	strlcpy(target.address, address, sizeof(target.address));
-	control->row(type, &target, sizeof(target));
-}
-
-/* The daemon has both nodes as targets. */
-static void
-begin_in_sync(void)
-{
-	map_busy = true;
-	begin("api:443");
-	give_target(CTL_TARGET, "192.0.2.1");
-	give_target(CTL_TARGET, "192.0.2.2");
-	done(NULL);
-	CHECK_CALLS("server api 443; show");
-}
-
-TEST(membership_runs_while_its_request_is_not_pending)
-{
-	begin("[2001:db8::1]:6443");
-	CHECK_CALLS("server 2001:db8::1 6443; tick; show");
-	map_busy = true;
-	control->ready();
-	CHECK_CALLS("");
-}
-
-TEST(host_ranges_replace_membership_and_are_reported_once)
-{
-	settings.host_ranges[0] = '/';
-	settings.scope = SCOPE_POD_TO_NODE;
-	begin("api:443");
-	control->ready();
-	CHECK_CALLS("server api 443; uninstall_watch; member; show");
-	for (size_t i = 0; i < entries; i++)
-		if (table[i].type == IMSG_PIPE)
-			table[i].handler(NULL,
-			    &(struct imsg){
-				.data =
-				    &(struct imsg_pipe){.proc = PROC_LEARNER},
-				.fd = -1});
-	CHECK_CALLS("policies_connect_learner");
+	start_kube(true);
+	control.on_message = serve_request;
+	connect_as_control(&control);
+	server_lists("/nodes?", NODES);
 }
 
 TEST(failed_listing_is_repeated_and_targets_of_the_operator_stay)
 {
-	map_busy = true;
-	begin("api:443");
-	done("not yet");
-	forget_calls();
+	memcpy(targets,
+	    (struct ctl_target[]){
+		{"192.0.2.1"}, {"192.0.2.9"}, {"2001:DB8::1"}, {"host"}},
+	    sizeof(targets));
+	refused_type = CTL_SHOW;
+	begin();
+	CHECK_TEXT("", transcript());
+	refused_type = 0;
 	advance(1000);
-	give_target(CTL_TARGET, "192.0.2.1");
-	give_target(CTL_TARGET, "192.0.2.9");
-	give_target(CTL_TARGET, "2001:DB8::1");
-	give_target(CTL_TARGET, "host");
-	give_target(CTL_STATUS, "192.0.2.8");
-	done(NULL);
-	/* This row does not belong to the listing. */
-	give_target(CTL_TARGET, "192.0.2.7");
-	done(NULL);
-	done(NULL);
-	CHECK_CALLS("show; -192.0.2.9; +192.0.2.2");
-	CHECK_LOGGED("");
+	CHECK_TEXT("-192.0.2.9; +192.0.2.2", transcript());
 }
 
 TEST(first_refusal_is_logged_and_all_are_repeated_later)
 {
-	map_busy = true;
-	begin("api:443");
-	done(NULL);
-	done("full");
-	CHECK_LOGGED("cannot connect to the node at 192.0.2.1: full");
-	done("full");
+	refused_type = CTL_CONNECT;
+	begin();
+	CHECK_HAS(log_text, "cannot connect to the node at 192.0.2.1: full");
+	CHECK_LACKS(log_text, "192.0.2.2");
 	advance(29999);
-	CHECK_LOGGED("");
-	CHECK_CALLS("server api 443; show; +192.0.2.1; +192.0.2.2");
+	CHECK_TEXT("+192.0.2.1; +192.0.2.2", transcript());
 	advance(1);
-	done(NULL);
-	done(NULL);
-	done(NULL);
-	CHECK_CALLS("show; +192.0.2.1; +192.0.2.2");
-	ATF_CHECK_MSG(calls.logged[0] != '\0', "the end is logged, too");
+	CHECK_TEXT("+192.0.2.1; +192.0.2.2", transcript());
 }
 
-TEST(takeover_and_listing_of_ports_start_when_due)
+static void
+begin_exposed(void)
 {
-	ports_due = fake_clock.now + 500;
-	begin_in_sync();
-	advance(500);
-	CHECK_CALLS("ports");
-	ports_due = UINT64_MAX;
-	membership->take(NULL, 7);
-	done("failed");
-	done(NULL);
-	CHECK_CALLS("take over");
+	begin();
+	PLAY(&parent, IMSG_KUBE_EXPOSED, 0, (struct imsg_kube_exposed){POD(1)});
 }
 
-TEST(version_of_a_connected_node_can_change_the_scope)
+/* Answers the PATCH of our Node that comes in this time. Returns it, or "". */
+static const char *
+patch_after(uint64_t ms, unsigned status, unsigned retry_after)
 {
-	static const struct ctl_connection connection = {.nickname = "n"};
+	static char body[sizeof(requests->body)];
+	struct api_call *call;
 
-	begin_in_sync();
-	choice = true;
-	advance(60000);
-	control->row(CTL_CONNECTION, &connection, sizeof(connection));
-	control->row(CTL_SOFTWARE, &(struct ctl_software){.version = "0.7"}, 0);
-	control->row(CTL_STATUS, &(struct ctl_software){.version = "0.6"}, 0);
-	CHECK_CALLS("show; n runs 0.7");
-	control->row(CTL_SOFTWARE, &(struct ctl_software){.version = "0.6"}, 0);
-	CHECK_CALLS("n runs 0.6; encryption_scope_nodes_changed");
+	advance(ms);
+	if ((call = request_for("/own/status", false)) == NULL)
+		return "";
+	strlcpy(body, call->body, sizeof(body));
+	server_ends(call, status, retry_after);
+	return body;
+}
+
+static void
+watch_shows(const char *event)
+{
+	server_writes(request_for("/nodes?", true), event);
+	advance(0);
+}
+
+TEST(retry_after_can_only_delay_next_write)
+{
+	begin_exposed();
+	CHECK_HAS(patch_after(0, 429, 1), "10.32.0.1");
+	CHECK_TEXT("", patch_after(14999, 200, 0));
+	CHECK_HAS(patch_after(1, 429, 60), "10.32.0.1");
+	CHECK_TEXT("", patch_after(59999, 200, 0));
+	CHECK_HAS(patch_after(1, 200, 0), "10.32.0.1");
+}
+
+TEST(bridge_is_written_once_and_again_after_its_removal)
+{
+	begin_exposed();
+	CHECK_HAS(patch_after(0, 200, 0), "10.32.0.1");
+	CHECK_TEXT("", patch_after(20000, 200, 0));
+	watch_shows(OWN_NODE_HAS(BRIDGE));
+	watch_shows(OWN_NODE_HAS(""));
+	CHECK_HAS(patch_after(0, 200, 0), "10.32.0.1");
+}
+
+TEST(scope_is_published_once_netcfg_has_it_and_repaired_within_a_second)
+{
+	settings.scope = SCOPE_POD_TO_NODE;
+	begin_exposed();
+	server_lists("/configmaps?", "");
+	CHECK_TEXT("", patch_after(1000, 200, 0));
+	play(&netcfg, POLICY_NODES_READY, 0, -1, NULL, 0);
+	CHECK_HAS(patch_after(0, 200, 0), "pod-to-node");
+	watch_shows(OWN_NODE_HAS(BRIDGE "," SCOPE));
+	watch_shows(OWN_NODE_HAS(BRIDGE));
+	CHECK_HAS(patch_after(1000, 200, 0), "pod-to-node");
 }

@@ -1,35 +1,35 @@
 /* When DNS answers are saved, and whether the file is replaced. */
-#include <event2/buffer.h>
+#include <errno.h>
 
-#include "regress/lib/fakes/call_log.h"
-#include "regress/unit/clock_fixture.h"
+#include "regress/unit/kube/kube_fixture.h"
 #include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/saved_answers.h"
 
 #define CLIENT 0x0a200002
 #define SAVE_MS 5000
 
-static void (*file_loaded)(struct evbuffer *), (*file_saved)(const char *);
-
-FAKE(void, child_on_file, enum state_file which,
-    void (*loaded)(struct evbuffer *), void (*saved)(const char *))
+static void
+on_parent(const struct imsg *imsg)
 {
-	file_loaded = loaded;
-	file_saved = saved;
+	static size_t lines;
+	const char *part = imsg->data;
+
+	if (imsg->hdr.type == IMSG_FILE_APPEND)
+		note("append");
+	for (size_t i = 0; imsg->hdr.type == IMSG_FILE_PART && i < imsg->len;
+	    i++)
+		lines += part[i] == '\n';
+	if (imsg->hdr.type == IMSG_FILE_END) {
+		note("save %zu", lines);
+		lines = 0;
+	}
 }
 
-FAKE(void, child_send, uint32_t type, uint32_t id, const void *data, size_t len)
+static void
+begin(void)
 {
-	call("append");
-}
-
-FAKE(void, child_save, enum state_file which, const uint8_t *data, size_t len)
-{
-	size_t lines = 0;
-
-	for (size_t i = 0; i < len; i++)
-		lines += data[i] == '\n';
-	call("save %zu", lines);
+	parent.on_message = on_parent;
+	start_kube(false);
 }
 
 static void
@@ -39,79 +39,71 @@ look_up(uint32_t server)
 	    .addrs = {ipaddr_from_ipv4(server)},
 	    .client = ipaddr_from_ipv4(CLIENT)};
 
-	answers_add(&learned, 0, fake_clock.now);
+	answers_add(&learned, 0, now);
 	saved_answers_changed();
-}
-
-static void
-load_empty_file(void)
-{
-	struct evbuffer *empty = evbuffer_new();
-
-	file_loaded(empty);
-	evbuffer_free(empty);
 }
 
 TEST(only_new_answers_are_appended_and_one_save_runs_at_a_time)
 {
-	saved_answers_init();
+	begin();
 	look_up(1);
 	advance(SAVE_MS);
-	CHECK_CALLS("");
-	load_empty_file();
+	CHECK_TEXT("", transcript());
+	give_file(STATE_FILE_ANSWERS, "");
 	advance(SAVE_MS);
-	CHECK_CALLS("save 1");
+	CHECK_TEXT("save 1", transcript());
 	advance(1);
 	look_up(2);
 	advance(SAVE_MS);
-	CHECK_CALLS("");
-	file_saved(NULL);
+	CHECK_TEXT("", transcript());
+	confirm_save(STATE_FILE_ANSWERS, 0);
 	advance(SAVE_MS);
-	CHECK_CALLS("append; save 1");
-	file_saved(NULL);
+	CHECK_TEXT("append; save 1", transcript());
+	confirm_save(STATE_FILE_ANSWERS, 0);
 	advance(SAVE_MS);
-	CHECK_CALLS("");
+	CHECK_TEXT("", transcript());
 }
 
 TEST(failed_save_is_repeated_whole)
 {
-	saved_answers_init();
-	load_empty_file();
+	begin();
+	give_file(STATE_FILE_ANSWERS, "");
 	look_up(1);
 	advance(SAVE_MS);
-	file_saved("disk full");
+	confirm_save(STATE_FILE_ANSWERS, ENOSPC);
 	advance(SAVE_MS);
-	CHECK_CALLS("save 1; save 1");
-	CHECK_LOGGED("disk full");
+	CHECK_TEXT("save 1; save 1", transcript());
+	ATF_CHECK(logged(strerror(ENOSPC)));
 }
 
 TEST(file_that_has_grown_is_replaced)
 {
-	saved_answers_init();
-	load_empty_file();
+	begin();
+	give_file(STATE_FILE_ANSWERS, "");
 	for (int round = 0; round < 5; round++) {
 		/* These take a little more than a megabyte. */
 		for (uint32_t i = 0; i < 1400; i++)
 			look_up(i);
 		advance(SAVE_MS);
-		CHECK_CALLS(round % 3 == 0 ? "save 1400" : "append; save 1400");
-		file_saved(NULL);
+		CHECK_TEXT(round % 3 == 0 ? "save 1400" : "append; save 1400",
+		    transcript());
+		confirm_save(STATE_FILE_ANSWERS, 0);
 	}
 }
 
 TEST(lookups_are_saved_at_once_and_then_at_intervals)
 {
-	saved_answers_init();
-	load_empty_file();
+	begin();
+	give_file(STATE_FILE_ANSWERS, "");
 	for (int i = 0; i < 13; i++) {
 		look_up(1);
 		advance(0);
-		CHECK_CALLED("save 1");
-		file_saved(NULL);
+		CHECK_HAS(transcript(), "save 1");
+		confirm_save(STATE_FILE_ANSWERS, 0);
 	}
 	look_up(1);
 	advance(1000);
-	CHECK_CALLS("");
+	CHECK_TEXT("", transcript());
 	advance(SAVE_MS);
-	CHECK_CALLS("append; save 1");
+	CHECK_TEXT("append; save 1", transcript());
 }

@@ -1,18 +1,21 @@
 /* The order in which a child gets its files and the results of its saves. */
 #include <errno.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
+
+static bool is_loaded;
+static const char *save_error = "";
 
 static void
 loaded(struct evbuffer *file)
 {
-	spy_record("loaded");
+	is_loaded = true;
 }
 
 static void
 saved(const char *error)
 {
-	spy_record(error == NULL ? "saved" : "failed");
+	save_error = error;
 }
 
 static void
@@ -30,8 +33,8 @@ TEST(file_is_loaded_once_and_saved_only_afterwards)
 	CHECK_FATAL(
 	    "unexpected file", notify(IMSG_FILE_SAVED, STATE_FILE_NAMES));
 	notify(IMSG_FILE_END, STATE_FILE_NAMES);
-	ATF_CHECK_EQ(1, calls("loaded"));
+	ATF_CHECK(is_loaded);
 	CHECK_FATAL("unexpected file", notify(IMSG_FILE_END, STATE_FILE_NAMES));
 	notify(IMSG_FILE_SAVED, STATE_FILE_NAMES);
-	ATF_CHECK_EQ(1, calls("failed"));
+	CHECK_TEXT(strerror(ENOSPC), save_error);
 }

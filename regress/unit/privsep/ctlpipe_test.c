@@ -1,14 +1,22 @@
 /* A child's requests to the control process, whose part the test plays. */
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/privsep/ctlpipe.h"
 
 static const struct dispatch_entry *entry; /* all have the same handler */
 static uint32_t last_id;
+static bool is_broken, is_answered;
 
-SPY_AS(struct pipe *, pipe_new, (entry = table, (void *)&entry), NULL,
-    struct event_base *base, int fd, const struct dispatch_entry *table,
-    size_t entries, void (*ended)(void *, enum pipe_end), void *arg);
-SPY(pipe_free, struct pipe *pipe);
+FAKE(struct pipe *, pipe_new, struct event_base *base, int fd,
+    const struct dispatch_entry *table, size_t entries,
+    void (*ended)(void *, enum pipe_end), void *arg)
+{
+	entry = table;
+	return (void *)&entry;
+}
+
+FAKE(void, pipe_free, struct pipe *pipe)
+{
+}
 
 FAKE(void, pipe_send, struct pipe *pipe, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len)
@@ -24,13 +32,13 @@ on_ready(void)
 static void
 on_gone(enum pipe_end end)
 {
-	spy_record(end == PIPE_BROKEN ? "broken" : "ended");
+	is_broken = end == PIPE_BROKEN;
 }
 
 static void
 on_done(const char *error)
 {
-	spy_record("done");
+	is_answered = true;
 }
 
 static void
@@ -48,6 +56,7 @@ start(void)
 
 	if (entry == NULL)
 		ctlpipe_init(&ops);
+	is_broken = is_answered = false;
 	ctlpipe_connect(9);
 	ATF_CHECK(!ctlpipe_idle());
 	hello();
@@ -66,14 +75,14 @@ TEST(only_the_answer_to_the_waiting_request_is_valid)
 	ctlpipe_query(CTL_SHOW, NULL, 0);
 	ATF_CHECK(!ctlpipe_idle());
 	answer(last_id);
-	ATF_CHECK(calls("done") == 1 && ctlpipe_idle());
+	ATF_CHECK(is_answered && ctlpipe_idle());
 	answer(0);
-	ATF_CHECK_EQ(1, calls("broken"));
+	ATF_CHECK(is_broken);
 	start();
 	ctlpipe_query(CTL_SHOW, NULL, 0);
 	answer(last_id + 1);
-	ATF_CHECK(calls("broken") == 1 && calls("done") == 0);
+	ATF_CHECK(is_broken && !is_answered);
 	start();
 	hello();
-	ATF_CHECK_EQ(1, calls("broken"));
+	ATF_CHECK(is_broken);
 }

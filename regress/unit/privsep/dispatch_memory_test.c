@@ -2,8 +2,10 @@
 #include <sys/socket.h>
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "regress/unit/memory_fixture.h"
+#include "weaved/privsep/dispatch.h"
 
 REAL(event_new);
 

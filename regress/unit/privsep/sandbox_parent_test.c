@@ -2,10 +2,15 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/privsep/sandbox.h"
 
-SPY_AS(long, syscall, 0, -1, long number, ...);
+FAKE(long, syscall, long number, ...)
+{
+	if (refuses("syscall"))
+		return -1;
+	return 0;
+}
 
 FAKE(int, setrlimit, int resource, const struct rlimit *limit)
 {
@@ -15,15 +20,15 @@ FAKE(int, setrlimit, int resource, const struct rlimit *limit)
 FAKE(int, prctl, int option, ...)
 {
 	if (option == PR_CAPBSET_DROP)
-		return spy_record("drop") ? 0 : -1;
+		return refuses("drop") ? -1 : 0;
 	return option == PR_CAPBSET_READ;
 }
 
 TEST(capabilities_that_cannot_be_dropped_are_an_error)
 {
 	ATF_CHECK_EQ(0, sandbox_limit_parent());
-	failing = "drop";
+	refused_call = "drop";
 	ATF_CHECK_EQ(-1, sandbox_limit_parent());
-	failing = "syscall";
+	refused_call = "syscall";
 	ATF_CHECK_EQ(-1, sandbox_limit_parent());
 }

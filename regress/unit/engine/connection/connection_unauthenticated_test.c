@@ -37,7 +37,7 @@
 #define UNKNOWN_SRC (MESHES_NET + 1000)
 #define NAME UINT64_C(0x0b0000000001)
 #define WORDS (sizeof(words) / sizeof(words[0]))
-#define REAL 2 /* index of the real password in words[] */
+#define RIGHT 2 /* index of the real password in words[] */
 #define FRAME(len) (WIRE_LENGTH_LEN + (len))
 #define REJECT "\0\0\0\2\xff\1"
 #define OLD_INTRO (WIRE_HEADER_LEN + 1 + 32) /* header, flag and key */
@@ -68,7 +68,7 @@ begin(const char *dialler, const char *listener)
 	ATF_REQUIRE(sodium_init() != -1);
 	log_set_level(LOGLEVEL_ERROR);
 	meshes_init(&net);
-	net.nodes[0].password = net.nodes[1].password = words[REAL];
+	net.nodes[0].password = net.nodes[1].password = words[RIGHT];
 	node_protocol(&net, 0, dialler);
 	node_protocol(&net, 1, listener);
 	node_start(&net, 0);
@@ -90,7 +90,7 @@ wrong_word(int try)
 {
 	size_t word = (size_t)try % (WORDS - 1);
 
-	return word + (word >= REAL);
+	return word + (word >= RIGHT);
 }
 
 /* Connects the stranger to node 1. Returns the stranger's socket. */
@@ -394,7 +394,7 @@ dials(const char *protocol, int tries)
 	 * With the right guess the test finds the password, which proves that
 	 * the test works.
 	 */
-	run_dial(&run, tries, REAL);
+	run_dial(&run, tries, RIGHT);
 	ATF_CHECK(guess_fits(&run));
 	run_confirm(&run, buf, sizeof(buf));
 	ATF_CHECK_EQ(0, node_rows(&net, 1, CTL_ESTABLISHED));
@@ -464,7 +464,7 @@ TEST_WITH(listener_gets_only_key_share, "timeout", "600")
 	 * The stranger gets the confirmation and the features if one of its two
 	 * guesses is right.
 	 */
-	ATF_CHECK(run_listen(&run, tries, wrong_word(0), REAL, buf,
+	ATF_CHECK(run_listen(&run, tries, wrong_word(0), RIGHT, buf,
 		      sizeof(buf)) > FRAME(KX3_CONFIRM_LEN));
 	meshes_free(&net);
 }
@@ -575,13 +575,13 @@ TEST(weave_protocol_allows_offline_guesses)
 	old_intro(fd, 0, secret);
 	len = receive(fd, buf, sizeof(buf), 100);
 	ATF_REQUIRE(len > OLD_INTRO + WIRE_LENGTH_LEN);
-	ATF_CHECK_EQ(REAL, old_crack(buf, len, false, secret));
+	ATF_CHECK_EQ(RIGHT, old_crack(buf, len, false, secret));
 	close(fd);
 	fd = listen_for(0);
 	old_intro(fd, 0, secret);
 	len = receive(fd, buf, sizeof(buf), 100);
 	ATF_REQUIRE(len > OLD_INTRO + WIRE_LENGTH_LEN);
-	ATF_CHECK_EQ(REAL, old_crack(buf, len, true, secret));
+	ATF_CHECK_EQ(RIGHT, old_crack(buf, len, true, secret));
 	close(fd);
 	meshes_free(&net);
 }

@@ -1,5 +1,5 @@
 /* What is logged while the API server is away. */
-#include "regress/unit/spy_fixture.h"
+#include "regress/unit/process_fixture.h"
 #include "weaved/kube/api/outage.h"
 
 #define HOUR_MS 3600000

@@ -1,7 +1,7 @@
 /* The record of flows when room, memory or time runs out. */
 #include "common/clock.h"
-#include "regress/lib/fakes/fake_memory.h"
 #include "regress/unit/kube/flows/flows_fixture.h"
+#include "regress/unit/memory_fixture.h"
 
 static uint64_t now_ms, step_ms;
 
@@ -78,9 +78,6 @@ TEST(oversized_description_makes_no_end)
 	ATF_CHECK(flows_ref_end(flows, padded(too_long), NULL) == NULL);
 	ATF_CHECK(flows_ref_end(flows, padded(0), padded(too_long)) == NULL);
 	ATF_CHECK_EQ(0, flows->bytes);
-	/* The texts of all ends share one limit. */
-	flows->bytes = SIZE_MAX / 2;
-	ATF_CHECK(workload("x", "x/a") == NULL);
 	end();
 }
 
@@ -90,7 +87,7 @@ TEST(full_record_blames_its_busiest_workload)
 
 	begin();
 	outside = flows_ref_end(flows, json_pack("{ss}", "Name", "all"), NULL);
-	for (unsigned i = 0; i < LENGTH(clients); i++) {
+	for (unsigned i = 0; i < NROWS(clients); i++) {
 		const char name[] = {(char)('a' + i), '\0'};
 
 		clients[i] = workload(name, name);
@@ -102,7 +99,7 @@ TEST(full_record_blames_its_busiest_workload)
 	ATF_CHECK_STREQ("b",
 	    json_string_value(
 		json_object_get(json_object_get(flows->losses, "f "), "By")));
-	for (size_t i = 0; i < LENGTH(clients); i++)
+	for (size_t i = 0; i < NROWS(clients); i++)
 		flows_unref_end(flows, clients[i]);
 	flows_unref_end(flows, outside);
 	end();

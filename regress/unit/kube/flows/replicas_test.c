@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/fakes/fake_memory.h"
+#include "regress/unit/memory_fixture.h"
 #include "weaved/kube/flows/replicas.h"
 
 #define NODES 8
@@ -538,8 +538,7 @@ FILE *__real_open_memstream(char **, size_t *);
 
 FAKE(FILE *, open_memstream, char **bytes, size_t *size)
 {
-	return query("allocate") == -1 ? NULL
-				       : __real_open_memstream(bytes, size);
+	return memory_fails() ? NULL : __real_open_memstream(bytes, size);
 }
 
 TEST(failed_allocation_only_delays_the_replicas)
@@ -566,8 +565,9 @@ TEST(save_without_memory_keeps_the_file)
 	FILE *file = fopen("saved", "w");
 
 	begin();
-	fail_calls("allocate", ENOMEM);
+	fail_allocation(0);
 	ATF_CHECK(replicas_new(NULL, NULL, enqueue, NULL) == NULL);
+	fail_allocation(0);
 	ATF_CHECK(!replicas_save(members[0].replicas, true, now, file));
 	ATF_CHECK_EQ(0, ftell(file));
 	fclose(file);

@@ -1,8 +1,8 @@
 /*
  * Tests what netcfg is told when the cluster changes, and the limits of that.
  */
-#include "regress/lib/fakes/fake_memory.h"
 #include "regress/unit/kube/policy/compile_fixture.h"
+#include "regress/unit/memory_fixture.h"
 
 /* Returns true if netcfg lets the client connect to the server. */
 static bool
@@ -411,7 +411,7 @@ TEST(object_without_memory_is_left_out)
 		"{'metadata': {'namespace': 'n', 'name': 'p'}, 'spec': {'ingress': [{'ports': [{'port': 80}]}]}}"},
 	};
 
-	for (size_t i = 0; i < LENGTH(objects); i++) {
+	for (size_t i = 0; i < NROWS(objects); i++) {
 		json_t *json = parse(objects[i].json);
 		bool failed = true;
 
@@ -435,11 +435,11 @@ TEST(object_without_memory_is_left_out)
 static void
 send_with_memory(void *arg, uint32_t type, const void *data, size_t len)
 {
-	const char *failing = calls.failing;
+	const unsigned left = countdown;
 
-	calls.failing = NULL;
+	countdown = 0;
 	it_send(arg, type, data, len);
-	calls.failing = failing;
+	countdown = left;
 }
 
 /* Returns true if the allocation number n of a change has failed. */
