@@ -418,6 +418,18 @@ TEST(node_without_a_range_reports_its_missing_pod_cidr)
 	ATF_CHECK(found(CAUSE_RANGES_NO_POD_CIDR));
 }
 
+TEST(packet_to_an_address_without_an_owner_is_reported_by_that_address)
+{
+	uint8_t frame[34] = {2, 8, [6] = 2, 9, [12] = 8, [14] = 0x45, 0, 0, 20};
+
+	start_with_ranges("/ranges");
+	be32enc(frame + 26, POD(1));
+	be32enc(frame + 30, POD(0x909));
+	ATF_REQUIRE(write(tap, frame, sizeof(frame)) > 0);
+	ping_after(0);
+	CHECK_TEXT("10.32.9.9", finding_detail(CAUSE_RANGES_NO_OWNER));
+}
+
 TEST(host_with_more_ranges_than_the_rules_take_warns)
 {
 	static char text[(OWNED_RANGES_MAX + 1) * (sizeof(OURS) + 2)];

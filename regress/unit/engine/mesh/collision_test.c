@@ -351,14 +351,20 @@ TEST(host_at_limit_dials_target_outside_mesh)
 	meshes_free(&net);
 }
 
-/* As after a reload that has lowered the limit. */
+static void
+set_limit(uint32_t limit)
+{
+	net.nodes[0].conf.limit = limit;
+	mesh_reconfigure(net.nodes[0].mesh, &net.nodes[0].conf, net.now);
+}
+
 TEST(silent_neighbour_makes_no_room_above_the_limit)
 {
 	struct mesh *mesh;
 
 	begin(false);
 	mesh = net.nodes[0].mesh;
-	mesh->conf.limit = 2;
+	set_limit(2);
 	node_target(&net, 3, 0);
 	meshes_run(&net, 100);
 	ATF_REQUIRE_EQ(2, mesh->nneighbours);
@@ -366,7 +372,7 @@ TEST(silent_neighbour_makes_no_room_above_the_limit)
 	connection_probe(
 	    mesh_connection_to(mesh, net.nodes[1].conf.name), net.now);
 	ATF_CHECK(!collision_at_limit(mesh, net.now + CONNECTION_PROBE));
-	mesh->conf.limit = 1;
+	set_limit(1);
 	ATF_CHECK(collision_at_limit(mesh, net.now + CONNECTION_PROBE));
 	meshes_free(&net);
 }

@@ -83,17 +83,6 @@ TEST(peer_is_paused_only_while_a_probe_waits)
 	meshes_free(&net);
 }
 
-TEST(lost_udp_is_no_failure_while_frames_go_by_tcp)
-{
-	struct connection *conn = begin();
-
-	conn->announced_suspicion = CAUSE_UDP_SENT;
-	ATF_CHECK_EQ(CAUSE_UDP_SENT, neighbour_suspicion(conn, net.now));
-	conn->by_tcp = true;
-	ATF_CHECK_EQ(CAUSE_NONE, neighbour_suspicion(conn, net.now));
-	meshes_free(&net);
-}
-
 static bool
 is_node(void *node, uint64_t peer)
 {

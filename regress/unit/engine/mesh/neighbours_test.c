@@ -355,23 +355,38 @@ TEST(known_source_survives_half_open_flood)
 	meshes_free(&net);
 }
 
-TEST(range_of_the_same_size_elsewhere_is_another_range)
+static void
+count_warning(void *count, const struct reason *why)
 {
-	struct connection *conn;
-	struct reason warning;
-	struct mesh *mesh;
+	++*(unsigned *)count;
+}
+
+/* Returns true if a host with 10.32.0.0/12 warns of such a neighbour. */
+static bool
+warns_of_range(struct subnet range, struct ipnet range6)
+{
+	unsigned count = 0;
 
 	meshes_start(&net, 2, NULL);
+	mesh_set_range(net.nodes[0].mesh, (struct subnet){0x0a200000, 12},
+	    (struct ipnet){0});
+	mesh_set_range(net.nodes[1].mesh, range, range6);
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
-	mesh = net.nodes[0].mesh;
-	conn = mesh_connection_to(mesh, net.nodes[1].conf.name);
-	ATF_REQUIRE(subnet_parse("10.32.0.0/12", &mesh->range));
-	conn->features.range = mesh->range;
-	ATF_CHECK(!neighbour_has_other_range(mesh, conn, &warning));
-	ATF_REQUIRE(subnet_parse("10.48.0.0/12", &conn->features.range));
-	ATF_CHECK(neighbour_has_other_range(mesh, conn, &warning));
+	mesh_findings(net.nodes[0].mesh, count_warning, &count, net.now);
 	meshes_free(&net);
+	return count > 0;
+}
+
+TEST(ranges_of_two_hosts_must_agree_in_both_families)
+{
+	struct ipnet range6 = {0};
+
+	ATF_CHECK(!warns_of_range((struct subnet){0x0a200000, 12}, range6));
+	ATF_CHECK(warns_of_range((struct subnet){0x0a200000, 16}, range6));
+	ATF_CHECK(warns_of_range((struct subnet){0x0a300000, 12}, range6));
+	ATF_REQUIRE(ipnet_parse("fd00::/64", &range6));
+	ATF_CHECK(warns_of_range((struct subnet){0x0a200000, 12}, range6));
 }
 
 TEST(late_answers_of_the_key_exchange_are_ignored)

@@ -200,7 +200,8 @@ TEST(target_stays_if_unsaved_or_a_node)
 	ATF_CHECK_EQ(CTL_REMOVAL_UNSAVED, report(DEAD, ID, target));
 	ATF_REQUIRE(rmdir("state/targets") == 0);
 	ATF_REQUIRE(!TAILQ_EMPTY(&parent.targets));
-	TAILQ_FIRST(&parent.targets)->discovered = true;
+	DELIVER(parent_handle_node_add, IMSG_NODE_ADD, 1,
+	    &(struct ctl_target){"10.0.0.3"});
 	say(member, notice(DEAD, ID + 1));
 	ATF_CHECK_EQ(CTL_REMOVAL_NODE, report(DEAD, ID + 1, target));
 	ATF_CHECK(!TAILQ_EMPTY(&parent.targets));
