@@ -11,7 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/residue.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
@@ -54,8 +53,7 @@ setup(void)
 	known_hosts_start();
 	passwords_start(&read);
 	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
-	parent.procs[PROC_ENGINE] = residue_child();
-	parent.procs[PROC_CONTROL] = residue_child();
+	parent_make_children();
 	rotation_driver_start();
 }
 

@@ -223,7 +223,6 @@ TEST(engine_can_remove_only_as_many_keys_as_nodes_were_deleted)
 
 	begin();
 	leave(member);
-	parent_make_children();
 	ATF_REQUIRE_EQ(0, spawn_start(parent.procs[PROC_ENGINE]));
 	DELIVER(parent_handle_node_add, IMSG_NODE_ADD, 1, &node);
 	DELIVER(parent_handle_node_remove, IMSG_NODE_REMOVE, 2, &node);
