@@ -98,7 +98,7 @@ lint_refuses_forbidden_include_body() {
 	cp "$WEAVED_SRCDIR/regress/lint/includes" regress/lint
 	echo '#include "weaved/engine/mesh/mesh.h"' >weaved/engine/ipam/a.c
 	atf_check "$lint" .
-	for header in '"weaved/engine/mesh/gossip/gossip.h"' '"../mesh/gossip.h"' \
+	for header in '"weaved/engine/mesh/gossip.h"' '"../mesh/gossip.h"' \
 	    '<event2/event.h>' '"common/imsg.h"' '"common/net/pod.h"'; do
 		echo "#include $header" >weaved/engine/ipam/a.c
 		atf_check -s exit:1 -o match:'a.c:1: .* forbids' "$lint" .

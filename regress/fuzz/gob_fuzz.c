@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/gossip/envelope.h"
 #include "weaved/engine/connection/features.h"
+#include "weaved/engine/mesh/envelope.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

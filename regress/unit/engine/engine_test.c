@@ -11,7 +11,7 @@
 #include "regress/unit/played_fixture.h"
 #include "weaved/engine/connection/features.h"
 #include "weaved/engine/connection/wire.h"
-#include "weaved/engine/mesh/gossip/envelope.h"
+#include "weaved/engine/mesh/envelope.h"
 #include "weaved/engine/multicast/listeners.h"
 #include "weaved/engine/topology/topology.h"
 #include "weaved/shared/lanes.h"

@@ -12,15 +12,15 @@
 
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
-#include "weaved/engine/mesh/gossip/envelope.h"
 #include "weaved/engine/connection/features.h"
-#include "weaved/engine/gob/gob.h"
-#include "weaved/engine/topology/topology.h"
 #include "weaved/engine/connection/wire.h"
 #include "weaved/engine/frame/frame.h"
+#include "weaved/engine/gob/gob.h"
+#include "weaved/engine/mesh/envelope.h"
+#include "weaved/engine/overlay/switch.h"
 #include "weaved/engine/sleeve/sleeve.h"
 #include "weaved/engine/sleeve/sleeve_packet.h"
-#include "weaved/engine/overlay/switch.h"
+#include "weaved/engine/topology/topology.h"
 
 #define FLOWS_MAX 16
 #define PAIRS_MAX 16 /* maximum number of key pairs */

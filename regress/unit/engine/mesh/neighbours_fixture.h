@@ -12,11 +12,11 @@
 #include <atf-c.h>
 
 #include "regress/lib/fakes/meshes.h"
-#include "weaved/engine/mesh/gossip/envelope.h"
-#include "weaved/engine/mesh/gossip/gossip.h"
+#include "weaved/engine/connection/wire.h"
+#include "weaved/engine/mesh/envelope.h"
+#include "weaved/engine/mesh/gossip.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 #include "weaved/engine/topology/topology.h"
-#include "weaved/engine/connection/wire.h"
 
 /* node_join_raw() simulates a peer with the name RAW_NAME + "number" */
 #define RAW_NAME UINT64_C(0x0b0000000000)

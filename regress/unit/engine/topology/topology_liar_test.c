@@ -8,7 +8,7 @@
 
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/topology_vectors.h"
-#include "weaved/engine/mesh/gossip/nameset.h"
+#include "weaved/engine/mesh/nameset.h"
 #include "weaved/engine/topology/delta.h"
 
 #define NODES 4

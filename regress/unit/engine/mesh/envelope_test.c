@@ -4,8 +4,8 @@
 #include "common/addr.h"
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
-#include "weaved/engine/mesh/gossip/envelope.h"
 #include "weaved/engine/connection/wire.h"
+#include "weaved/engine/mesh/envelope.h"
 
 static uint8_t
 tag_of(const char *kind)

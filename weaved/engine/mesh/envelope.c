@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/engine/mesh/gossip/envelope.h"
 #include "weaved/engine/connection/wire.h"
+#include "weaved/engine/mesh/envelope.h"
 
 static bool next_value(struct gob_decoder *, const struct gob_schema *);
 static bool next_name(struct gob_decoder *, uint64_t *, struct envelope *);

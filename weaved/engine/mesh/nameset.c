@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/array.h"
-#include "weaved/engine/mesh/gossip/nameset.h"
+#include "weaved/engine/mesh/nameset.h"
 
 void
 nameset_add(struct nameset *set, uint64_t name)

@@ -1,6 +1,6 @@
 /* Declarations shared by gossip.c (sending) and gossip_receive.c. */
-#ifndef ENGINE_MESH_GOSSIP_GOSSIP_INTERNAL_H
-#define ENGINE_MESH_GOSSIP_GOSSIP_INTERNAL_H
+#ifndef ENGINE_MESH_GOSSIP_INTERNAL_H
+#define ENGINE_MESH_GOSSIP_INTERNAL_H
 
 #include "weaved/engine/mesh/mesh_internal.h"
 

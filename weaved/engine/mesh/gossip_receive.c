@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "common/ratelimit.h"
-#include "weaved/engine/mesh/gossip/gossip_internal.h"
+#include "weaved/engine/mesh/gossip_internal.h"
 
 /* highest kind of message in an IPAM unicast (docs/protocol-weave.md 10.2) */
 #define IPAM_KIND_LAST 2

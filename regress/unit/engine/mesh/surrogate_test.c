@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
-#include "weaved/engine/mesh/gossip/surrogate.h"
+#include "weaved/engine/mesh/surrogate.h"
 
 TEST(duplicates_are_detected_until_expiry)
 {

@@ -3,8 +3,8 @@
  * channel, a source and data; those with tag 5 (unicasts) also contain a
  * destination (docs/protocol-weave.md 4.1).
  */
-#ifndef ENGINE_MESH_GOSSIP_ENVELOPE_H
-#define ENGINE_MESH_GOSSIP_ENVELOPE_H
+#ifndef ENGINE_MESH_ENVELOPE_H
+#define ENGINE_MESH_ENVELOPE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -8,7 +8,7 @@
 
 #include <sodium.h>
 
-#include "weaved/engine/mesh/gossip/surrogate.h"
+#include "weaved/engine/mesh/surrogate.h"
 
 #define BUCKETS 4096 /* number of hash chains, a power of two */
 

@@ -19,7 +19,7 @@
 #include <sodium.h>
 
 #include "common/ratelimit.h"
-#include "weaved/engine/mesh/gossip/gossip_internal.h"
+#include "weaved/engine/mesh/gossip_internal.h"
 
 #define FANOUT_MAX \
 	64 /* maximum number of random neighbours to send gossip to */

@@ -1,6 +1,6 @@
 /* Which neighbours get no names, because their clocks differ from ours. */
 #include "regress/lib/test.h"
-#include "weaved/engine/mesh/gossip/envelope.h"
+#include "weaved/engine/mesh/envelope.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 static bool clock_agrees;

@@ -2,8 +2,8 @@
  * A set of peer IDs, such as those of the peers whose records will be gossiped.
  * If memory is short, a peer ID is left out; gossip is repeated.
  */
-#ifndef ENGINE_MESH_GOSSIP_NAMESET_H
-#define ENGINE_MESH_GOSSIP_NAMESET_H
+#ifndef ENGINE_MESH_NAMESET_H
+#define ENGINE_MESH_NAMESET_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -8,17 +8,17 @@
  * peers, whose records are encoded when the item is sent. An item of another
  * channel holds the bytes that were received.
  */
-#ifndef ENGINE_MESH_GOSSIP_GOSSIP_H
-#define ENGINE_MESH_GOSSIP_GOSSIP_H
+#ifndef ENGINE_MESH_GOSSIP_H
+#define ENGINE_MESH_GOSSIP_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "weaved/engine/connection/connection.h"
-#include "weaved/engine/mesh/gossip/envelope.h"
-#include "weaved/engine/mesh/gossip/nameset.h"
-#include "weaved/engine/mesh/gossip/surrogate.h"
+#include "weaved/engine/mesh/envelope.h"
+#include "weaved/engine/mesh/nameset.h"
+#include "weaved/engine/mesh/surrogate.h"
 #include "weaved/engine/topology/delta.h"
 
 #define GOSSIP_INTERVAL 30000 /* ms between rounds of periodic gossip */

@@ -3,8 +3,8 @@
  * recognise repetitions, hashes of recent gossip are kept
  * (docs/protocol-weave.md 4.4).
  */
-#ifndef ENGINE_MESH_GOSSIP_SURROGATE_H
-#define ENGINE_MESH_GOSSIP_SURROGATE_H
+#ifndef ENGINE_MESH_SURROGATE_H
+#define ENGINE_MESH_SURROGATE_H
 
 #include <stdbool.h>
 #include <stddef.h>
