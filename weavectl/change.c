@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "weavectl/client/settings.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor/doctor.h"
 

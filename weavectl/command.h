@@ -11,38 +11,7 @@
 #include <stdio.h>
 
 #include "common/output/output.h"
-#include "weavectl/call.h"
-
-/* Carries out a command and returns the exit status. */
-typedef int command_run(struct call *call);
-/*
- * Returns 0, or -1 with the reason in "error". Returns 1, with a message in
- * "error", if the arguments match nothing.
- */
-typedef int command_local(struct ctlclient *link, char *const *arguments,
-    bool json, FILE *out, char error[CTLCLIENT_ERROR_MAX]);
-
-struct command {
-	const char *words; /* the words, such as "peer connections" */
-	/* its arguments, such as "PEER..." or "ID [SUBNET]", or NULL if none */
-	const char *argument;
-	const char *phrase; /* what the command does */
-	/* arguments for the example in the help, or empty */
-	const char *example;
-	command_run *run;
-	uint32_t request; /* request to weaved, enum ctl_type, or 0 */
-	/*
-	 * if "request" is CTL_SHOW: the parts to ask for; if "request" is
-	 * CTL_ROTATE: enum ctl_rotate_action
-	 */
-	uint32_t request_arg;
-	enum output_view view; /* how the answer's rows are printed */
-	/* true if the command removes something, so it must be typed in full */
-	bool removes;
-	command_local *local; /* the function that call_local() runs, or NULL */
-	/* in the first command of a noun: the noun's line in the short help */
-	const char *noun_help;
-};
+#include "weavectl/client/call.h"
 
 /* Another name for a command. */
 struct alias {
@@ -78,33 +47,6 @@ int help_show(char *const *args);
 command_run show_run, show_view, show_doctor, show_bench;
 /* Commands that show_view() runs accept only this argument. */
 #define WATCH "--watch"
-
-/* settings.c: the settings in force */
-command_run settings_show;
-/* Returns NULL if the daemon is too old, or if the user is not root. */
-struct json_t *settings_json(struct call *call);
-/* Converts the daemon's YAML. Each value is a string, or an array of them. */
-struct json_t *settings_parse(const char *text);
-
-/* setup/invite.c, setup/join.c, setup/leave.c */
-command_run setup_init, setup_token, setup_join;
-/*
- * Prints an error and returns true if an argument contains a join token. Call
- * this first, so that no error message repeats the token.
- */
-bool setup_refuses_token(char *const *argv);
-/*
- * After "leave", undoes init or join, and explains what will happen at the
- * daemon's next start. "settings" are those of the daemon that has left, or
- * NULL.
- */
-void setup_leave(const struct call *call, const struct ctl_status *status,
-    const struct json_t *settings);
-/* Returns true if the service has no socket, peer ID or bridge. */
-bool setup_has_left(const struct call *call);
-
-/* doctor/selftest.c */
-command_run selftest_run;
 
 /* watch.c: prints the output of a command again whenever it changes */
 command_run watch_run;

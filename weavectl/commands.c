@@ -3,12 +3,15 @@
  * word if it concerns this host as a whole. The help lists them in this order.
  */
 #include "common/output/map.h"
+#include "weavectl/client/settings.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor/doctor.h"
+#include "weavectl/doctor/selftest.h"
 #include "weavectl/hosts.h"
-#include "weavectl/names.h"
-#include "weavectl/pods.h"
+#include "weavectl/pods/names.h"
+#include "weavectl/pods/pods.h"
 #include "weavectl/rotate.h"
+#include "weavectl/setup/setup.h"
 
 #define NEW_PASSWORD "[--file FILE | --generate]"
 

@@ -11,7 +11,8 @@
 #include "common/net/netcheck.h"
 #include "common/net/pod.h"
 #include "common/output/text.h"
-#include "weavectl/names.h"
+#include "weavectl/command.h"
+#include "weavectl/pods/names.h"
 
 #define SUBNET_PREFIX "net:"
 #define ADDRESS_PREFIX "ip:"

@@ -8,8 +8,9 @@
 #include <unistd.h>
 
 #include "common/stdfd.h"
-#include "weavectl/names.h"
 #include "weavectl/parse.h"
+#include "weavectl/pods/names.h"
+#include "weavectl/setup/setup.h"
 
 static const char *socket_path(const char *);
 static bool parse_seconds(const char *, int *);

@@ -17,8 +17,10 @@
 #include "common/addr.h"
 #include "common/net/pod.h"
 #include "common/output/text.h"
-#include "weavectl/docker_networks.h"
+#include "weavectl/client/docker_networks.h"
+#include "weavectl/client/settings.h"
 #include "weavectl/hosts.h"
+#include "weavectl/setup/setup.h"
 
 #define LEAVE_SECONDS 70 /* timeout of the requests of "leave" */
 #define ERASE_TRIES 30 /* attempts of erase(), one a second */

@@ -3,14 +3,9 @@
 #define WEAVECTL_ROTATE_H
 
 #include "common/ctl.h"
-#include "weavectl/call.h"
+#include "weavectl/client/call.h"
 
 #define ROTATE_ERROR_MAX CTLCLIENT_ERROR_MAX
-/*
- * Time limit without --mesh, in seconds. It is long, because stretching the
- * password into a key is slow on some machines.
- */
-#define ROTATE_SECONDS 60
 /*
  * Time limit with --mesh, in seconds. It is long, because each wait for another
  * node can take a minute.

@@ -16,10 +16,11 @@
 #include <unistd.h>
 
 #include "common/net/pod.h"
+#include "weavectl/client/docker_networks.h"
+#include "weavectl/client/settings.h"
 #include "weavectl/command.h"
-#include "weavectl/docker_networks.h"
 #include "weavectl/doctor/selftest.h"
-#include "weavectl/names.h"
+#include "weavectl/pods/names.h"
 
 /* handshake timeout; short, to detect a failing control process quickly */
 #define HELLO_MS 5000

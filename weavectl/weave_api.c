@@ -7,7 +7,7 @@
 
 #include "common/output/text.h"
 #include "common/sockaddr.h"
-#include "weavectl/http.h"
+#include "weavectl/client/http.h"
 #include "weavectl/weave_api.h"
 
 #define HEADER_END "\r\n\r\n"

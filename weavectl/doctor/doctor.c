@@ -22,7 +22,7 @@
 #include <unistd.h>
 
 #include "common/sockaddr.h"
-#include "weavectl/call.h"
+#include "weavectl/client/call.h"
 #include "weavectl/doctor/doctor.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"

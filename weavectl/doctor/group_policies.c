@@ -10,7 +10,7 @@
 
 #include "common/ctl_policy.h"
 #include "common/net/netlink_message.h"
-#include "weavectl/call.h"
+#include "weavectl/client/call.h"
 #include "weavectl/doctor/trace_internal.h"
 
 enum role {

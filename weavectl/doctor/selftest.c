@@ -25,9 +25,10 @@
 #include <unistd.h>
 
 #include "common/output/paths.h"
+#include "weavectl/client/settings.h"
 #include "weavectl/doctor/selftest.h"
-#include "weavectl/names.h"
-#include "weavectl/pods.h"
+#include "weavectl/pods/names.h"
+#include "weavectl/pods/pods.h"
 
 #define OWN_NS "/proc/self/ns/net"
 /*

@@ -32,6 +32,7 @@ struct selftest {
 	void *arg;
 };
 
+int selftest_run(struct call *call);
 /*
  * Runs the visitor or, if that is NULL, the local part of the test. Returns the
  * lines, or NULL if temporary pods are impossible or could do harm now.

@@ -22,7 +22,7 @@
 #include "common/output/paths.h"
 #include "common/sockaddr.h"
 #include "weavectl/doctor/selftest.h"
-#include "weavectl/pods.h"
+#include "weavectl/pods/pods.h"
 
 #define TRIES 3 /* attempts to send a datagram, 1 s apart */
 /* maximum number of addresses to probe in search of a pod on another host */

@@ -15,9 +15,10 @@
 #include "common/files/membership.h"
 #include "common/net/netcheck.h"
 #include "common/sockaddr.h"
-#include "weavectl/command.h"
+#include "weavectl/client/call.h"
 #include "weavectl/setup/programs.h"
 #include "weavectl/setup/service.h"
+#include "weavectl/setup/setup.h"
 
 #define PASSWORD_BYTES 32
 #define FIRST_ID "weavectl-init" /* holds the first address of a new mesh */

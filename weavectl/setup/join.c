@@ -25,10 +25,11 @@
 #include "common/ctl_hosts.h"
 #include "common/files/history.h"
 #include "common/files/membership.h"
-#include "weavectl/command.h"
-#include "weavectl/rotate.h"
+#include "weavectl/client/call.h"
+#include "weavectl/doctor/selftest.h"
 #include "weavectl/setup/prompt.h"
 #include "weavectl/setup/service.h"
+#include "weavectl/setup/setup.h"
 
 #define POLL_MS 100
 #define STAGGER_MS 400 /* between the first dials of two addresses */

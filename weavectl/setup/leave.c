@@ -12,9 +12,10 @@
 
 #include "common/files/history.h"
 #include "common/files/membership.h"
-#include "weavectl/command.h"
+#include "weavectl/client/call.h"
 #include "weavectl/setup/programs.h"
 #include "weavectl/setup/service.h"
+#include "weavectl/setup/setup.h"
 
 static bool will_rejoin(const json_t *);
 static bool may_remove_password(const struct call *, const char *);

@@ -1,4 +1,5 @@
 /* Runs weaved and the service manager; see programs.h. */
+#include "weavectl/client/settings.h"
 #include "weavectl/setup/programs.h"
 
 #include <sys/socket.h>
@@ -13,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weavectl/command.h"
+#include "weavectl/client/call.h"
 
 #define TEXT_MAX (1 << 20) /* bytes of the settings, or of the arguments */
 

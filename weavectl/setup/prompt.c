@@ -5,7 +5,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "weavectl/call.h"
+#include "weavectl/client/call.h"
 
 #define INPUT_MAX (4 * TOKEN_MAX) /* bytes, with the text around the token */
 #define PASTE_MS 500 /* a pause of this length ends a paste of several lines */

@@ -19,7 +19,7 @@
 #include "common/files/membership.h"
 #include "common/files/replace.h"
 #include "version.h"
-#include "weavectl/command.h"
+#include "weavectl/client/call.h"
 #include "weavectl/setup/programs.h"
 
 #define OPTION_MAX (2 * TOKEN_VALUE_MAX) /* bytes of "key=value" */

@@ -8,7 +8,7 @@
 
 #include <sys/types.h>
 
-#include "weavectl/call.h"
+#include "weavectl/client/call.h"
 #include "weavectl/setup/token.h"
 
 #define SERVICE_DIRECTORY "/etc/weaved"

@@ -7,7 +7,7 @@
 #include "regress/lib/hosts/own_host.h"
 #include "regress/lib/printed.h"
 #include "weavectl/command.h"
-#include "weavectl/pods.h"
+#include "weavectl/pods/pods.h"
 
 #define ATTACH(...) run(pods_attach, (const char *[]){__VA_ARGS__, NULL})
 #define DETACH(...) run(pods_detach, (const char *[]){__VA_ARGS__, NULL})

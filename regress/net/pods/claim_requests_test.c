@@ -6,8 +6,8 @@
 #include "regress/lib/fakes/played_ipam.h"
 #include "regress/lib/hosts/own_host.h"
 #include "regress/lib/printed.h"
+#include "weavectl/client/http.h"
 #include "weavectl/command.h"
-#include "weavectl/http.h"
 
 #define OK "HTTP/1.0 200 OK\r\n\r\n"
 #define OWNER(id)                                                       \

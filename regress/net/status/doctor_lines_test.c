@@ -6,7 +6,7 @@
 #include "regress/lib/fakes/played_ipam.h"
 #include "regress/lib/hosts/own_host.h"
 #include "regress/lib/printed.h"
-#include "weavectl/call.h"
+#include "weavectl/client/call.h"
 #include "weavectl/doctor/doctor.h"
 #include "weavectl/doctor/selftest.h"
 

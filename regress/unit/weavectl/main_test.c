@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "regress/lib/test.h"
-#include "weavectl/call.h"
+#include "weavectl/client/call.h"
 
 #define LONG "0123456789012345678901234567890123456789012345678"
 

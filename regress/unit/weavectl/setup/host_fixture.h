@@ -19,6 +19,7 @@
 #include "common/files/history.h"
 #include "common/files/membership.h"
 #include "regress/lib/printed.h"
+#include "weavectl/client/settings.h"
 #include "weavectl/parse.h"
 #include "weavectl/setup/service.h"
 

@@ -1,16 +1,22 @@
 /* One run of weavectl: what the user typed, and the connection to weaved. */
-#ifndef WEAVECTL_CALL_H
-#define WEAVECTL_CALL_H
+#ifndef WEAVECTL_CLIENT_CALL_H
+#define WEAVECTL_CLIENT_CALL_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "common/client/ctlclient.h"
 #include "common/output/output.h"
 #include "common/ip6map.h"
 
 #define CALL_VERSION_GUARD 3 /* first control protocol with CTL_GUARD */
+/*
+ * Time limit for one step of a password rotation, s. It is long, because
+ * stretching the password into a key is slow on some machines.
+ */
+#define ROTATE_SECONDS 60
 
 enum {
 	EXIT_DONE,
@@ -18,7 +24,38 @@ enum {
 	EXIT_USAGE
 };
 
-struct command;
+struct call;
+
+/* Carries out a command and returns the exit status. */
+typedef int command_run(struct call *call);
+/*
+ * Returns 0, or -1 with the reason in "error". Returns 1, with a message in
+ * "error", if the arguments match nothing.
+ */
+typedef int command_local(struct ctlclient *link, char *const *arguments,
+    bool json, FILE *out, char error[CTLCLIENT_ERROR_MAX]);
+
+struct command {
+	const char *words; /* the words, such as "peer connections" */
+	/* its arguments, such as "PEER..." or "ID [SUBNET]", or NULL if none */
+	const char *argument;
+	const char *phrase; /* what the command does */
+	/* arguments for the example in the help, or empty */
+	const char *example;
+	command_run *run;
+	uint32_t request; /* request to weaved, enum ctl_type, or 0 */
+	/*
+	 * if "request" is CTL_SHOW: the parts to ask for; if "request" is
+	 * CTL_ROTATE: enum ctl_rotate_action
+	 */
+	uint32_t request_arg;
+	enum output_view view; /* how the answer's rows are printed */
+	/* true if the command removes something, so it must be typed in full */
+	bool removes;
+	command_local *local; /* the function that call_local() runs, or NULL */
+	/* in the first command of a noun: the noun's line in the short help */
+	const char *noun_help;
+};
 
 struct call {
 	const struct command *command;

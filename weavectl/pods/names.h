@@ -1,9 +1,9 @@
 /* The DNS commands, and helpers that other commands share with them. */
-#ifndef WEAVECTL_NAMES_H
-#define WEAVECTL_NAMES_H
+#ifndef WEAVECTL_PODS_NAMES_H
+#define WEAVECTL_PODS_NAMES_H
 
 #include "common/names.h"
-#include "weavectl/command.h"
+#include "weavectl/client/call.h"
 
 /* "dns add" and "dns remove"; "dns lookup"; "dns list" */
 command_run names_change, names_find, names_show;

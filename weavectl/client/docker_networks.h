@@ -1,8 +1,8 @@
 /*
  * Queries of Docker's API: networks that use weaved's driver, and containers.
  */
-#ifndef WEAVECTL_DOCKER_NETWORKS_H
-#define WEAVECTL_DOCKER_NETWORKS_H
+#ifndef WEAVECTL_CLIENT_DOCKER_NETWORKS_H
+#define WEAVECTL_CLIENT_DOCKER_NETWORKS_H
 
 /*
  * Says on standard error which networks to remove, because without the driver

@@ -29,9 +29,9 @@
 #include "common/client/ctlip.h"
 #include "common/net/acd.h"
 #include "common/podid.h"
-#include "weavectl/docker_networks.h"
-#include "weavectl/names.h"
-#include "weavectl/pods.h"
+#include "weavectl/client/docker_networks.h"
+#include "weavectl/pods/names.h"
+#include "weavectl/pods/pods.h"
 
 #define BOOT_LEN 8 /* how many characters of the kernel's boot id are used */
 #define LOCK_PAUSE 50000 /* time between two tries to lock a namespace, us */

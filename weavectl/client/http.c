@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/array.h"
-#include "weavectl/http.h"
+#include "weavectl/client/http.h"
 
 /* longest answer, bytes; a list of addresses has about 100 bytes per pod */
 #define ANSWER_MAX ((size_t)16 << 20)

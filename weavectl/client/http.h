@@ -1,6 +1,6 @@
 /* A minimal HTTP client, for the APIs of Docker and Weave Net. */
-#ifndef WEAVECTL_HTTP_H
-#define WEAVECTL_HTTP_H
+#ifndef WEAVECTL_CLIENT_HTTP_H
+#define WEAVECTL_CLIENT_HTTP_H
 
 #include <sys/socket.h>
 

@@ -7,7 +7,8 @@
 #include <string.h>
 #include <yaml.h>
 
-#include "weavectl/command.h"
+#include "weavectl/client/call.h"
+#include "weavectl/client/settings.h"
 
 static const char *
 take_text(void *out, uint32_t type, const void *row, size_t len)

@@ -10,9 +10,9 @@
 
 #include "common/ctl_policy.h"
 #include "common/names.h"
-#include "weavectl/command.h"
-#include "weavectl/docker_networks.h"
-#include "weavectl/http.h"
+#include "weavectl/client/call.h"
+#include "weavectl/client/docker_networks.h"
+#include "weavectl/client/http.h"
 
 #define SCHEME "unix://"
 #define REQUEST "GET %s HTTP/1.0\r\nHost: docker\r\n\r\n"

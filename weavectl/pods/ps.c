@@ -16,9 +16,9 @@
 #include "common/output/table.h"
 #include "common/output/text.h"
 #include "common/podid.h"
-#include "weavectl/call.h"
-#include "weavectl/names.h"
-#include "weavectl/pods.h"
+#include "weavectl/client/call.h"
+#include "weavectl/pods/names.h"
+#include "weavectl/pods/pods.h"
 
 struct listing {
 	struct pods_row *list;

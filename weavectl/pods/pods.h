@@ -3,8 +3,8 @@
  * root, connects network namespaces of this host to the bridge. The addresses
  * come from the daemon.
  */
-#ifndef WEAVECTL_PODS_H
-#define WEAVECTL_PODS_H
+#ifndef WEAVECTL_PODS_PODS_H
+#define WEAVECTL_PODS_PODS_H
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -13,7 +13,7 @@
 #include "regress/lib/causes.h"
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
-#include "weavectl/pods.h"
+#include "weavectl/pods/pods.h"
 
 static void check(bool, const char *);
 

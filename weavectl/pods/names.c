@@ -6,8 +6,8 @@
 #include "common/net/pod.h"
 #include "common/output/table.h"
 #include "common/output/text.h"
-#include "weavectl/names.h"
-#include "weavectl/pods.h"
+#include "weavectl/pods/names.h"
+#include "weavectl/pods/pods.h"
 
 #define VERSION_WITH_NAMES 3 /* first control protocol with DNS names */
 

@@ -5,8 +5,8 @@
 #include "common/names.h"
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/printed.h"
-#include "weavectl/docker_networks.h"
-#include "weavectl/http.h"
+#include "weavectl/client/docker_networks.h"
+#include "weavectl/client/http.h"
 
 #define HEAD "HTTP/1.0 200 OK\r\n\r\n"
 #define CONTAINER(name, networks)                      \

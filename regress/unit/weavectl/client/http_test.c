@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "regress/lib/test.h"
-#include "weavectl/http.h"
+#include "weavectl/client/http.h"
 
 static bool resets; /* the server ends with a reset */
 static size_t unread; /* bytes of the answer */

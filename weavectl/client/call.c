@@ -10,8 +10,8 @@
 #include "common/ctl_policy.h"
 #include "common/output/map.h"
 #include "version.h"
-#include "weavectl/command.h"
-#include "weavectl/docker_networks.h"
+#include "weavectl/client/call.h"
+#include "weavectl/client/docker_networks.h"
 
 static bool is_new_host(const struct call *);
 
