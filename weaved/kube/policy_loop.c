@@ -254,6 +254,9 @@ handle_netcfg_state(const struct policy_state *state)
 	/* If more packets were blocked, ask immediately which ones. */
 	if (state->blocked != policies.netcfg.blocked)
 		policies.poll_at = 0;
+	/* A restored table lacks the DNS answers, which only we remember. */
+	if (state->restored > policies.netcfg.restored)
+		enforcer_resend(policies.enforcer, proc_now());
 	policies.netcfg = *state;
 	update_names_problem();
 	if (policies.netcfg.tiered)

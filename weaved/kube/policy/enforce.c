@@ -105,7 +105,7 @@ struct enforcer {
 	struct log_problem kernel_refusal;
 	/* the namespaces whose rules do not fit; see compiler_refused() */
 	char no_room_names[CTL_TEXT_MAX];
-	uint64_t resend_at; /* see ENFORCE_AGAIN_MS, or UINT64_MAX */
+	uint64_t resend_at; /* of the next whole change, ms, or UINT64_MAX */
 	struct log_problem no_room;
 };
 
@@ -368,6 +368,12 @@ enforcer_connected(struct enforcer *enforcer, uint64_t now)
 	enforcer->forbidden = false;
 	enforcer->forbidden_since = 0;
 	enforcer->due = now;
+}
+
+void
+enforcer_resend(struct enforcer *enforcer, uint64_t now)
+{
+	enforcer->resend_at = now;
 }
 
 void

@@ -97,6 +97,8 @@ void enforcer_set_nodes(
 void enforcer_connected(struct enforcer *enforcer, uint64_t now);
 /* Call this before enforcer_connected() if the kernel has cluster policies. */
 void enforcer_expect_tiers(struct enforcer *enforcer);
+/* Makes the next change a whole one, as after enforcer_connected(). */
+void enforcer_resend(struct enforcer *enforcer, uint64_t now);
 void enforcer_disconnected(struct enforcer *enforcer);
 void enforcer_drained(struct enforcer *enforcer);
 /* Call this when netcfg has sent a POLICY_PORT. */

@@ -384,6 +384,8 @@ domain_inherit(struct nft_batch *batch, const char *table,
 {
 	char set[NAME_SIZE];
 
+	if (table == NULL)
+		return;
 	for (int i = 0; i < DOMAIN_SETS; i++) {
 		const bool kept = pattern_sets[i].kept,
 			   ipv6 = pattern_sets[i].ipv6;
@@ -412,14 +414,16 @@ domain_replay(struct nft_batch *batch, const char *table,
 		const struct nft_element element = {address_key(answer->addr),
 		    .expires = kept ? KEPT_MS : MIN(left, LIFETIME_MAX_MS)};
 		struct successor successor = {batch, kept, &counts[i]};
+		uint64_t present = 0; /* the time left in "table", ms */
 
 		if (pattern_sets[i].ipv6 != ipv6)
 			continue;
 		pattern_object_name(&answer->pattern,
 		    kept ? NFT_KEPT : NFT_FRESH, ipv6, successor.set);
-		if (kept ||
-		    nft_time_left(NFPROTO_INET, table, successor.set,
-			&element.key) < element.expires)
+		if (!kept && table != NULL)
+			present = nft_time_left(
+			    NFPROTO_INET, table, successor.set, &element.key);
+		if (present < element.expires)
 			copy_element(&element, &successor);
 	}
 }

@@ -44,7 +44,8 @@ void domain_change_sets(struct nft_batch *batch,
     const struct ruleset_conf *conf, const struct domain_id *id, bool add);
 /*
  * Adds the elements that the pattern "from" has in a table to those of "to", as
- * far as they fit. "counts" has the numbers of the elements so far.
+ * far as they fit. "counts" has the numbers of the elements so far. "table" is
+ * NULL if none is in force.
  */
 void domain_inherit(struct nft_batch *batch, const char *table,
     const struct domain_id *from, const struct domain_id *to,

@@ -198,8 +198,6 @@ domains_inherit(struct nft_batch *batch, const struct mirror *mirror,
 	const bool in_force = is_in_force(id);
 	size_t counts[DOMAIN_SETS] = {0};
 
-	if (live == NULL)
-		return;
 	domain_inherit(batch, live, id, id, counts);
 	/*
 	 * Only a new pattern also inherits from those that it covers, as

@@ -22,8 +22,9 @@
  *     after RETRY_MS. "building" is clear during that pause.
  *  6. An external change causes a build after DEBOUNCE_MS, or after
  *     REPAIR_HOLDOFF_MS if the changes repeat. "restoring" only makes
- *     build_done() log and count it. Without a mirror, a removed table is
- *     replaced by block-all.
+ *     build_done() log and count it. Seeing that count, kube sends a whole
+ *     change as at a start, because the mirror has no DNS answers. Without a
+ *     mirror, a removed table is replaced by block-all.
  *  7. ruleset_sync_stop() removes all tables.
  *
  * Single pods are blocked independently of that state. syncer.waiting lists the
@@ -123,6 +124,7 @@ static struct {
 	uint32_t nrefused; /* transactions that the kernel refused */
 	uint32_t nrestored; /* repairs after other programs' changes */
 	uint64_t blocked; /* packets blocked by tables that were replaced */
+	uint64_t live_blocked; /* the same for the table in force */
 	struct reason problem; /* the kernel's last refusal, if unsolved */
 	/* the keys that are blocked until the kube process has decided */
 	uint32_t waiting[WAITING_MAX + POD_PORTS_MAX];
@@ -851,13 +853,25 @@ step(evutil_socket_t fd, short what, void *arg)
 		build_done(next);
 }
 
+/* Returns the packets that all tables have blocked, even flushed ones. */
+static uint64_t
+count_blocked(void)
+{
+	const char *live = ruleset_sync_table();
+	const uint64_t counted = live != NULL
+	    ? denied_sum_counters(NFPROTO_INET, live, "blocked")
+	    : 0;
+
+	syncer.live_blocked = MAX(syncer.live_blocked, counted);
+	return syncer.blocked + syncer.live_blocked;
+}
+
 /* Makes the new table in slot "live" the one in force, and removes the old. */
 static void
 build_done(int live)
 {
-	if (ruleset_sync_table() != NULL)
-		syncer.blocked += denied_sum_counters(
-		    NFPROTO_INET, ruleset_sync_table(), "blocked");
+	syncer.blocked = count_blocked();
+	syncer.live_blocked = 0;
 	syncer.ops->retiring();
 	syncer.live_slot = live;
 	syncer.live_conf = syncer.conf;
@@ -992,7 +1006,7 @@ ruleset_sync_external_change(bool confirmed)
 	/* Other programs cannot change owned tables. */
 	if (!confirmed && syncer.live_conf.owned)
 		return;
-	if (confirmed)
+	if (confirmed || !has_chain(syncer.live_slot, "enforce"))
 		syncer.restoring = true;
 	if (syncer.building && (!confirmed || syncer.cursor.at == CURSOR_TABLE))
 		return;
@@ -1013,10 +1027,7 @@ ruleset_sync_state(struct policy_state *state)
 	domains_state(state);
 	state->refused = syncer.nrefused;
 	state->restored = syncer.nrestored;
-	state->blocked = syncer.blocked;
-	if (ruleset_sync_table() != NULL)
-		state->blocked += denied_sum_counters(
-		    NFPROTO_INET, ruleset_sync_table(), "blocked");
+	state->blocked = count_blocked();
 }
 
 void
