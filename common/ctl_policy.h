@@ -135,7 +135,9 @@ struct ctl_policy_address {
 enum ctl_note {
 	CTL_NOTE_DNS, /* a sentence on how DNS answers affect the verdict */
 	CTL_NOTE_NAME, /* the name for which the client got this address */
-	CTL_NOTE_ISOLATED /* a NetworkPolicy that isolates this end */
+	CTL_NOTE_ISOLATED, /* a NetworkPolicy that isolates this end */
+	CTL_NOTE_GROUP, /* a sentence for a server that is a multicast group */
+	CTL_NOTE_FAMILY /* a sentence if the other family's verdict differs */
 };
 
 /* More about one end in a CTL_END_VERDICT or CTL_DENIAL. */

@@ -168,7 +168,8 @@ is_in_namespace(const json_t *workload, const char *namespace)
 
 /*
  * Returns true if a flow, or an entry of "Losses", concerns the namespace. Only
- * a loss has "Namespaces"; if that is empty, it may concern any.
+ * a loss has "Namespaces"; if that is empty, it may concern any. So may a
+ * flow to a group.
  */
 static bool
 concerns_namespace(const json_t *flow, const char *namespace)
@@ -182,7 +183,8 @@ concerns_namespace(const json_t *flow, const char *namespace)
 			return true;
 	if (namespaces != NULL)
 		return json_array_size(namespaces) == 0;
-	return is_in_namespace(json_object_get(flow, "Client"), namespace) ||
+	return json_is_true(json_object_get(flow, "Group")) ||
+	    is_in_namespace(json_object_get(flow, "Client"), namespace) ||
 	    is_in_namespace(json_object_get(flow, "Server"), namespace);
 }
 
@@ -249,6 +251,8 @@ print_deciding_rules(const json_t *deciders, const char *before)
 static const char *
 verdict_of(const json_t *flow)
 {
+	if (json_object_get(flow, "Doubt") != NULL)
+		return "cannot tell: ";
 	if (json_is_true(json_object_get(flow, "DependsOnNames")))
 		return "depends";
 	return json_is_true(json_object_get(flow, "Allowed")) ? "allowed"
@@ -259,7 +263,7 @@ static void
 print_table(const json_t *flows)
 {
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX],
-	    port[PORT_TEXT_MAX], age[TEXT_AGE_MAX];
+	    port[PORT_TEXT_MAX], age[TEXT_AGE_MAX], unknown[TEXT_CLEAN_MAX];
 	int client_width = strlen("CLIENT"), server_width = strlen("SERVER");
 	int port_width = PORT_WIDTH_MIN;
 	const json_t *flow;
@@ -280,10 +284,11 @@ print_table(const json_t *flows)
 
 		text_age((uint64_t)member_int(flow, "SecondsAgo"), age);
 		strlcat(age, " ago", sizeof(age));
-		printf("%-*s  %-*s  %-*s  %-10s  %s", client_width,
+		printf("%-*s  %-*s  %-*s  %-10s  %s%s", client_width,
 		    member_text(flow, "Client", client), server_width,
 		    member_text(flow, "Server", server), port_width,
-		    port_of(flow, port), age, verdict_of(flow));
+		    port_of(flow, port), age, verdict_of(flow),
+		    member_text(flow, "Doubt", unknown));
 		print_deciding_rules(json_object_get(flow, "DecidedBy"),
 		    depends ? " on " : " by ");
 	}
@@ -512,7 +517,7 @@ print_unsure(const json_t *answer, FILE *out)
 		    out);
 	if (member_int(answer, "Uncertain") > 0)
 		fprintf(out,
-		    "cannot tell   %lld flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames\n",
+		    "cannot tell   %lld flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames, on who listens to a multicast or broadcast, or on a deleted namespace\n",
 		    (long long)member_int(answer, "Uncertain"));
 	json_array_foreach(json_object_get(answer, "Doubts"), i, flow) {
 		fprintf(out, "%14s", "");
@@ -551,9 +556,11 @@ flows_print_trial(json_t *answer)
 	json_array_foreach(flows, i, flow)
 		print_refusal(flow);
 	status = conclude(answer, stdout);
-	printf(
-	    "%zu flows would be refused. Recorded for %s. Nothing was changed.\n",
-	    json_array_size(flows),
+	if (status == EXIT_UNCERTAIN)
+		printf("Cannot tell whether flows would be refused.");
+	else
+		printf("%zu flows would be refused.", json_array_size(flows));
+	printf(" Recorded for %s. Nothing was changed.\n",
 	    text_age((uint64_t)member_int(answer, "RecordedSeconds"), age));
 	return status;
 }

@@ -31,7 +31,7 @@ cut_port(char *text)
 	return colon + 1;
 }
 
-/* Reads "PORT" or "PORT/PROTOCOL". */
+/* Reads "PORT" or "PORT/PROTOCOL". The default is TCP, but UDP for a group. */
 static bool
 parse_port(const char *text, struct ctl_explain *question)
 {
@@ -43,9 +43,13 @@ parse_port(const char *text, struct ctl_explain *question)
 	const size_t nprotocols = sizeof(protocols) / sizeof(protocols[0]);
 	const char *slash = strchr(text, '/'), *error;
 	const int digits = (int)strcspn(text, "/");
+	struct ipaddr server;
+	const bool group =
+	    ipaddr_parse(question->server, &server) && ipaddr_is_group(server);
 	char port[8];
 
-	question->protocol = slash == NULL ? IPPROTO_TCP : 0;
+	if (slash == NULL)
+		question->protocol = group ? IPPROTO_UDP : IPPROTO_TCP;
 	for (size_t i = 0; slash != NULL && i < nprotocols; i++)
 		if (strcasecmp(slash + 1, protocols[i].name) == 0)
 			question->protocol = protocols[i].number;

@@ -416,6 +416,10 @@ print_verdict(
 
 	describe_end(report, row, end, sizeof(end));
 	fprintf(out, "  %s %s: ", row->ingress ? "to" : "from", end);
+	if (note_of(report, row->ingress, CTL_NOTE_GROUP, clean) != NULL) {
+		fprintf(out, "%s\n", clean);
+		return;
+	}
 	if (row->verdict < CTL_VERDICT_MAX)
 		fputs(verdicts[row->verdict].sentence, out);
 	/* The address may be a service's; weaved knows only pods. */
@@ -457,6 +461,7 @@ output_verdicts_text(const struct report *report, FILE *out)
 		    "but allowed while DNS gives this address for",
 		    "; ask with the server's name", out);
 		print_notes(report, row->ingress, CTL_NOTE_DNS, "", out);
+		print_notes(report, row->ingress, CTL_NOTE_FAMILY, "", out);
 		/* The client is a pod (NAMESPACE/NAME) without an address. */
 		if (!row->ingress && row->addr == 0 &&
 		    strchr(row->object, '/') != NULL && !is_allowed(report))
@@ -520,7 +525,8 @@ json_verdict(const struct report *report, const struct ctl_end_verdict *verdict)
 		if (row->ingress == verdict->ingress)
 			json_array_append_new(
 			    selecting, json_clean(row->policy));
-	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o, s:o*, s:o*, s:o*}",
+	return json_pack(
+	    "{s:o, s:s, s:s, s:o, s:i, s:o, s:o*, s:o*, s:o*, s:o*, s:o*}",
 	    "Name", json_clean(verdict->object), "Address",
 	    strcmp(addr, NO_ADDRESS) == 0 ? "" : addr, "Verdict",
 	    verdict->verdict < CTL_VERDICT_MAX ? verdicts[verdict->verdict].word
@@ -529,7 +535,9 @@ json_verdict(const struct report *report, const struct ctl_end_verdict *verdict)
 	    "IsolatedBy", selecting, "ClusterRules",
 	    json_deciders(report, verdict->ingress), "DomainRule",
 	    json_domain_rule(report, verdict->ingress), "DNS",
-	    json_note(report, verdict->ingress, CTL_NOTE_DNS));
+	    json_note(report, verdict->ingress, CTL_NOTE_DNS), "Group",
+	    json_note(report, verdict->ingress, CTL_NOTE_GROUP), "OtherFamily",
+	    json_note(report, verdict->ingress, CTL_NOTE_FAMILY));
 }
 
 json_t *

@@ -170,6 +170,7 @@ def gaps: [findings(if .record then .record |
 		"a pod has talked that the API server does not list yet; try again in a minute"),
 	(select(.Uncertain > 0) |
 		"some flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames" +
+		", on who listens to a multicast or broadcast, or on a deleted namespace" +
 		([.Doubts[]? | flow] | if . == [] then "" else ": " + names end))
 	else .refusal // absence end) | grouped];
 '
@@ -436,12 +437,12 @@ def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" els
 		"egress of \(.Name) depends on the domainNames of \(.DomainRule.Policy)"; "give the server'\''s name")
 	else (.Verdict | IN("refused", "no-room", "denied")) as $refused |
 		([.ClusterRules[]? | select(.Action != "Pass")][0] // .) as $rule |
-		line(if $refused then "problem" else "ok" end; "policy";
+		line(if $refused then "problem" elif .OtherFamily then "note" else "ok" end; "policy";
 			"\($way) of \(.Name) is \(if $refused then "refused" else "allowed" end)" +
 			if $rule.Rule > 0 then " by rule \($rule.Rule) of \($rule.Policy)"
 			elif .Verdict == "no-room" then ", because the policies need too much room"
 			elif $refused then ": no rule of \(.IsolatedBy | join(", ")) allows it" else "" end +
-			if .DNS then "; \(.DNS)" else "" end;
+			([.DNS, .OtherFamily | values | "; " + .] | join(""));
 			if $refused and .DNS then "see kubectl weave status" elif $refused then "change the policy" else "" end) +
 		{Isolated: ($side == "Server" and (.IsolatedBy != [] or .ClusterRules != null))} end;
 # Gets a Service and its EndpointSlices. "Backends" has lines "POD PORT/PROTOCOL".
@@ -481,7 +482,8 @@ if $json then {Flows: flows, RecordedSeconds: recorded, Incomplete: gaps}
 else ([["CLIENT", "SERVER", "PORT", "LAST", "NOW"]] + (flows | map([.Client.Name,
     .Server.Name, port, (.SecondsAgo | age) + " ago",
     ((if .DependsOnNames then " on " else " by " end) as $by |
-    (if .DependsOnNames then "depends" elif .Allowed then "allowed" else "refused" end) + (.DecidedBy // {} | to_entries |
+    (if .Doubt then "cannot tell: \(.Doubt)" elif .DependsOnNames then "depends"
+	elif .Allowed then "allowed" else "refused" end) + (.DecidedBy // {} | to_entries |
 	map("\(.key | ascii_downcase) \(.value)") | sort |
 	if . == [] then "" else $by + join(" and ") end))])) | table),
 "Recorded for \(recorded | age)." end
@@ -784,6 +786,11 @@ def selectable: .selector.matchLabels or .pods[0].controller or is_job or .Runs;
 [$workloads[] | select(.Namespace == $only) |
 	. + {ingress: [ingress], egress: [egress($name_servers)]} |
 	select(.ingress != [] or $from[.id])] as $subjects |
+(select($subjects != []) | $all | map(select(.Passed)) |
+	(map(select(.Group and .Allowed) | flow) | select(. != []) |
+		"Cannot tell which pods listen to these multicasts or broadcasts; each needs an ingress rule for the sender: \(names)"),
+	(map(select(.Doubt and (.Group | not))) | group_by(.Doubt)[] |
+		"Cannot tell what such a flow needs, because \(.[0].Doubt): \(map(flow) | names)") | comment),
 ($subjects[] | select(selectable | not) |
 	"\(.Name) has no lasting label, so no policy can select it." | comment),
 (($subjects | index_by(.Name)) as $covered |
@@ -839,6 +846,7 @@ flows as $flows |
 (unknown | "cannot tell   " + clean),
 (if . == [] then "The file has no policy."
 elif $flows == [] and any(.record | not) then "Not all nodes have judged the file."
+elif $flows == [] and [unknown] != [] then "Cannot tell whether flows would be refused. Recorded for \(recorded | age)."
 else "\($flows | length) flows would be refused. Recorded for \(recorded | age)." end +
 	" Nothing was changed."),
 exit(if $flows != [] then 1 elif [unknown] != [] then 2 else 0 end)
@@ -1557,15 +1565,20 @@ try_host_port() {	# node client address:port
 follow() {		# client address node attached  server address node attached
 	tcp=${port%/[Tt][Cc][Pp]} to=$6
 	case $to in *:*) to="[$to]" ;; esac
+	# An address tells weaved the family. Pods with hostNetwork share theirs.
+	asked=$to${port:+:$port}
+	case $8,$6 in false,*.*) asked=$5${port:+:$port} ;; esac
 	case $tcp in */* | '') ;; *) to="$to:$tcp" ;; esac
 	{ ! $4 || on_node "$3" 'steps($error)' doctor "$2"; } &&
 	    { ! $8 || on_node "$7" 'steps($error)' doctor "'$to'"; } &&
-	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$5${port:+:$port}'" &&
+	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$asked'" &&
 	    judge_encryption "$3" "$2" "$4" "$6" "${to%:"$tcp"}${port:+:$port}" &&
-	    if [ "$7" = - ]; then
+	    if holds -s '.[0].Server.Group != null' "$work/said"; then
+		on_node "$3" 'steps($error)' doctor "$2" "'$asked'"
+	    elif [ "$7" = - ]; then
 		on_node "$3" 'steps($error)' doctor "'$to'"
 	    else
-		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "$5${port:+:$port}" &&
+		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "'$asked'" &&
 		    { $8 || [ "${to%:"$tcp"}" = "$to" ] || try_host_port "$3" "$2" "$to"; } &&
 		    { [ "$3" = "$7" ] || $in_clear || { probe_server "$3" "$6" &&
 			on_node "$7" 'steps($error)' doctor "$2"; }; }

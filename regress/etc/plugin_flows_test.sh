@@ -78,6 +78,18 @@ flows_of_nodes_are_merged_body() {
 	atf_check -o not-match:delete cat calls
 }
 
+doubts_of_the_nodes_reach_each_command_body() {
+	cluster
+	change a.flows '.Flows += [flow(app("web"); {Name: "239.1.2.3", Address: "239.1.2.3"}; 5000) + {Group: true},
+	    flow(app("job") + {Name: "pr/job", Namespace: "pr"}; app("db"); 1) + {Doubt: "it is gone"}]'
+	weave_says 0 '^pr/job .* cannot tell: it is gone$' flows
+	weave_says 0 '^# Cannot tell which pods listen .*: shop/web to 239.1.2.3:5000' policy suggest -n shop
+	atf_check -o match:'^# Cannot tell .* it is gone: pr/job to shop/db:1/tcp$' cat out
+	change a.flows '.Uncertain = 1 | .Doubts = .Flows[1:2] | .Flows = []'
+	cp a.flows b.flows
+	weave_says 2 '^Cannot tell whether flows would be refused' policy try -f p.json
+}
+
 refusals_of_nodes_are_listed_body() {
 	cluster
 	jq -n '{Client: "shop/job", Server: "192.0.2.1", ServerAddress: "192.0.2.1", Port: 443,

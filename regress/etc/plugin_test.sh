@@ -185,18 +185,41 @@ each_finding_is_said_once_body() {
 }
 
 # Pod web is on node a, and pod db, behind the Service store, on node b.
-doctor_follows_path_between_pods_body() {
-	cluster
+# Adds the pods web on a and db on b, between which all is well.
+two_pods() {
 	for pod in web,a,1 db,b,2; do
 		jq -n --arg pod $pod '$pod | split(",") | {metadata: {namespace: "shop", name: .[0]},
 		    spec: {nodeName: .[1]}, status: {phase: "Running", podIP: "10.32.0.\(.[2])"}}' >"${pod%%,*}.pod"
 	done
 	echo '{"Checks": [{"Check": "address", "Result": "ok", "Text": "fine", "Advice": ""}]}' >well
 	jq '.Server += {Verdict: "no-policy", IsolatedBy: []}' "$golden/explain.json" | tee a.explain >b.explain
+}
+
+doctor_asks_for_the_family_of_the_address_body() {
+	cluster
+	two_pods
+	change db.pod '.status.podIPs = [{ip: "10.32.0.2"}, {ip: "fd00:32::2"}]'
+	change b.explain '.Server.OtherFamily = "but by IPv4 it is refused"'
+	weave_says 0 '^note  *policy  *b: .* allowed; but by IPv4 it is refused$' doctor web '[fd00:32::2]:80'
+	atf_check -o inline:'2\n' grep -cF "explain shop/web '[fd00:32::2]:80'" calls
+}
+
+doctor_leaves_a_group_to_the_node_of_the_sender_body() {
+	cluster
+	two_pods
+	change a.explain '.Server.Group = "cannot tell"'
+	jq '.Checks[0] += {Check: "policy", Result: "problem", Text: "db refuses"}' well >a.239.1.2.3:5000
+	weave_says 1 '^problem  policy  *a: db refuses' doctor web 239.1.2.3:5000
+	atf_check -o match:"pod-a .* doctor 10.32.0.1 '239.1.2.3:5000'" cat calls
+}
+
+doctor_follows_path_between_pods_body() {
+	cluster
+	two_pods
 	weave_says 0 '^ok       policy     a: egress of shop/web is allowed by rule 2 of shop/out$' \
 	    doctor shop/web shop/db:5432
 	atf_check -o match:"pod-b .* doctor '10.32.0.2:5432'" -o match:'pod-a .* doctor 10.32.0.2$' \
-	    -o match:'pod-b .* doctor 10.32.0.1$' -o match:'pod-b .* explain shop/web shop/db:5432' cat calls
+	    -o match:'pod-b .* doctor 10.32.0.1$' -o match:"pod-b .* explain shop/web '10.32.0.2:5432'" cat calls
 	weave_says 0 'a: fine' doctor -n shop web '[fd00::9]:53/udp'
 	atf_check -o match:'^-n shop get .* pod web$' -o match:"doctor '.fd00::9.'" cat calls
 	weave_says 1 '^problem  pod        there is no pod or Service none$' doctor web none:80

@@ -172,15 +172,20 @@ try_host_port() {	# node client address:port
 follow() {		# client address node attached  server address node attached
 	tcp=${port%/[Tt][Cc][Pp]} to=$6
 	case $to in *:*) to="[$to]" ;; esac
+	# An address tells weaved the family. Pods with hostNetwork share theirs.
+	asked=$to${port:+:$port}
+	case $8,$6 in false,*.*) asked=$5${port:+:$port} ;; esac
 	case $tcp in */* | '') ;; *) to="$to:$tcp" ;; esac
 	{ ! $4 || on_node "$3" 'steps($error)' doctor "$2"; } &&
 	    { ! $8 || on_node "$7" 'steps($error)' doctor "'$to'"; } &&
-	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$5${port:+:$port}'" &&
+	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$asked'" &&
 	    judge_encryption "$3" "$2" "$4" "$6" "${to%:"$tcp"}${port:+:$port}" &&
-	    if [ "$7" = - ]; then
+	    if holds -s '.[0].Server.Group != null' "$work/said"; then
+		on_node "$3" 'steps($error)' doctor "$2" "'$asked'"
+	    elif [ "$7" = - ]; then
 		on_node "$3" 'steps($error)' doctor "'$to'"
 	    else
-		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "$5${port:+:$port}" &&
+		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "'$asked'" &&
 		    { $8 || [ "${to%:"$tcp"}" = "$to" ] || try_host_port "$3" "$2" "$to"; } &&
 		    { [ "$3" = "$7" ] || $in_clear || { probe_server "$3" "$6" &&
 			on_node "$7" 'steps($error)' doctor "$2"; }; }

@@ -131,3 +131,34 @@ TEST(doctor_refers_to_the_host_of_a_listener)
 	NET_WAIT(says(node, "doctor 10.32.0.1 " GROUP,
 	    "run weavectl doctor 10.32.0.1 " GROUP " on host2"));
 }
+
+TEST(explain_takes_udp_for_a_group_and_leaves_its_listeners_open)
+{
+	static const char *const questions[] = {
+	    "policy explain tv/camera " GROUP ":5000",
+	    "policy explain tv/camera [" GROUP6 "]:5000"};
+
+	begin();
+	tenants_policy(api, "tv", "camera",
+	    "'egress':[{'ports':[{'protocol':'UDP','port':5000}]}]");
+	for (size_t i = 0; i < 2; i++) {
+		NET_WAIT(says(node, questions[i], "allowed by egress rule 1"));
+		ATF_CHECK_MSG(strstr(printed, ": cannot tell"), "%s", printed);
+	}
+	ATF_CHECK(
+	    says(node, "-j policy explain tv/camera " GROUP, "\"Group\""));
+	ATF_CHECK(!says(node, "policy explain tv/camera 192.0.2.1", "cannot"));
+}
+
+TEST(explain_says_if_the_other_family_differs)
+{
+	begin();
+	tenants_policy(api, "tv", "viewer",
+	    "'ingress':[{'from':[{'ipBlock':{'cidr':'10.32.0.1/32'}}]}]");
+	NET_WAIT(says(node, "policy explain tv/camera tv/viewer:80",
+	    "but by IPv6 it is refused"));
+	ATF_CHECK(says(node, "-j policy explain tv/camera [fd00:32::a20:2]:80",
+	    "\"OtherFamily\": \"but by IPv4 it is allowed"));
+	ATF_CHECK(
+	    !says(node, "policy explain tv/other tv/viewer:80", "but by"));
+}

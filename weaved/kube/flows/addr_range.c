@@ -70,6 +70,13 @@ zone_of(const struct zones *zones, struct ipaddr addr)
 	return ZONE_PUBLIC;
 }
 
+bool
+zones_is_group(const struct zones *zones, struct ipaddr addr)
+{
+	return ipaddr_is_group(addr) || ipaddr_ipv4(addr) == UINT32_MAX ||
+	    ipaddr_equal(addr, zones->networks[0].high);
+}
+
 int
 addr_range_prefix_len(struct addr_range addr_range)
 {

@@ -29,6 +29,8 @@ struct zones {
 void zones_init(
     struct zones *zones, struct subnet range, const struct ip6map *ip6map);
 uint8_t zone_of(const struct zones *zones, struct ipaddr addr);
+/* Returns true for a multicast group, and for the pods' broadcast addresses. */
+bool zones_is_group(const struct zones *zones, struct ipaddr addr);
 
 /* Returns how many leading bits all addresses of the range share. */
 int addr_range_prefix_len(struct addr_range addr_range);

@@ -27,6 +27,9 @@
  * enum outcome. BREAKS becomes BREAKS_SOME if another pair passes. The outcome
  * is at least UNCERTAIN if a workload has more than EVALUATOR_PODS_MAX kinds of
  * pods.
+ *
+ * The record has a multicast's group, but not who listens. So
+ * evaluate_listeners() tries each running pod as the server.
  */
 
 #include <stdlib.h>
@@ -244,6 +247,23 @@ mark_recorded_namespaces(struct evaluator *evaluator)
 	return true;
 }
 
+/* Marks all namespaces if a flow goes to a group, as any pod may listen. */
+static void
+mark_listeners(struct evaluator *evaluator)
+{
+	struct flows *flows = evaluator->flows;
+	struct namespace *namespace;
+	struct flow *flow;
+
+	RB_FOREACH(flow, flow_tree, &flows->all)
+		if (flows_is_to_group(flows, flow))
+			break;
+	if (flow == NULL)
+		return;
+	RB_FOREACH(namespace, namespace_tree, &flows->cluster->namespaces)
+		mark_namespace(evaluator, namespace);
+}
+
 bool
 evaluator_begin(
     struct evaluator *evaluator, struct flows *flows, struct dry_run *dry_run)
@@ -255,6 +275,7 @@ evaluator_begin(
 		end->scratch = NULL; /* no end has a stand-in yet */
 	if (!mark_recorded_namespaces(evaluator))
 		return false;
+	mark_listeners(evaluator);
 	mark_tiers(evaluator, flows->cluster);
 	for (size_t i = 0; dry_run != NULL && i < dry_run->nnamespaces; i++)
 		mark_namespace(evaluator, &dry_run->namespaces[i]);
@@ -358,6 +379,22 @@ collect_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
 }
 
 /*
+ * Copies a namespace as it is in the dry run. Returns false if the file has no
+ * policy that could select its pods.
+ */
+static bool
+copy_as_tried(struct dry_run *dry_run, const struct namespace *current,
+    struct namespace *copy)
+{
+	const struct namespace *changed =
+	    dry_run_namespace(dry_run, intern_string(current->name));
+
+	*copy = changed != NULL ? *changed : *current;
+	copy->cluster = &dry_run->cluster;
+	return changed != NULL || dry_run->has_tiers;
+}
+
+/*
  * Returns the end's stand-in, and makes it on the first call: parses the
  * recorded pod, copies the namespace as it is now and as in the dry run, and
  * collects the running pods. evaluator_end() also frees a stand-in that is
@@ -368,7 +405,6 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 {
 	struct cluster *cluster = evaluator->flows->cluster;
 	struct stand_in *stand_in = end->scratch;
-	const struct namespace *dry_run;
 	struct namespace *namespaces;
 	const char *addr;
 	json_t *json;
@@ -393,12 +429,9 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	namespaces[CURRENT] =
 	    dry_run_real_namespace(cluster, namespaces[CURRENT].name);
 	stand_in->last.namespace = &namespaces[CURRENT];
-	if (evaluator->dry_run != NULL) {
-		dry_run = dry_run_namespace(evaluator->dry_run, end->namespace);
-		namespaces[DRY_RUN] =
-		    dry_run != NULL ? *dry_run : namespaces[CURRENT];
-		namespaces[DRY_RUN].cluster = &evaluator->dry_run->cluster;
-	}
+	if (evaluator->dry_run != NULL)
+		copy_as_tried(evaluator->dry_run, &namespaces[CURRENT],
+		    &namespaces[DRY_RUN]);
 	addr = json_string_value(json_object_get(stand_in->shown, "Address"));
 	if (addr != NULL)
 		ipaddr_parse(addr, &stand_in->addr);
@@ -776,4 +809,87 @@ evaluate_dry_run(
 	}
 	return worst == OUTCOME_BREAKS && any_passes ? OUTCOME_BREAKS_SOME
 						     : worst;
+}
+
+/* Evaluates the ingress of the sample's server, as a pod of "namespace". */
+static bool
+listener_admits(const struct cluster *cluster, const struct sample *sample,
+    struct namespace *namespace)
+{
+	struct pod sender, listener = *sample->pods[INGRESS];
+	const struct connection connection = {
+	    .client =
+		sample_conn_end(cluster, sample, EGRESS, CURRENT, &sender),
+	    .server = {&listener, pod_addr(&listener)},
+	    .protocol = sample->flow->is.protocol,
+	    .port = sample->port,
+	};
+
+	listener.namespace = namespace;
+	return !verdict_refuses(verdict_side(&connection, INGRESS).verdict);
+}
+
+/*
+ * Does evaluate_listeners() for one pod, with all senders and ports. "tried" is
+ * the pod's namespace in a dry run, and otherwise NULL.
+ */
+static bool
+listener_refuses(const struct evaluator *evaluator, const struct flow *flow,
+    const struct pod *pod, struct namespace *tried)
+{
+	const struct cluster *cluster = evaluator->flows->cluster;
+	struct sample sample = last_sample(flow);
+	bool admits;
+
+	for (size_t i = 0; choose_pods(&sample, i); i++) {
+		sample.pods[INGRESS] = pod;
+		for (uint32_t port = flow->port; port <= flow->end_port;
+		    port = next_port(evaluator, &sample)) {
+			sample.port = (uint16_t)port;
+			admits =
+			    listener_admits(cluster, &sample, pod->namespace);
+			if (tried == NULL && !admits)
+				return true;
+			if (tried != NULL && admits &&
+			    !listener_admits(cluster, &sample, tried))
+				return true;
+		}
+	}
+	return false;
+}
+
+bool
+evaluate_listeners(const struct evaluator *evaluator, const struct flow *flow)
+{
+	struct cluster *cluster = evaluator->flows->cluster;
+	struct namespace *namespace, copy;
+	struct namespace *tried = evaluator->dry_run != NULL ? &copy : NULL;
+	struct pod *pod;
+
+	if (!flows_is_to_group(evaluator->flows, flow))
+		return false;
+	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces) {
+		if (tried != NULL &&
+		    !copy_as_tried(evaluator->dry_run, namespace, tried))
+			continue;
+		RB_FOREACH(pod, pod_tree, &namespace->pods)
+			if (listener_refuses(evaluator, flow, pod, tried))
+				return true;
+	}
+	return false;
+}
+
+bool
+evaluator_lacks_namespace(const struct flow *flow)
+{
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct stand_in *stand_in = flow->ends[i]->scratch;
+		const struct namespace *namespace =
+		    &stand_in->namespaces[CURRENT];
+
+		if (flow->ends[i]->kind == END_WORKLOAD &&
+		    namespace->labels == NULL && RB_EMPTY(&namespace->pods))
+			return true;
+	}
+	return false;
 }

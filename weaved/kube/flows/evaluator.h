@@ -61,7 +61,7 @@ void evaluator_end(struct evaluator *evaluator);
 struct stand_in *evaluator_stand_in(
     struct evaluator *evaluator, struct end *end);
 /*
- * Both functions require evaluator_stand_in() for the flow's two ends.
+ * These functions require evaluator_stand_in() for the flow's two ends.
  *
  * evaluate_present() returns OUTCOME_PASSES if the current policies allow the
  * flow's last connection between any pods of its ends, or OUTCOME_UNCERTAIN if
@@ -75,5 +75,13 @@ enum outcome evaluate_present(const struct evaluator *evaluator,
     const struct flow *flow, json_t *deciders);
 enum outcome evaluate_dry_run(const struct evaluator *evaluator,
     const struct flow *flow, json_t *reasons);
+/*
+ * Returns true if the flow goes to a group, and a running pod's ingress rules
+ * refuse it. In a dry run, only a refusal that the file adds counts.
+ */
+bool evaluate_listeners(
+    const struct evaluator *evaluator, const struct flow *flow);
+/* Returns true if an end's namespace is deleted, and its labels with it. */
+bool evaluator_lacks_namespace(const struct flow *flow);
 
 #endif

@@ -199,12 +199,23 @@ list_flow(struct query *query, const struct flow *flow)
 	const enum outcome outcome =
 	    evaluate_present(&query->evaluator, flow, deciders);
 	json_t *line = show_flow(query, flow, outcome == OUTCOME_PASSES);
+	const char *unknown = NULL;
 
 	if (outcome != OUTCOME_REFUSED_NOW && flow->is.passed)
 		query->passing++;
 	if (outcome == OUTCOME_UNCERTAIN)
 		json_object_set(line, "DependsOnNames", json_true());
-	if (json_object_size(deciders) > 0)
+	if (flows_is_to_group(query->flows, flow))
+		json_object_set(line, "Group", json_true());
+	if (evaluator_lacks_namespace(flow))
+		unknown = "its namespace was deleted";
+	else if (outcome == OUTCOME_PASSES &&
+	    evaluate_listeners(&query->evaluator, flow))
+		unknown =
+		    "some pods refuse it, and its listeners are not recorded";
+	if (unknown != NULL)
+		json_object_set_new(line, "Doubt", json_string(unknown));
+	else if (json_object_size(deciders) > 0)
 		json_object_set(line, "DecidedBy", deciders);
 	json_decref(deciders);
 	print_line(line, query->out);
@@ -221,19 +232,29 @@ count_passing(struct query *query, const char *namespace)
 
 /*
  * Returns what the dry run does to a flow. In namespaces that the dry run does
- * not affect, a flow passes unless the current policies refuse it.
+ * not affect, a flow passes unless the current policies refuse it, or it may
+ * have listeners elsewhere.
  */
 static enum outcome
 dry_run_outcome(
     const struct query *query, const struct flow *flow, json_t *reasons)
 {
+	const struct evaluator *evaluator = &query->evaluator;
+	enum outcome outcome = OUTCOME_PASSES;
+
 	if (affects_namespace(query, flow->ends[EGRESS]->namespace) ||
-	    affects_namespace(query, flow->ends[INGRESS]->namespace))
-		return evaluate_dry_run(&query->evaluator, flow, reasons);
-	if (evaluate_present(&query->evaluator, flow, NULL) ==
+	    affects_namespace(query, flow->ends[INGRESS]->namespace)) {
+		outcome = evaluate_dry_run(evaluator, flow, reasons);
+		/* The lost labels might have admitted the flow. */
+		if (outcome != OUTCOME_PASSES &&
+		    evaluator_lacks_namespace(flow))
+			return OUTCOME_UNCERTAIN;
+	} else if (evaluate_present(evaluator, flow, NULL) ==
 	    OUTCOME_REFUSED_NOW)
 		return OUTCOME_REFUSED_NOW;
-	return OUTCOME_PASSES;
+	if (outcome == OUTCOME_PASSES && evaluate_listeners(evaluator, flow))
+		return OUTCOME_UNCERTAIN;
+	return outcome;
 }
 
 /*

@@ -166,6 +166,8 @@ enum direction flow_outside(const struct flow *flow);
  */
 void flows_resolve(struct flows *flows, const struct policy_denied *connection,
     bool passed, int64_t now);
+/* Returns true for a multicast or broadcast. Its listeners are not recorded. */
+bool flows_is_to_group(const struct flows *flows, const struct flow *flow);
 /* Counts the packets between two addresses that the kernel could not log. */
 void flows_count_lost(
     struct flows *flows, const struct policy_denied *connection, int64_t now);

@@ -8,7 +8,8 @@
  * If an address of the pods' range has no holder, the API server may yet list
  * its pod. The connection then waits in flows->waiting, and flows_retry() tries
  * it again. After FLOWS_WAIT_SECONDS it is recorded with the bare address. Only
- * connections of our own node's pods are recorded.
+ * connections of our own node's pods are recorded, and what any pod sends to a
+ * group, because ours may listen.
  */
 #include <sys/param.h>
 
@@ -143,8 +144,9 @@ find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
 	if (holder.pod == NULL &&
 	    (holder.node = find_node(flows, addr, at)) != NULL)
 		return holder;
-	holder.may_be_listed =
-	    holder.pod == NULL && zone_of(&flows->zones, addr) == ZONE_PODS;
+	holder.may_be_listed = holder.pod == NULL &&
+	    zone_of(&flows->zones, addr) == ZONE_PODS &&
+	    !zones_is_group(&flows->zones, addr);
 	/*
 	 * A pod that lost the address after "at" still had it then. If no
 	 * running pod has it now, one that lost it shortly before counts, too.
@@ -250,6 +252,17 @@ is_for_ended_pod(const struct waiting *logged, enum direction side,
 	return side == INGRESS && holder->ended != NULL && !established;
 }
 
+/* Folding may have put a broadcast address at the end of a range. */
+bool
+flows_is_to_group(const struct flows *flows, const struct flow *flow)
+{
+	const struct ipaddr high = flow->addr_range.high;
+
+	return flow->is.protocol == IPPROTO_UDP &&
+	    (zones_is_group(&flows->zones, flow->last_addrs[INGRESS]) ||
+		(ipaddr_is_set(high) && zones_is_group(&flows->zones, high)));
+}
+
 /*
  * Records a connection. Returns false, and does nothing, if the connection must
  * wait for the API server to list a pod.
@@ -264,6 +277,7 @@ try_record(struct flows *flows, const struct waiting *logged, bool may_wait)
 	    .last_addrs = {
 		[EGRESS] = connection->client, [INGRESS] = connection->server}};
 	struct holder holders[DIRECTIONS];
+	bool pod_to_group;
 
 	flow.port = flow.end_port = flow.last_port = connection->port;
 	flow.first = flow.last = logged->at - connection->ago;
@@ -273,7 +287,9 @@ try_record(struct flows *flows, const struct waiting *logged, bool may_wait)
 		    !is_for_ended_pod(logged, i, &holders[i]))
 			return false;
 	}
-	if (!holders[EGRESS].ours && !holders[INGRESS].ours)
+	pod_to_group = *namespace_of(&holders[EGRESS]) != '\0' &&
+	    flows_is_to_group(flows, &flow);
+	if (!holders[EGRESS].ours && !holders[INGRESS].ours && !pod_to_group)
 		return true;
 	for (enum direction i = 0; i < DIRECTIONS; i++)
 		flow_set_end(flows, &flow, i, &holders[i]);

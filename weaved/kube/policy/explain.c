@@ -3,7 +3,7 @@
  * "sides": the client's egress policies, and the server's ingress policies.
  *
  * explain() sends these rows for the client, then for the server, and last a
- * CTL_POLICY_NOTE if DNS answers matter:
+ * CTL_POLICY_NOTE if DNS answers, the family or a group's listeners matter:
  *
  *   CTL_END_VERDICT     the verdict, and the policy and rule that decide
  *   CTL_POLICY_ADDRESS  the end's address, if it is of IPv6
@@ -155,6 +155,25 @@ conn_end_from_address(const struct cluster *cluster, const char *text,
 	return true;
 }
 
+static struct conn_end
+conn_end_of_pod(const struct cluster *cluster, const struct pod *pod, bool ipv6)
+{
+	struct conn_end conn_end = {pod, pod_addr(pod)};
+	const struct node_addresses *node = pod->host_network
+	    ? node_addresses_find_node(cluster, pod->node, ipv6)
+	    : NULL;
+
+	if (node != NULL)
+		conn_end.bridge = node->bridge;
+	if (ipv6 && node != NULL)
+		conn_end.ipv6 = node->addr;
+	else if (ipv6)
+		memcpy(conn_end.ipv6.bytes,
+		    ip6_embed(&cluster->ip6map, conn_end.addr, 32).bytes,
+		    sizeof(conn_end.ipv6.bytes));
+	return conn_end;
+}
+
 /*
  * Fills in *conn_end from "text", which names a pod as "NAMESPACE/NAME" or
  * gives an address. An address need not belong to a pod, but must be of the
@@ -167,7 +186,6 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
 {
 	const char *slash = strchr(text, '/');
 	char namespace[CTL_OBJECT_MAX];
-	const struct node_addresses *node;
 	const struct pod *pod;
 
 	if (slash == NULL)
@@ -181,18 +199,7 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
 		/* If only our node's pods are known, it may run elsewhere. */
 		return cluster->only_ours;
 	}
-	*conn_end = (struct conn_end){pod, pod_addr(pod)};
-	node = pod->host_network
-	    ? node_addresses_find_node(cluster, pod->node, ipv6)
-	    : NULL;
-	if (node != NULL)
-		conn_end->bridge = node->bridge;
-	if (ipv6 && node != NULL)
-		conn_end->ipv6 = node->addr;
-	else if (ipv6)
-		memcpy(conn_end->ipv6.bytes,
-		    ip6_embed(&cluster->ip6map, conn_end->addr, 32).bytes,
-		    sizeof(conn_end->ipv6.bytes));
+	*conn_end = conn_end_of_pod(cluster, pod, ipv6);
 	return true;
 }
 
@@ -470,6 +477,39 @@ explain_dns(const struct cluster *cluster, const struct connection *connection,
 		    "only for addresses outside the cluster that a server of policy-dns has given for this name");
 }
 
+/*
+ * Pods with both families may connect by either, but an ipBlock has only one.
+ * Sends a note for each side whose verdict differs in the other family.
+ */
+static void
+explain_other_family(const struct cluster *cluster,
+    const struct connection *asked, explain_row *row, void *arg)
+{
+	const bool ipv6 = !ipaddr_is_set(asked->client.ipv6);
+	struct connection other = *asked;
+
+	if (cluster->ip6map.prefix.family == 0 || cluster->ip6map.only)
+		return;
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct pod *pod = verdict_conn_end(asked, i)->pod;
+
+		if (pod == NULL || pod->host_network)
+			return;
+	}
+	other.client = conn_end_of_pod(cluster, asked->client.pod, ipv6);
+	other.server = conn_end_of_pod(cluster, asked->server.pod, ipv6);
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct side here = enforced_verdict(cluster, asked, i);
+		const struct side there = enforced_verdict(cluster, &other, i);
+		const bool refuses = verdict_refuses(there.verdict);
+
+		if (refuses != verdict_refuses(here.verdict))
+			send_note(position_of(i), CTL_NOTE_FAMILY, row, arg,
+			    "but by IPv%d it is %s", ipv6 ? 6 : 4,
+			    refuses ? "refused" : "allowed");
+	}
+}
+
 void
 explain(const struct cluster *cluster, const struct ctl_explain *question,
     explain_row *row, void *arg, struct reason *why)
@@ -505,6 +545,10 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	explain_side(cluster, &connection, EGRESS, question->client, row, arg);
 	explain_side(cluster, &connection, INGRESS, question->server, row, arg);
 	explain_dns(cluster, &connection, row, arg);
+	explain_other_family(cluster, &connection, row, arg);
+	if (ipaddr_is_group(conn_end_address(&connection.server)))
+		send_note(AT_SERVER, CTL_NOTE_GROUP, row, arg,
+		    "cannot tell, because each listener's own policies decide; name a listener as the server");
 	reason_set(why, CAUSE_NONE);
 }
 

@@ -32,12 +32,12 @@ def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" els
 		"egress of \(.Name) depends on the domainNames of \(.DomainRule.Policy)"; "give the server's name")
 	else (.Verdict | IN("refused", "no-room", "denied")) as $refused |
 		([.ClusterRules[]? | select(.Action != "Pass")][0] // .) as $rule |
-		line(if $refused then "problem" else "ok" end; "policy";
+		line(if $refused then "problem" elif .OtherFamily then "note" else "ok" end; "policy";
 			"\($way) of \(.Name) is \(if $refused then "refused" else "allowed" end)" +
 			if $rule.Rule > 0 then " by rule \($rule.Rule) of \($rule.Policy)"
 			elif .Verdict == "no-room" then ", because the policies need too much room"
 			elif $refused then ": no rule of \(.IsolatedBy | join(", ")) allows it" else "" end +
-			if .DNS then "; \(.DNS)" else "" end;
+			([.DNS, .OtherFamily | values | "; " + .] | join(""));
 			if $refused and .DNS then "see kubectl weave status" elif $refused then "change the policy" else "" end) +
 		{Isolated: ($side == "Server" and (.IsolatedBy != [] or .ClusterRules != null))} end;
 # Gets a Service and its EndpointSlices. "Backends" has lines "POD PORT/PROTOCOL".

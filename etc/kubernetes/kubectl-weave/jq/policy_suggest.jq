@@ -144,6 +144,11 @@ def selectable: .selector.matchLabels or .pods[0].controller or is_job or .Runs;
 [$workloads[] | select(.Namespace == $only) |
 	. + {ingress: [ingress], egress: [egress($name_servers)]} |
 	select(.ingress != [] or $from[.id])] as $subjects |
+(select($subjects != []) | $all | map(select(.Passed)) |
+	(map(select(.Group and .Allowed) | flow) | select(. != []) |
+		"Cannot tell which pods listen to these multicasts or broadcasts; each needs an ingress rule for the sender: \(names)"),
+	(map(select(.Doubt and (.Group | not))) | group_by(.Doubt)[] |
+		"Cannot tell what such a flow needs, because \(.[0].Doubt): \(map(flow) | names)") | comment),
 ($subjects[] | select(selectable | not) |
 	"\(.Name) has no lasting label, so no policy can select it." | comment),
 (($subjects | index_by(.Name)) as $covered |

@@ -32,6 +32,7 @@ flows as $flows |
 (unknown | "cannot tell   " + clean),
 (if . == [] then "The file has no policy."
 elif $flows == [] and any(.record | not) then "Not all nodes have judged the file."
+elif $flows == [] and [unknown] != [] then "Cannot tell whether flows would be refused. Recorded for \(recorded | age)."
 else "\($flows | length) flows would be refused. Recorded for \(recorded | age)." end +
 	" Nothing was changed."),
 exit(if $flows != [] then 1 elif [unknown] != [] then 2 else 0 end)

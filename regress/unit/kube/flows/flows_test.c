@@ -633,6 +633,47 @@ TEST(flow_that_only_a_name_could_allow_is_not_called_allowed)
 	end();
 }
 
+TEST(multicast_is_uncertain_only_if_some_pod_would_refuse_it)
+{
+	static const uint32_t groups[] = {
+	    IP(239, 1, 2, 3), IP(10, 47, 255, 255), UINT32_MAX};
+
+	begin();
+	put_pod("y", "camera-1", "camera", 3);
+	for (size_t i = 0; i < 3; i++)
+		flows_resolve(flows,
+		    &(struct policy_denied){ipaddr_from_ipv4(ADDR(3)),
+			ipaddr_from_ipv4(groups[i]), 0, 5000, IPPROTO_UDP},
+		    true, NOW);
+	ATF_CHECK_EQ(3, count(NULL, "'Allowed':true,'Group':true}"));
+	ATF_CHECK_EQ(1, count(DENY, "'Uncertain':3"));
+	ATF_CHECK_STREQ("harmless", verdict(FROM("{'namespaceSelector': {}}")));
+	put(&policies_watch, parsed(DENY));
+	ATF_CHECK_EQ(3, count(NULL, "'Doubt':'some pods refuse"));
+	ATF_CHECK_STREQ("harmless", verdict(DENY));
+	end();
+}
+
+TEST(flow_of_deleted_namespace_is_never_called_refused)
+{
+	json_t *pod =
+	    parsed("{'metadata': {'namespace': 'y', 'name': 'job-1'}}");
+
+	begin();
+	put_pod("y", "job-1", "job", 3);
+	remember(ADDR(3), ADDR(2), 80, true, NOW);
+	ATF_CHECK_STREQ("refused", verdict(DENY));
+	ATF_REQUIRE(pods_watch.remove(cluster, pod));
+	ATF_CHECK_STREQ("cannot tell", verdict(DENY));
+	ATF_CHECK_STREQ("harmless", verdict(FROM("{'namespaceSelector': {}}")));
+	ATF_CHECK_EQ(1, count(NULL, "'Doubt':'its namespace was deleted'"));
+	/* A namespace that only has no pods still counts. */
+	put(&namespaces_watch, parsed("{'metadata': {'name': 'y'}}"));
+	ATF_CHECK_STREQ("refused", verdict(DENY));
+	json_decref(pod);
+	end();
+}
+
 /* The file has the format of weaved 0.3.0. */
 TEST(file_of_0_3_opens)
 {

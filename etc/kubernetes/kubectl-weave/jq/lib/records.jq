@@ -29,5 +29,6 @@ def gaps: [findings(if .record then .record |
 		"a pod has talked that the API server does not list yet; try again in a minute"),
 	(select(.Uncertain > 0) |
 		"some flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames" +
+		", on who listens to a multicast or broadcast, or on a deleted namespace" +
 		([.Doubts[]? | flow] | if . == [] then "" else ": " + names end))
 	else .refusal // absence end) | grouped];
