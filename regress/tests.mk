@@ -177,7 +177,8 @@ $(addprefix $(OUT)/,$(RELEASES)): FORCE
 	else echo "git cannot read $(@F); the tests beside it are skipped"; fi
 
 ifneq ($(findstring address,$(SANITIZE)),)
-$(OUT)/weaved $(OUT)/tables/weaved: $(OUT)/obj/regress/shims/asan/report.o
+$(OUT)/weaved $(OUT)/tables/weaved $(OUT)/old_kernel/weaved: \
+	  $(OUT)/obj/regress/shims/asan/report.o
 $(TESTS_C): $(OUT)/obj/regress/shims/asan/leaks.o
 endif
 
@@ -188,8 +189,8 @@ ALL_LDFLAGS += $(PROFILE) regress/shims/coverage/file.c \
 	  -DCOUNTERS='"$(abspath $(OUT))/counters/$(subst /,-,$@)"'
 $(LIB_OBJ) $(addprefix $(OUT)/obj/,$(addsuffix /main.o,weaved weavectl \
 	  weave-net)): CPPFLAGS += $(PROFILE) -fcoverage-mapping
-$(OUT)/weaved: $(OUT)/obj/regress/shims/coverage/confined.o
-$(OUT)/weaved: private ALL_LDFLAGS += -Wl,--wrap=landlock_enforce
+$(OUT)/weaved $(OUT)/old_kernel/weaved: $(OUT)/obj/regress/shims/coverage/confined.o
+$(OUT)/weaved $(OUT)/old_kernel/weaved: private ALL_LDFLAGS += -Wl,--wrap=landlock_enforce
 endif
 
 # A weaved for the tests of the lanes, with ThreadSanitizer in the code that
@@ -221,6 +222,16 @@ $(OUT)/quick/weaved: $(OUT)/obj/weaved/main.o $(OUT)/obj/regress/shims/fast_cloc
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 	$Qln -sf ../weavectl ../weave-net $(@D)
+
+# The programs for old_kernel_imitate().
+OLD_KERNEL = $(addprefix $(OUT)/old_kernel/,weaved weavectl weave-net)
+$(addprefix $(OUT)/regress/,guest/old_kernel_test net/kube/kernel_versions_test \
+	  net/kube/policy_names_test): | $(OLD_KERNEL)
+$(OLD_KERNEL): $(OUT)/old_kernel/%: $(OUT)/obj/%/main.o \
+	    $(OUT)/obj/regress/shims/old_kernel/kernel.o $(LIB)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
 # A weaved that logs its dispatch tables.
 $(addprefix $(OUT)/regress/privsep/,contents_test inventory_test pipes_test): | $(OUT)/tables/weaved

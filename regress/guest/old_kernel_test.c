@@ -11,6 +11,7 @@
 #include <seccomp.h>
 #include <string.h>
 
+#include "regress/lib/hosts/old_kernel.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/test.h"
@@ -90,4 +91,11 @@ TEST(low_memlock_blocks_fast_path_only_before_5_11)
 		ATF_CHECK(host_log_has(pair.a, cause_words(CAUSE_FAST_MEMORY)));
 	else
 		host_await_fast(pair.a);
+}
+
+TEST(low_memlock_is_named_on_imitated_5_10)
+{
+	old_kernel_imitate("5.10");
+	ATF_CHECK(host_log_has(
+	    start_as_service(64 << 10).a, cause_words(CAUSE_FAST_MEMORY)));
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/old_kernel.h"
 #include "regress/lib/hosts/table_owner.h"
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
@@ -553,6 +554,73 @@ TEST(narrower_pattern_keeps_connections_after_a_restart)
 	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
 	ATF_CHECK(send(dropped, "x", 1, 0) == 1 && !arrives(400));
 	ATF_CHECK(PASSES(far(2)));
+}
+
+/* Like the reload of a firewall, which has its own rules for conntrack. */
+#define RELOAD "nft \"flush ruleset; $(nft list table inet proxy)\""
+
+static void
+reload(void)
+{
+	net_run(host->ns, RELOAD);
+}
+
+static void
+reload_unnoticed(void)
+{
+	net_lose_messages(
+	    host->ns, host_process(host, "netcfg"), "many", RELOAD);
+}
+
+static void
+reload_while_stopped(void)
+{
+	NET_WAIT(net_try(host->ns, "grep -sq " GOOD " %s/state/dns-answers",
+		     host->directory) == 0);
+	host_stop(host);
+	reload();
+	host_start(host);
+}
+
+/* An expired answer lets its open connection go on, but admits no new one. */
+static void
+survive_flush(bool ipv6, void (*flush)(void))
+{
+	int open;
+
+	old_kernel_imitate("6.1");
+	begin(ipv6);
+	net_run(
+	    host->ns, "sysctl -qw net.netfilter.nf_conntrack_udp_timeout=600");
+	lookup("old.good.test", 1, far(1));
+	open = tcp_probe(far(1));
+	ATF_REQUIRE(arrives(30000));
+	lookup(GOOD, 600, far(2));
+	NET_WAIT(LISTED(GOOD) && !LISTED("old.good"));
+
+	flush();
+	NET_WAIT(is_learning() && REFUSED(far(3)));
+	NET_WAIT(!REFUSED(far(2)));
+	NET_WAIT(send(open, "x", 1, 0) == 1 && arrives(400));
+	NET_WAIT(!arrives(400));
+	ATF_CHECK(REFUSED(far(1)));
+	lookup(GOOD, 600, far(4));
+	ATF_CHECK(PASSES(far(4)));
+}
+
+TEST(addresses_come_back_after_a_flush)
+{
+	survive_flush(false, reload);
+}
+
+TEST(addresses_come_back_after_a_flush_whose_notice_is_lost)
+{
+	survive_flush(true, reload_unnoticed);
+}
+
+TEST(addresses_come_back_after_a_flush_while_stopped)
+{
+	survive_flush(false, reload_while_stopped);
 }
 
 TEST(cached_cname_counts_after_a_restart)
