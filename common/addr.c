@@ -9,14 +9,6 @@
 #define IPV4_OFFSET 12 /* offset of an IPv4 address in struct ipaddr */
 #define PREFIX64_LEN 8 /* bytes of a /64 */
 
-static int hex_digit(char);
-static int name_group(const char **, uint8_t *);
-static int name_groups(const char **, uint8_t *, int);
-static bool decimal_parse(const char **, uint32_t, uint32_t *);
-static bool quad_parse(const char **, uint32_t *);
-static struct ipaddr nat64_extract(struct ipaddr);
-static uint32_t subnet_mask(uint8_t);
-
 static int
 hex_digit(char c)
 {

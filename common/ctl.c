@@ -37,8 +37,6 @@ struct ctl_format {
 		}                                                    \
 	}
 
-static bool is_known_type(uint32_t);
-
 static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_HELLO] = {sizeof(struct ctl_hello), {STRING(ctl_hello, software)}},
     [CTL_SHOW] = {sizeof(struct ctl_show), {{0, 0}}},

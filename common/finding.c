@@ -45,9 +45,6 @@ static size_t count;
 static bool changed; /* an entry came or went since finding_clear_changed() */
 static bool muted; /* finding_mute() was called */
 
-static void log_beginning(struct entry *);
-static void log_end(const struct entry *);
-
 void
 finding_add(void *slot, const struct reason *why)
 {

@@ -46,11 +46,7 @@ struct imsgbuf {
 	size_t pending; /* number of messages in "out" */
 };
 
-static void imsgbuf_compact(struct imsgbuf *);
-static int imsgbuf_take_fds(struct imsgbuf *, struct msghdr *);
 static void imsg_out_free(struct imsg_out *);
-static ssize_t imsgbuf_send(struct imsgbuf *);
-static void imsgbuf_dequeue(struct imsgbuf *, size_t);
 
 struct imsgbuf *
 imsgbuf_new(int fd)

@@ -15,8 +15,6 @@
 /* offset of the embedded IPv4 address, bytes */
 #define EMBED_OFFSET (IP6MAP_PREFIX_BITS / 8)
 
-static uint32_t low_word(const struct ipnet *);
-
 static uint32_t
 low_word(const struct ipnet *net)
 {

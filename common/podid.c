@@ -7,8 +7,6 @@
 #define WEAVE_IFNAME "eth0"
 #define CONTAINER_LEN 64
 
-static bool is_container(const char *);
-
 static bool
 is_container(const char *id)
 {

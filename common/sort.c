@@ -10,10 +10,6 @@ struct heap {
 	int (*compare)(const void *, const void *);
 };
 
-static bool heap_ascends(const struct heap *, size_t);
-static void heap_swap(const struct heap *, size_t, size_t);
-static void heap_sift(const struct heap *, size_t, size_t);
-
 static bool
 heap_ascends(const struct heap *heap, size_t n)
 {

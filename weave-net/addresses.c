@@ -27,17 +27,7 @@ struct owned {
 	bool has[POD_ADDRESSES_MAX];
 };
 
-static int require_ipam(struct call *, struct cni_error *);
-static bool is_host_address(struct ipnet);
-static int claim(struct call *, struct result *, char *);
-static int weaved_add(struct call *, struct result *, struct cni_error *);
-static int delegated_add(
-    struct call *, struct result *, json_t **, struct cni_error *);
 static int delegate(struct call *, enum cni_command, struct cni_error *);
-static void match_owned(void *, const struct ctl_address *);
-static void collect_garbage(void *, const struct ctl_address *);
-static bool has_address(const struct result *, const struct ipnet *);
-static int parse_delegated(struct result *, json_t *, struct cni_error *);
 
 static int
 require_ipam(struct call *call, struct cni_error *error)

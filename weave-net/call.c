@@ -24,10 +24,6 @@
 #define PAUSE_MS 50
 #define STATUS_EVERY_MS 5000 /* how often the kubelet causes a STATUS */
 
-static int64_t status_wait_ms(const char *);
-static void renew_stamp(const char *);
-static int connect_daemon(struct call *, const char *, char *);
-
 /*
  * Returns how long STATUS waits, ms. containerd makes the node NotReady if
  * STATUS fails once, so it must outlast a restart. But after a boot the kubelet

@@ -47,39 +47,8 @@ struct garbage {
 	int result;
 };
 
-static bool must_report(const struct call *, const struct cni_error *);
-static int open_ns(const struct call *, int *, struct cni_error *);
-static void init_pod(struct pod *, const struct call *, int);
-static int add_route(struct result *, const struct ipnet *,
-    const struct ipnet *, struct cni_error *);
-static enum gateway_rating rate_gateway(
-    const struct ipnet *, const struct ipnet *);
-static int find_gateway(const struct call *, const struct ipnet *,
-    struct ipnet *, enum gateway_rating *, struct cni_error *);
-static bool expose_in_subnet(const struct call *, struct ipnet *);
-static int choose_gateway(
-    const struct call *, struct result *, struct cni_error *);
-static const struct ipnet *gateway_of(
-    const struct result *, const struct netlink_route *);
-static int complete_routing(
-    const struct call *, struct result *, struct cni_error *);
-static void add_interfaces(
-    const struct call *, struct result *, const struct pod_links *);
-static int attach(const struct pod *, struct pod_links *, struct cni_error *);
-static int shape(
-    const struct netconf *, const struct pod_links *, struct cni_error *);
-static int configure_pod(const struct call *, struct pod *, struct pod_links *,
-    struct result *, struct cni_error *);
-static int add(
-    struct call *, int, struct result *, json_t **, struct cni_error *);
-static int parse_prev(const struct call *, struct result *, struct cni_error *);
-static const struct result_interface *filter_own_ips(
-    const struct call *, struct result *);
 static command net_add, net_del, net_check, net_status, net_gc, ipam_add,
     ipam_del, ipam_check, ipam_status, ipam_gc;
-static void remove_garbage(void *, const struct pod_row *);
-static int add_default_route(
-    const struct call *, struct result *, struct cni_error *);
 
 static const struct {
 	enum netconf_version since;

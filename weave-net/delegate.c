@@ -35,17 +35,6 @@ struct child {
 
 extern char **environ;
 
-static int find(const char *, const char *, char[PATH_MAX]);
-static int start(struct child *, const char *, struct cni_error *);
-static void close_end(int *);
-static void write_stdin(struct child *);
-static int read_stdout(struct child *);
-static int exchange_io(struct child *);
-static bool wait_until_ended(const struct child *);
-static int finish(struct child *, int);
-static int set_plugin_error(
-    const struct netconf *, json_t *, int, struct cni_error *);
-
 /* Finds an executable in a list like PATH. Skips relative directories. */
 static int
 find(const char *directories, const char *name, char path[PATH_MAX])

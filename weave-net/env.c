@@ -16,11 +16,6 @@ static const char *const names[COMMANDS] = {
     [COMMAND_GC] = "GC",
 };
 
-static int get(const char *, size_t, const char **, struct cni_error *);
-static int read_command(struct cni_env *, struct cni_error *);
-static int read_container(struct cni_env *, struct cni_error *);
-static int valid_args(const char *);
-
 const char *
 env_command_name(enum cni_command command)
 {

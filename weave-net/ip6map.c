@@ -8,16 +8,6 @@
 
 _Static_assert(2 * NETCONF_IPS_MAX <= POD_ADDRESSES_MAX, "room for IPv6");
 
-static struct ipnet embed_or_none(const struct ip6map *, const struct ipnet *);
-static void map_addresses(const struct call *, struct result *);
-static bool has_route(const struct result *, const struct ipnet *);
-static const struct ipnet *find_gateway6(const struct result *);
-static bool map_route(const struct ip6map *, const struct netlink_route *,
-    const struct ipnet *, struct netlink_route *);
-static int map_routes(
-    const struct ip6map *, struct result *, struct cni_error *);
-static void drop_ipv4_routes(struct result *);
-
 /* Returns the IPv6 mapping of an IPv4 address, or family 0 if there is none. */
 static struct ipnet
 embed_or_none(const struct ip6map *ip6map, const struct ipnet *ipv4)

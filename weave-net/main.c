@@ -18,12 +18,6 @@
 #include "weave-net/command.h"
 #include "weave-net/netavark.h"
 
-static void usage(FILE *, const char *);
-static char *read_input(size_t *, struct cni_error *);
-static int print(json_t *);
-static int run(enum program, struct call *, const char **, struct cni_error *);
-static int run_netavark(char *const[], struct call *, struct cni_error *);
-
 static const struct option long_options[] = {
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'V'},

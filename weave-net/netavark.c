@@ -22,14 +22,6 @@
  */
 #define ROUTE_PRIORITY 1000
 
-static int create(json_t *, json_t **, struct cni_error *);
-static int translate(json_t *, const char *, struct call *, struct cni_error *);
-static int add_name(
-    struct call *, const json_t *, uint32_t, bool, struct cni_error *);
-static int add_names(struct call *, json_t *, json_t *, struct cni_error *);
-static json_t *describe(const struct call *, json_t *, json_t *);
-static json_t *build_netconf(json_t *, json_t *);
-
 /*
  * Handles "create". Disables podman's own IPAM and DNS, which know only this
  * host.

@@ -21,22 +21,6 @@ static const char *const versions[VERSIONS] = {
     [VERSION_1_1_0] = "1.1.0",
 };
 
-static bool within_limits(json_t *, unsigned);
-static int invalid_key(struct cni_error *, const char *, const char *);
-static int parse_version(struct netconf *, struct cni_error *);
-static int refuse_unsupported(json_t *, struct cni_error *);
-static int parse_top_level(struct netconf *, struct cni_error *);
-static int parse_weave_ipam(struct netconf *, json_t *, struct cni_error *);
-static int parse_ipam(struct netconf *, struct cni_error *);
-static int parse_ips(struct netconf *, json_t *, struct cni_error *);
-static int parse_bandwidth(struct netconf *, json_t *, struct cni_error *);
-static int parse_runtime(struct netconf *, struct cni_error *);
-static int parse_dns(struct netconf *, struct cni_error *);
-static int parse_attachments(struct netconf *, struct cni_error *);
-static int parse_route(json_t *, struct netlink_route *, struct cni_error *);
-static bool has_type(const json_t *, json_type);
-static bool is_nonzero_unicast(const uint8_t[6]);
-
 const char *
 netconf_version_text(enum netconf_version version)
 {

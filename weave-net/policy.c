@@ -23,11 +23,6 @@ struct owned {
 	size_t n;
 };
 
-static bool get_pod_name(const struct call *, struct ctl_pod *);
-static void notify_daemon(const struct call *, struct ctl_pod *, uint32_t, int);
-static void collect_owned(void *, const struct ctl_address *);
-static const char *socket_path(const struct call *);
-
 /*
  * Writes the pod's name and namespace to *pod. Returns false if they are not
  * known, if there is no connection to weaved, or if weaved is too old to know

@@ -9,14 +9,6 @@
 
 #include "weave-net/result.h"
 
-static json_t *build_interfaces(const struct result *, enum netconf_version);
-static json_t *build_ips(const struct result *, enum netconf_version);
-static json_t *build_routes(const struct result *, enum netconf_version);
-static void set_number(json_t *, const char *, uint32_t);
-static int parse_interfaces(struct result *, json_t *, struct cni_error *);
-static int parse_ip(struct result_ip *, json_t *, struct cni_error *);
-static int parse_ips(struct result *, json_t *, struct cni_error *);
-
 static json_t *
 build_interfaces(const struct result *result, enum netconf_version version)
 {

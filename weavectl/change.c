@@ -12,14 +12,6 @@
 #define DIAL_POLLS 15
 #define DIAL_POLL_US 200000
 
-static bool change_target(struct call *, const char *);
-static bool query_peer(
-    struct call *, const char *, struct report *, struct doctor *);
-static void await_dial(struct call *, const char *);
-static const char *find_target(
-    const struct report *, const char *, struct endpoint);
-static int change_settings(struct call *, const void *, size_t);
-
 /*
  * Makes weaved add or forget the target, whichever the command is for. On
  * failure, prints an error and returns false.

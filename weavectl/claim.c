@@ -28,11 +28,6 @@ struct claim {
 	size_t npods;
 };
 
-static void keep_pod(void *, const struct pod_row *);
-static void name_pod(
-    const struct claim *, const struct cni_cache_address *, const char *);
-static void claim_address(void *, const struct cni_cache_address *);
-
 static void
 keep_pod(void *arg, const struct pod_row *row)
 {

@@ -45,15 +45,6 @@ struct claim {
 	struct netlink *netlink;
 };
 
-static void add_pod_address(void *, const struct cni_cache_address *);
-static const char *find_owner(const struct claim *, const struct ipnet *);
-static const char *find_pod_name(const struct claim *, const char *);
-static bool release_stale(
-    struct claim *, const struct pod_address *, const char *);
-static bool claim_one(struct claim *, const struct pod_address *);
-static void print(const struct claim *, const struct pod_address *);
-static bool read_addresses(const struct call *, struct claim *);
-
 /*
  * Adds an address of Weave Net's range to the list, unless the container's id
  * has characters that cannot be part of a request to Weave Net.

@@ -26,11 +26,6 @@ static const char *const directories[] = {"/var/lib/cni/results",
 
 typedef void result_found(void *, const struct cni_cache_address *);
 
-static int result_read(int, const char *, json_t **);
-static const char *result_argument(const json_t *, const char *);
-static void result_report(const json_t *, result_found *, void *);
-static int read_directory(const char *, result_found *, void *, char *);
-
 /*
  * Sets *root to NULL if this is not a regular file with JSON, or if the file
  * has just been removed, because its pod has ended. Returns -1 with errno if

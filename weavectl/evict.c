@@ -48,26 +48,6 @@ struct plan {
 	struct ctl_evict request;
 };
 
-static bool parse_options(char *const *, struct plan *);
-static char *const *next_host(char *const *);
-static bool mark_evicted(char *const *, struct plan *);
-static enum fate choose_fate(const struct plan *, const struct ctl_host *);
-static void add_to_request(struct ctl_evict *, uint64_t);
-static void classify_hosts(struct plan *);
-static bool last_proof_differs(const struct ctl_host *);
-static void print_group(
-    const struct plan *, unsigned, FILE *, const char *, const char *);
-static void warn_of_present_hosts(const struct plan *);
-static bool confirm(const struct plan *, FILE *);
-static const char *take_row(void *, uint32_t, const void *, size_t);
-static json_t *names_json(const struct plan *, unsigned);
-static void print_address_advice(const struct plan *);
-static void print_result(struct plan *, bool);
-static void forget_keyless(struct call *, const struct plan *);
-static bool execute(struct call *, struct plan *);
-static bool query_hosts(struct call *, struct plan *);
-static bool make_plan(char *const *, struct plan *);
-
 static bool
 parse_options(char *const *arg, struct plan *plan)
 {

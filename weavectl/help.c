@@ -8,10 +8,6 @@
 #define SHORT_COLUMN 16 /* the same column in the short help */
 #define USAGE "usage: weavectl [-hjvV] [-s socket] [-w seconds] command\n"
 
-static void print_line(const char *, const char *, const char *);
-static void print_all(void);
-static void print_command(const struct command *);
-
 static void
 print_line(const char *words, const char *argument, const char *phrase)
 {

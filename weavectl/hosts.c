@@ -29,22 +29,7 @@ static const char *const state_names[CTL_HOST_STATES] = {
     [CTL_HOST_NONE] = "no key",
 };
 
-static int compare_peer_ids(const void *, const void *);
 static struct ctl_host *find_row(struct report *, uint64_t);
-static bool is_at(const struct report *, uint64_t, const char *);
-static bool host_matches(
-    const struct report *, const struct ctl_host *, const char *);
-static void print_namesakes(const struct report *, const char *, size_t);
-static const char *key_text(const struct ctl_host *, char[CTL_HOST_KEY_STRLEN]);
-static const char *state_name(const struct ctl_host *);
-static void print_table(const struct report *);
-static json_t *host_json(const struct report *, const struct ctl_host *);
-static bool add_keyless_peers(struct report *);
-static void print_changed_nickname(
-    const struct report *, const struct ctl_host *, FILE *);
-static void print_json(const struct report *);
-static void print_lines(const struct report *);
-static bool forget_key(struct call *, const struct report *, const char *);
 
 static int
 compare_peer_ids(const void *a, const void *b)

@@ -26,18 +26,8 @@ struct exposure {
 	const char *name; /* for the DNS, or NULL */
 };
 
-static bool address_parse(struct call *, const char *, uint32_t *, uint8_t *);
-static const char *parse_ip_argument(
-    struct call *, const char *, struct ctl_ip *);
-static bool parse_ip(struct call *, struct ctl_ip *);
-static const char *parse_exposed(
-    struct call *, const char *, struct exposure *);
-static bool parse_exposure(struct call *, struct exposure *);
-static int prepare_address(struct call *, struct exposure *, char *);
 static int expose(
     struct call *, struct exposure *, struct ctl_expose *, char *);
-static void print_address(struct call *, uint32_t, uint8_t);
-static bool query_held(struct call *, const struct ctl_ip *, bool *);
 
 /*
  * Parses "a.b.c.d" or "a.b.c.d/len", which may have host bits, or the IPv6

@@ -12,13 +12,6 @@
 #include "weavectl/pods/names.h"
 #include "weavectl/setup/setup.h"
 
-static const char *socket_path(const char *);
-static bool parse_seconds(const char *, int *);
-static void take_output_options(char **, struct call *);
-static bool h_means_name(const struct command *);
-static int run(char **, struct call *);
-static int finish(int);
-
 static const struct option long_options[] = {
     {"help", no_argument, NULL, 'h'},
     {"json", no_argument, NULL, 'j'},

@@ -22,19 +22,6 @@ struct match {
 	bool exact; /* no word is shortened */
 };
 
-static const char *word_at(const char *, size_t, size_t *);
-static bool row_at(size_t, struct match *);
-static bool is_synonym(const char *, const char *, size_t);
-static bool is_noun(const char *);
-static bool match_row(struct match *, char *const *);
-static void add_choice(char[CHOICES_SIZE], const char *);
-static bool find_best_row(char *const *, unsigned, struct match *, char *);
-static size_t distance_to_row(const char *, const char *, const char *);
-static const char *find_nearest(const char *, const char *);
-static void suggest(char *const *, char *);
-static const char *count_arguments(const char *, size_t, size_t *, size_t *);
-static bool check_usage(const struct match *, char *const *, char *);
-
 /* Returns the i-th word and its length, or NULL if there are fewer words. */
 static const char *
 word_at(const char *words, size_t i, size_t *len)

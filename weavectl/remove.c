@@ -35,11 +35,6 @@ static const struct {
 	"and weavectl hosts forget ID"},
 };
 
-static void print_tasks(const struct report *, const struct report *, FILE *);
-static void set_peer_address(struct ctl_removal *, const struct report *);
-static bool poll_hosts(
-    struct call *, const struct ctl_removal *, struct report *);
-
 static void
 print_tasks(
     const struct report *report, const struct report *answers, FILE *out)

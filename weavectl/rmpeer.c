@@ -27,29 +27,8 @@
 #define CUT_OFF \
 	"This host reaches no other, so it may be the one that is cut off."
 
-static bool take_over(struct call *, const char *);
-static void add_host(struct report *, uint64_t, const char *);
 static bool query_absences(struct call *, struct report *);
-static uint64_t absence_of(const struct report *, uint64_t);
-static uint32_t owned_count(const struct report *, uint64_t);
-static bool can_forget(const struct ctl_host *);
-static bool is_remembered(const struct report *, uint64_t);
-static bool is_removable(
-    const struct report *, const struct ctl_host *, uint64_t);
-static size_t list_absent(const struct report *, uint64_t, FILE *);
-static bool remove_host(
-    struct call *, const struct report *, const struct ctl_host *);
-static bool confirm(struct call *, const char *);
-static bool remove_absent(struct call *, const struct report *, uint64_t);
 static int remove_unreachable(struct call *);
-static void count_pod(void *, const struct pod_row *);
-static int give_addresses(struct call *, const struct report *);
-static int erase(struct call *, bool);
-static void block_signals(void);
-static int leave(struct call *, const struct report *);
-static bool reclaim_peer(struct call *, const char *);
-static bool warn_if_cut_off(struct call *);
-static bool remove_named(struct call *, const struct report *, const char *);
 
 /* Makes the daemon take over a peer's addresses, and prints how many. */
 static bool

@@ -14,17 +14,8 @@
 #include "weavectl/command.h"
 #include "weavectl/rotate.h"
 
-static const char *take_rotation_row(void *, uint32_t, const void *, size_t);
-static bool read_up_to(int, uint8_t *, size_t, size_t *);
-static bool read_password(
-    const char *, struct ctl_rotate *, char[ROTATE_ERROR_MAX]);
 static bool accept_password(
     const char *, struct ctl_rotate *, size_t, char[ROTATE_ERROR_MAX]);
-static bool takes_password(const struct command *);
-static bool parse_options(const struct command *, char *const *,
-    struct ctl_rotate *, const char **, unsigned *, char *);
-static bool send_step(
-    struct call *, const struct ctl_rotate *, struct report *);
 
 /* Reads until EOF or until "size" bytes have come. Returns false on error. */
 static bool

@@ -25,13 +25,7 @@
 /* handshake timeout; short, to detect a failing control process quickly */
 #define HELLO_MS 5000
 
-static uint32_t extra_doctor_parts(const struct call *);
-static bool fetch_report(struct call *, struct report *);
 static bool require_support(struct call *);
-static void check_configuration(void);
-static bool parse_bench(char *const *, struct ctl_bench *);
-static bool resolve_bench_peer(struct call *, struct ctl_bench *);
-static bool is_useful_without_engine(const struct command *);
 
 /* "doctor" also needs the test's rows and, for a multicast target, groups. */
 static uint32_t

@@ -13,10 +13,6 @@
 
 #define WATCH_MS 2000 /* pause between two requests to weaved, ms */
 
-static char *poll_view(struct call *, char[CTLCLIENT_ERROR_MAX]);
-static void redraw(const char *, const char *);
-static bool show(const struct call *, const char *);
-
 /*
  * Asks weaved for new data and returns what the command prints. The caller must
  * free it. On failure, returns NULL with the reason in error, and the next call

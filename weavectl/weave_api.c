@@ -15,9 +15,6 @@
 /* asks for {{.IPAM.Range}}, encoded for a URL */
 #define RANGE_QUERY "/report?format=%7B%7B.IPAM.Range%7D%7D"
 
-static int ask(
-    const struct weave_api *, const char *, const char *, char **, char *);
-
 /*
  * Sends a request and reads the answer. If that succeeds and body is not NULL,
  * sets *body to the answer's body, which the caller must free.

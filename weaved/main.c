@@ -14,10 +14,6 @@
 
 #define OPTIONS_MAX 256 /* maximum number of options -o and -v together */
 
-static void usage(FILE *);
-static int become_child(const char *);
-static const char *absolute(const char *);
-
 static const struct option long_options[] = {
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'V'},

@@ -48,27 +48,6 @@ struct ctlclient {
 	uint64_t repeat_until; /* no request is repeated after this time, ms */
 };
 
-static int ctlclient_connect(const char *, int, char *);
-static int ctlclient_explain(const char *, int, char *);
-static int ctlclient_wait(struct ctlclient *, uint64_t, char *);
-static int ctlclient_next(struct ctlclient *, uint64_t, struct imsg *, char *);
-static int ctlclient_send(
-    struct ctlclient *, uint32_t, const void *, size_t, char *);
-static int ctlclient_hello(struct ctlclient *, uint32_t, bool *, char *);
-static struct ctlclient *ctlclient_try(
-    const char *, const char *, int, uint32_t, bool *, char *);
-static int ctlclient_take_end(struct ctlclient *, const struct imsg *, char *);
-static bool ctlclient_take_cause(struct ctlclient *, const struct imsg *);
-static int ctlclient_ask_once(struct ctlclient *, uint32_t, const void *,
-    size_t, ctlclient_row, void *, char *);
-static bool is_unknown_type(const struct imsg *);
-static bool is_well_formed(const struct imsg *);
-static int ctlclient_take_hello(
-    struct ctlclient *, const struct imsg *, uint32_t, char *);
-static int ctlclient_take_row(
-    struct ctlclient *, const struct imsg *, ctlclient_row, void *, char *);
-static bool is_temporary(enum cause);
-
 int
 ctlclient_fail(char error[CTLCLIENT_ERROR_MAX], const char *fmt, ...)
 {

@@ -23,13 +23,6 @@ struct search {
 	bool found;
 };
 
-static const char *take_status(void *, uint32_t, const void *, size_t);
-static const char *take_answer(void *, uint32_t, const void *, size_t);
-static const char *take_address(void *, uint32_t, const void *, size_t);
-static const char *take_port(void *, uint32_t, const void *, size_t);
-static void find_address(void *, const struct ctl_address *);
-static void find_gone(void *, const struct ctl_address *);
-
 static const char *
 take_status(void *arg, uint32_t type, const void *row, size_t len)
 {

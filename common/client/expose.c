@@ -14,10 +14,6 @@ struct known {
 	bool ours; /* IPAM has assigned addr to this host */
 };
 
-static int query_ipam(struct ctlclient *, uint32_t, struct known *, char *);
-static bool is_surely_unexposed(const struct ctlclient *);
-static const char *row_cb(void *, uint32_t, const void *, size_t);
-
 static const char *
 row_cb(void *arg, uint32_t type, const void *row, size_t len)
 {

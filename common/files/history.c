@@ -21,10 +21,6 @@ struct history {
 	size_t count;
 };
 
-static void load(struct history *, const char *);
-static void hash(const void *, size_t, uint8_t[HASH_LEN]);
-static int save_with(struct history *, const void *, size_t);
-
 static void
 load(struct history *history, const char *file)
 {

@@ -14,8 +14,6 @@
 #define LEFT "left"
 #define LOST "lost its state\n" /* the text in that file, if it is not empty */
 
-static const char *path_of(const char *, const char *, char[PATH_MAX]);
-
 static const char *
 path_of(const char *directory, const char *name, char path[PATH_MAX])
 {

@@ -12,8 +12,6 @@
 
 #define TEMPORARY ".new"
 
-static int write_and_sync(int, const char *, size_t);
-
 /*
  * Writes all bytes to disk. If only a part of them fits, write(2) succeeds for
  * that part, and reports the error when it is called for the remainder.

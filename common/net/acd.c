@@ -18,9 +18,6 @@
 #define PROBES 2
 #define PROBE_MS 150
 
-static bool find_bridge(const struct ctl_status *, struct netlink_link *);
-static bool probe(int, const struct netlink_link *, uint32_t, uint8_t *);
-
 /* Finds the daemon's bridge. Its MAC address must be this host's peer ID. */
 static bool
 find_bridge(const struct ctl_status *status, struct netlink_link *bridge)

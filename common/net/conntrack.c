@@ -43,18 +43,6 @@ static struct {
 	struct netlink *deleter; /* needed because "lister" is in a dump */
 } sockets;
 
-static bool is_from(const struct search *, const struct nlattr *);
-static void delete_if_matching(struct nlmsghdr *, void *);
-static void parse_count(struct nlmsghdr *, void *);
-static bool delete_source_by_filter(const struct ipnet *, enum direction);
-static bool delete_by_filter(const struct search *);
-static void delete_by_dump(struct search *);
-static struct nl_msg *filtered_request(
-    int, int, const struct ipnet *, enum direction);
-static void delete_in_family(struct search *, uint8_t);
-static void delete_source_by_dump(
-    struct search *, const struct ipnet *, enum direction);
-
 /* Returns true if one of the addresses is the source in this tuple. */
 static bool
 is_from(const struct search *search, const struct nlattr *tuple)

@@ -59,15 +59,11 @@ struct dump_buffer {
 	bool full; /* a message did not fit, so the dump fails */
 };
 
-static int connect_in(struct netlink *, int, int);
 static int check_sender_and_seq(struct nl_msg *, void *);
 static int handle_interrupted(struct nl_msg *, void *);
 static int handle_valid(struct nl_msg *, void *);
 static int handle_done(struct nl_msg *, void *);
 static int handle_error(struct sockaddr_nl *, struct nlmsgerr *, void *);
-static void buffer_message(struct nlmsghdr *, void *);
-static int dump_consistent(struct netlink *, struct nl_msg *, netlink_parse,
-    void *, struct dump_buffer *);
 
 int
 netlink_enter(int ns)

@@ -16,10 +16,6 @@ struct list {
 	bool skip_tentative; /* leave out addresses that are still tentative */
 };
 
-static int change_address(
-    struct netlink *, int, int, int, const struct ipnet *);
-static void parse_address(struct nlmsghdr *, void *);
-
 static int
 change_address(struct netlink *netlink, int type, int flags, int index,
     const struct ipnet *address)

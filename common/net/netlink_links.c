@@ -18,14 +18,6 @@ struct list {
 	void *arg;
 };
 
-static void copy_string(char *, size_t, const struct nlattr *);
-static void parse_linkinfo(struct nlattr *, struct netlink_link *);
-static void parse_link(struct nlmsghdr *, void *);
-static void parse_listed_link(struct nlmsghdr *, void *);
-static int request_link(
-    struct netlink *, struct nl_msg *, struct netlink_link *);
-static void parse_nsid(struct nlmsghdr *, void *);
-
 static void
 copy_string(char *to, size_t size, const struct nlattr *from)
 {

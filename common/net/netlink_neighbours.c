@@ -16,9 +16,6 @@ struct list {
 	void *arg;
 };
 
-static void parse_neighbour(struct nlmsghdr *, void *);
-static void parse_learnt(struct nlmsghdr *, void *);
-
 static void
 parse_neighbour(struct nlmsghdr *hdr, void *arg)
 {

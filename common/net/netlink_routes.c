@@ -13,9 +13,6 @@ struct list {
 	void *arg;
 };
 
-static uint8_t scope_of(const struct netlink_route *);
-static void parse_route(struct nlmsghdr *, void *);
-
 static uint8_t
 scope_of(const struct netlink_route *route)
 {

@@ -54,46 +54,6 @@ struct matches {
 	size_t n;
 };
 
-static void alias_of(const char *, char[NETLINK_ALIAS_MAX]);
-static void port_name(const char *, uint8_t, char[IF_NAMESIZE]);
-static bool is_port_of(const struct netlink_link *, const char *);
-static void match_port(void *, const struct netlink_link *);
-static int find_ports(struct netlink *, struct matches *, bool);
-static int remove_ports(struct netlink *, const char *, bool, char *);
-static bool is_weave_net_link(
-    struct netlink *, int, const struct netlink_link *, struct netlink_link *);
-static int remove_weave_net_link(struct netlink *, int, const char *, char *);
-static bool has_link(struct netlink *, const char *);
-static int make_pair(
-    struct netlink *, const struct pod *, const uint8_t[6], char *);
-static int write_label(struct netlink *, const struct pod *, int,
-    const struct port_label *, unsigned, char *);
-static int ask_guard(const struct pod *, int, bool *, char *);
-static void fill_label(const struct pod *, struct port_label *);
-static int change_label(
-    struct netlink *, const struct pod *, const struct ipnet *, bool, char *);
-static int make_port(
-    struct netlink *, const struct pod *, struct pod_links *, char *);
-static int configure_inside(
-    struct netlink *, const struct pod *, struct pod_links *, char *);
-static void write_sysctl(const char *, const char *);
-static void set_pod_sysctl(
-    const struct pod *, const char *, const char *, const char *);
-static void wait_forwarding(struct netlink *, struct netlink_link *);
-static int attach(struct netlink *, struct netlink *, const struct pod *,
-    struct pod_links *, char *);
-static void choose_mac(const struct pod *, uint8_t[6]);
-static int update_label(struct netlink *, const struct pod *, int,
-    const struct port_label *, unsigned, char *);
-static void ignore_router_advertisements(const struct netlink_link *);
-static int join_bridge(
-    struct netlink *, const struct pod *, const struct pod_links *, char *);
-static void set_inside_sysctls(const struct pod *, bool);
-static int add_address(struct netlink *, const struct pod *,
-    const struct netlink_link *, const struct ipnet *, char *);
-static int remove_address(struct netlink *, const struct pod *,
-    const struct netlink_link *, const struct ipnet *, char *);
-
 int
 pod_fail(char *error, const char *fmt, ...)
 {

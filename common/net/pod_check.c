@@ -15,13 +15,6 @@ struct wanted {
 	bool found;
 };
 
-static void match_address(void *, const struct ipnet *);
-static void match_route(void *, const struct netlink_route *);
-static int check_port(
-    struct netlink *, const struct pod *, struct pod_links *, char *);
-static int check_inside(
-    struct netlink *, const struct pod *, struct pod_links *, char *);
-
 static void
 match_address(void *arg, const struct ipnet *address)
 {

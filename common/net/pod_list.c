@@ -23,11 +23,6 @@ struct addresses {
 	size_t n;
 };
 
-static bool is_printable_word(const char *);
-static bool has_our_alias(const struct netlink_link *);
-static void keep_port(void *, const struct netlink_link *);
-static void keep_address(void *, const struct ipnet *);
-
 static bool
 is_printable_word(const char *text)
 {

@@ -54,15 +54,7 @@ struct entries {
 	} list[ENTRIES_MAX];
 };
 
-static size_t write_prefix(int, enum key, char[ENTRY_MAX]);
-static void add_entry(struct entries *, enum key, const char *);
 static bool has_entry(const struct entries *, const char *);
-static bool is_pinned(struct nlattr *);
-static void parse_entries(struct nlmsghdr *, void *);
-static int read_entries(struct netlink *, struct entries *);
-static int change_entries(
-    struct netlink *, int, const struct entries *, const struct entries *);
-static void read_value(struct port_label *, enum key, const char *);
 
 static size_t
 write_prefix(int index, enum key key, char text[ENTRY_MAX])

@@ -24,12 +24,6 @@
 #define FRAME_EXTRA 18 /* Ethernet header and a VLAN tag */
 #define INGRESS TC_H_MAKE(TC_H_INGRESS, 0)
 
-static struct nl_msg *tc_message(int, struct tcmsg, const char *);
-static int add_tbf(struct netlink *, int, uint32_t, struct shaper_limit);
-static int make_ifb(struct netlink *, const char *);
-static int add_redirect(struct netlink *, int, int);
-static void sweep_link(void *, const struct netlink_link *);
-
 static struct nl_msg *
 tc_message(int type, struct tcmsg head, const char *kind)
 {

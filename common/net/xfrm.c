@@ -42,19 +42,6 @@ static const struct xfrm_lifetime_cfg unlimited = {
     .hard_packet_limit = XFRM_INF,
 };
 
-static int request_and_wipe(struct nl_msg *);
-static uint32_t reqid_of(const struct xfrm_peer *);
-static void set_ends(
-    const struct xfrm_peer *, xfrm_address_t *, xfrm_address_t *);
-static struct xfrm_selector vxlan_packets(void);
-static struct xfrm_selector packets_of(const struct xfrm_peer *);
-static int install_policy(
-    struct xfrm_userpolicy_info *, struct xfrm_user_tmpl *);
-static int remove_policy(const struct xfrm_selector *, uint8_t);
-static int install_guard(uint8_t);
-static int install_key(const struct xfrm_sa *);
-static bool copy_head(const struct nlmsghdr *, void *, size_t);
-static void remove_if_ours(struct nlmsghdr *);
 static void remove_ours(uint16_t);
 
 void

@@ -12,24 +12,6 @@
 #include "common/output/paths.h"
 #include "common/output/text.h"
 
-static void print_field(FILE *, const char *, const char *);
-static uint64_t age_of(const struct report *, uint64_t);
-static uint32_t key_bits(const struct report *, const struct ctl_connection *);
-static const char *why_clear(const struct ctl_connection *);
-static uint32_t count_unconnected(const struct report *);
-static uint32_t count_readable(const struct report *);
-static void text_ranges(const struct report *, FILE *);
-static const struct ctl_cause *find_weak(const struct report *);
-static void text_passwords(const struct report *, FILE *);
-static void text_algorithms(const struct report *, uint32_t, FILE *);
-static void text_peer_line(
-    const struct report *, const struct ctl_connection *, FILE *);
-static void text_relays(const struct report *, FILE *);
-static void text_peers(const struct report *, FILE *);
-static json_t *json_passwords(const struct report *);
-static json_t *json_protocols(const struct report *);
-static json_t *json_peer(const struct report *, const struct ctl_connection *);
-
 static void
 print_field(FILE *out, const char *label, const char *value)
 {

@@ -46,35 +46,7 @@ struct summary {
 	const struct ctl_connection *shown[CAUSE_MAX];
 };
 
-static void emit_finding(
-    struct list *, enum cause, bool, const char *, const char *);
-static void add_finding(struct list *, const struct reason *);
-static void add_daemon_findings(struct list *, bool);
-static void check_host(struct list *);
-static bool is_misconfiguration(enum cause);
-static bool has_reconnected(
-    const struct report *, const struct ctl_connection *);
-static bool is_deleted_node(
-    const struct report *, const struct ctl_connection *);
-static bool note_if_departed(struct list *);
-static void check_owners(struct list *);
-static void check_unestablished(struct list *);
-static void check_connection(struct list *);
-static void check_mesh(struct list *);
-static bool pods_must_wait(const struct ctl_ipam *);
-static void check_ipam(struct list *);
-static void check_lanes(struct list *);
-static const char *name_peer(
-    const struct report *, uint64_t, char[TEXT_PEER_MAX]);
 static findings_take count_finding, merge_finding;
-static bool is_harmless_or_obsolete(
-    const struct report *, const struct ctl_connection *);
-static bool is_unneeded(const struct ctl_connection *, enum cause, bool);
-static void check_peer_mtus(struct list *);
-static void check_path_mtus(struct list *);
-static void pass_on(struct summary *, const struct finding *);
-static void pass_on_unestablished(struct summary *, struct finding);
-static void pass_on_with_peer(struct summary *, struct finding);
 
 static void
 emit_finding(struct list *list, enum cause number, bool warning,

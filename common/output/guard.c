@@ -7,13 +7,6 @@
 #include "common/output/guard.h"
 #include "common/output/text.h"
 
-static const struct ctl_guard *state_of(const struct report *);
-static uint32_t port_state(const struct ctl_port *);
-static const char *display_name(const struct ctl_port *, char[TEXT_CLEAN_MAX]);
-static void print_refused(const struct ctl_port *, FILE *);
-static json_t *json_refused(const uint64_t[CTL_REFUSALS]);
-static json_t *json_port(const struct ctl_port *);
-
 static const struct {
 	const char *word; /* the state in JSON */
 	const char *why; /* why such a port is not guarded */

@@ -23,12 +23,6 @@ struct finding_lists {
 typedef json_t *json_view(const struct report *);
 typedef json_t *json_row(const struct report *, const void *);
 
-static json_t *json_text(const char *);
-static json_t *json_number(uint64_t);
-static json_t *json_peer_id(uint64_t);
-static json_t *json_moment(time_t);
-static json_t *json_list(const struct report *, uint32_t, json_row *);
-static json_t *json_attributes(const struct ctl_connection *);
 static json_row json_connection, json_target, json_process, json_lane, json_mac,
     json_ipam_peer, json_ipam_conflict, json_ring_entry, json_address;
 static json_t *json_drops(const struct report *, const struct ctl_connection *);
@@ -37,14 +31,7 @@ static json_view json_guard, json_policies, json_peers, json_counters,
     json_ipam, json_addresses, json_bench, json_keys, json_rotation_nodes,
     json_rotation;
 static findings_take add_line, add_finding;
-static json_t *json_unicast(const struct report *, uint32_t);
-static json_t *json_broadcast(const struct report *, uint32_t);
-static json_t *json_root(const struct report *, json_t *, json_t *);
 static json_t *json_ipam_object(const struct report *, bool);
-static json_t *json_rtt(uint32_t, uint32_t, uint32_t);
-static json_t *json_session_key(const struct ctl_connection *);
-static json_t *json_pending_claims(const struct report *);
-static json_t *json_pending_allocates(const struct report *);
 
 static json_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_STATUS] = json_status,

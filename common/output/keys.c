@@ -2,10 +2,6 @@
 #include "common/output/keys.h"
 #include "common/output/text.h"
 
-static const char *next_rekey_text(
-    const struct ctl_connection *, char[TEXT_AGE_MAX + 32]);
-static void keys_line(const struct ctl_connection *, FILE *);
-
 const char *
 output_keys_slot(const struct ctl_connection *row)
 {

@@ -43,34 +43,7 @@ struct ranked {
 	bool self;
 };
 
-static int compare_hosts(const void *, const void *);
-static int compare_nicknames(const void *, const void *, void *);
-static bool is_unique(const struct map *, size_t);
-static int compare_labels(const void *, const void *, void *);
-static int compare_ranked(const void *, const void *);
-static int compare_gaps(const void *, const void *, void *);
-static uint32_t find_host(const struct map *, uint64_t);
-static bool add_hosts(struct map *, const struct report *);
-static void add_ipam_peers(struct map *, const struct report *);
-static bool add_labels(struct map *);
-static bool matrix_fill(
-    struct matrix *, const struct map *, const struct report *);
-static uint64_t *matrix_row(const struct matrix *, uint32_t);
 static void matrix_keep_mutual(struct matrix *);
-static bool has_bit(const uint64_t *, uint32_t);
-static void set_bit(uint64_t *, uint32_t);
-static uint32_t first_bit(size_t, uint64_t);
-static size_t expand(const struct matrix *, uint32_t, uint32_t, uint32_t *,
-    uint64_t *, uint64_t *);
-static bool find_next_hops(const struct matrix *, uint32_t, uint32_t *);
-static bool find_paths(struct map *, const struct matrix *, uint32_t *);
-static struct map_host *find_any(const struct map *, uint64_t);
-static void add_figures(struct map *, const struct report *);
-static bool add_gaps(struct map *, const struct matrix *, uint32_t *);
-static void add_gaps_of(struct map *, const struct matrix *, uint32_t,
-    const uint32_t *, const uint64_t *);
-static void clear_bit(uint64_t *, uint32_t);
-static void count_gaps(struct map *, const struct matrix *);
 
 static int
 compare_hosts(const void *left, const void *right)

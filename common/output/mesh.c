@@ -10,18 +10,6 @@
 #define NAMES_MAX 8 /* maximum number of hosts in a line */
 #define COLUMN_MAX 40 /* longer texts do not widen a column */
 
-static void text_group(const struct map *, size_t, size_t, FILE *);
-static void text_relayed(const struct map *, FILE *);
-static void text_gone(const struct map *, FILE *);
-static void text_failed(const struct report *, FILE *);
-static int widen(int, const char *);
-static bool is_peer(const struct map_host *);
-static void text_peers(const struct map *, bool, FILE *);
-static json_t *json_host(const struct map *, const struct map_host *);
-static json_t *json_relayed(const struct map *);
-static json_t *json_failed(const struct report *);
-static json_t *json_name_of(const struct map *, uint32_t);
-
 void
 output_mesh_head(const struct map *map, FILE *out)
 {

@@ -4,9 +4,6 @@
 #include "common/output/multicast.h"
 #include "common/output/text.h"
 
-static const char *group_of(const struct ctl_multicast *, char[IPADDR_STRLEN]);
-static uint32_t state_of(const struct ctl_multicast *);
-
 static const struct {
 	const char *word; /* for JSON */
 	const char *text;

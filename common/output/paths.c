@@ -16,9 +16,6 @@ static const struct {
     [CTL_PATH_BLOCKED] = {"blocked", "blocked by sealed-only"},
 };
 
-static int compare_peer(const void *, const void *);
-static uint32_t known_kind(uint32_t);
-
 static int
 compare_peer(const void *key, const void *row)
 {

@@ -19,8 +19,6 @@
 
 typedef void text_view(const struct report *, FILE *);
 
-static void text_line(FILE *, const char *, const char *, ...)
-    __attribute__((format(printf, 3, 4)));
 static text_view text_guard, text_lanes, text_policies, text_status,
     text_status_router, text_status_processes, text_connections, text_peers,
     text_targets, text_status_ipam, text_ipam_peers, text_addresses, text_bench,
@@ -28,7 +26,6 @@ static text_view text_guard, text_lanes, text_policies, text_status,
 static findings_take text_finding;
 static void text_status_connections(const struct ctl_status *, FILE *);
 static void text_status_peers(const struct ctl_status *, FILE *);
-static void text_rtt(FILE *, const char *, uint32_t, uint32_t, uint32_t);
 
 static text_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_STATUS] = text_status,
@@ -51,7 +48,7 @@ static text_view *const views[OUTPUT_VIEWS] = {
 };
 
 /* Right-aligns the labels, so that the colons are in one column. */
-static void
+__attribute__((format(printf, 3, 4))) static void
 text_line(FILE *out, const char *label, const char *fmt, ...)
 {
 	va_list ap;

@@ -16,23 +16,6 @@
 #include "common/ctl_hosts.h"
 #include "common/output/report.h"
 
-static bool rows_append(struct rows *, const void *, size_t);
-static const char *add_guessed_warning(struct report *, const char *);
-static bool is_fault(const struct ctl_cause *);
-static const char *add_cause(struct report *, const struct ctl_cause *);
-static void sort_connections(struct report *);
-static int compare_addresses(const void *, const void *);
-static int compare_connections(const void *, const void *);
-static int compare_routes(const void *, const void *);
-static int compare_macs(const void *, const void *);
-static int compare_counters(const void *, const void *);
-static int compare_drops(const void *, const void *);
-static int compare_numbers(uint64_t, uint64_t);
-static const char *add_row(struct rows *, const void *, size_t);
-static const char *add_warning(struct rows *, const struct ctl_cause *);
-static const char *set_connection_cause(
-    struct report *, const struct ctl_cause *);
-
 /* Returns false if there is no memory. */
 static bool
 rows_append(struct rows *rows, const void *row, size_t len)

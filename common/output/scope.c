@@ -3,9 +3,6 @@
 
 #include "common/output/scope.h"
 
-static const char *families_text(const struct ctl_scope *);
-static const struct ctl_scope *find_row(const struct report *);
-
 /* Without a password, no scope is encrypted. */
 static const struct ctl_scope *
 find_row(const struct report *report)

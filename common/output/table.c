@@ -18,10 +18,6 @@ struct cursor {
 	bool in_escape; /* inside a colour's sequence, from ESC to "m" */
 };
 
-static void advance(struct cursor *, char);
-static void measure_columns(const struct table *, int[COLUMNS_MAX]);
-static void print_aligned(const struct table *, const int[COLUMNS_MAX]);
-
 void
 table_paint(enum table_colour colour, const char *text, FILE *out)
 {

@@ -10,11 +10,6 @@
 
 static void text_append(char *, size_t, const char *, ...)
     __attribute__((format(printf, 3, 4)));
-static const char *text_comma(const char *);
-static void text_append_peer(char *, const struct ctl_connection *, bool);
-static void text_append_attributes(char *, const struct ctl_connection *);
-static void text_append_times(char *, const struct ctl_connection *, time_t);
-static bool starts_with_peer_id(const char *);
 
 const char *
 text_clean(const char *text, char buf[TEXT_CLEAN_MAX])

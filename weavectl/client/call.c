@@ -13,8 +13,6 @@
 #include "weavectl/client/call.h"
 #include "weavectl/client/docker_networks.h"
 
-static bool is_new_host(const struct call *);
-
 void
 print_error(const char *fmt, ...)
 {

@@ -22,13 +22,6 @@
 	"each start of Docker will wait a minute or more for weaved's driver"
 #define ALNUM "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
-static json_t *ask_docker(const char *);
-static bool names_our_driver(const json_t *);
-static bool is_plain_word(const char *);
-static const char *shell_safe_name(const json_t *);
-static void add_container_names(
-    struct report *, const struct ctl_ipam *, json_t *);
-
 /*
  * Returns Docker's answer, or NULL. Does not try if Docker is not running,
  * because a connection would make systemd start Docker.

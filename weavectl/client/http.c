@@ -12,8 +12,6 @@
 /* longest answer, bytes; a list of addresses has about 100 bytes per pod */
 #define ANSWER_MAX ((size_t)16 << 20)
 
-static char *read_all(int);
-
 /*
  * Reads until EOF. Returns a string that the caller frees, or NULL with errno.
  */

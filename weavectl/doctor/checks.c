@@ -35,29 +35,13 @@ typedef void examine(const struct doctor *, const struct ctl_connection *,
 
 static findings_take take_finding;
 static enum cause cause_of(const struct doctor *);
-static bool path_is(const struct doctor *, enum ctl_path_kind);
-static const char *error_text(int);
 static examine examine_peer, examine_connection, examine_address, examine_tcp,
     examine_udp, examine_versions, examine_password, examine_mtu, examine_path,
     examine_clock, examine_keys;
 static void compare_offered_versions(
     const struct doctor *, const char *, struct doctor_check *);
-static bool may_be_cut_off(const struct doctor *);
-static bool relays_suffice(const struct doctor *);
-static bool family_is_missing(const struct doctor *);
 static unsigned needed_path_mtu(const struct doctor *);
 static void examine_relay(const struct doctor *, struct doctor_check *);
-static bool is_connected(const struct doctor *);
-static bool is_ipv6_text(const char *);
-static void examine_absent_owner(
-    const struct doctor *, const char *, struct doctor_check *);
-static const char *why_no_connection_is_needed(const struct doctor *);
-static void describe_udp_failure(const struct doctor *,
-    const struct ctl_connection *, struct doctor_check *);
-static uint64_t first_relay(const struct doctor *);
-static enum doctor_verdict relay_verdict(const struct doctor *);
-static const char *relayed_frames_text(const struct doctor *);
-static const char *why_clock_is_unchecked(const struct doctor *);
 
 /* The checks, in the order in which an operator would make them. */
 static const struct {

@@ -58,13 +58,6 @@ static struct {
 	uint64_t deadline; /* ms */
 } program;
 
-static void wipe_environment(void);
-static bool drop_root(uint32_t);
-static void allow_programs(int);
-static bool apply_landlock(void);
-static bool limit_calls(void);
-static ssize_t read_output(void *, char *, size_t);
-
 /* In the DaemonSet, the environment may have the password. */
 static void
 wipe_environment(void)

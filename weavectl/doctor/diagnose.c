@@ -61,11 +61,8 @@ struct diagnosis {
 	char text[DOCTOR_TEXT_MAX]; /* the advice so far */
 };
 
-static bool append_clause(struct diagnosis *, const char *, ...)
-    __attribute__((format(printf, 2, 3)));
-
 /* Extends the advice. Returns true, which callers pass on as "found". */
-static bool
+__attribute__((format(printf, 2, 3))) static bool
 append_clause(struct diagnosis *diag, const char *fmt, ...)
 {
 	size_t len = diag->text[0] == '\0'

@@ -27,21 +27,6 @@
 #include "common/output/paths.h"
 #include "common/output/text.h"
 
-static enum cause find_peer(struct doctor *);
-static void find_gone_peer(struct doctor *);
-static void find_address(struct doctor *);
-static bool resolve_target(const char *, struct endpoint *);
-static bool is_target(const struct doctor *);
-static bool row_is_about_peer(
-    const struct doctor *, const struct ctl_connection *);
-static int row_rank(const struct ctl_connection *);
-static bool row_is_better(
-    const struct ctl_connection *, const struct ctl_connection *);
-static void find_connection(struct doctor *);
-static bool take_advertised_address(struct doctor *);
-static bool find_peer_at(struct doctor *);
-static bool is_unknown(const struct doctor *);
-
 bool
 doctor_established(const struct doctor *doctor)
 {

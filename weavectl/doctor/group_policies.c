@@ -39,14 +39,6 @@ struct stream {
 	struct doctor_check *check; /* the one line of output */
 };
 
-static void find_group(struct nlmsghdr *, void *);
-static struct ipaddr address_for(const struct stream *, struct ipnet);
-static void check_policy(const struct stream *, struct ipaddr, enum role);
-static void check_listener(void *, const struct pod_row *);
-static void advise_listener_host(const struct stream *, const struct report *);
-static enum join_state query_join_state(
-    const struct stream *, const struct netlink_link *);
-
 static void
 find_group(struct nlmsghdr *hdr, void *arg)
 {

@@ -28,14 +28,7 @@ struct host {
 	size_t probes; /* peers probed so far, up to PROBES_MAX */
 };
 
-static void add_line(struct host *, const char *, const struct doctor_check *);
-static void report_routes(struct host *);
-static void report_connection(
-    struct host *, const struct ctl_connection *, const struct doctor_check *);
 static findings_take report_finding;
-static bool is_worth_probing(const struct doctor *);
-static bool helps_to_connect(const struct doctor_check *);
-static bool is_about_peers(const struct finding *);
 
 /* "peer" names the peer that the line is about, or is empty. */
 static void

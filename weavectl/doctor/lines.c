@@ -11,7 +11,6 @@
 #define VERDICT_WIDTH 8 /* columns */
 
 static findings_take take_numbered_finding;
-static void cut_detail(char *, const char *);
 
 static const char *const verdicts[] = {
     [DOCTOR_OK] = "ok",

@@ -51,14 +51,6 @@ struct neighbour {
 	bool resolved;
 };
 
-static void match_resolved_neighbour(struct nlmsghdr *, void *);
-static void begin_round(struct series *);
-static void send_echo(struct series *, unsigned, bool);
-static void take_reply(struct series *);
-static void receive(struct series *, unsigned, unsigned);
-static void await_first_answer(struct series *);
-static void run_round(struct series *, unsigned);
-
 static void
 begin_round(struct series *series)
 {

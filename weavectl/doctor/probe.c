@@ -70,19 +70,9 @@ struct attempt {
 	struct doctor_probe *probe;
 };
 
-static void end_test(struct attempt *, int);
-static int open_socket(const struct attempt *, int, int);
-static void begin_tcp(struct attempt *);
-static void begin_udp(struct attempt *);
-static void note_default_route(void *, const struct netlink_route *);
-static void begin_icmp(struct attempt *);
 static void send_icmp(int, uint8_t, size_t);
-static void on_tcp(struct attempt *);
 static void on_header_or_close(struct attempt *);
-static void on_udp(struct attempt *);
-static void on_icmp(struct attempt *);
 static void take_stamp(struct doctor_probe *, uint32_t);
-static bool is_done(const struct attempt *);
 
 void
 doctor_put_icmp(uint8_t *packet, uint8_t type, uint16_t id, uint16_t seq)

@@ -39,24 +39,8 @@
 /* free addresses that this host needs for doctor to take two */
 #define FREE_MIN 32
 
-static bool make_namespace(struct selftest_pod *);
-static bool run_pod_command(struct call *, command_local *, char **, char *);
-static bool detach(struct call *, struct selftest_pod *);
-static bool refresh_report(struct call *, struct selftest *);
-static bool would_seed_ring(const struct report *, const json_t *);
-static bool attach_both(struct call *, struct selftest *);
-static bool leads_to_member(
-    const struct report *, const struct ctl_connection *);
 static findings_take report_finding;
-static int run_full_test(struct call *, struct selftest *);
-static int run_for_doctor(struct call *, struct selftest *);
-static int supervise(struct call *, struct selftest *);
-static bool is_harmless_to_attach(uint32_t);
 static findings_take note_obstacle;
-static bool choose_addresses(struct selftest *, const struct ctl_ipam *);
-static const char *why_address_is_fixed(const struct report *, const json_t *);
-static uint32_t random_test_subnet(uint32_t);
-static void parse_addresses(struct selftest_pod *, char *);
 
 /*
  * Counts and outputs a check, unless it has no text. Returns false if it has

@@ -35,30 +35,7 @@ struct neighbour {
 	uint64_t mac;
 };
 
-static void advise_other_host(
-    const struct trace *, unsigned, char[DOCTOR_TEXT_MAX]);
-static int open_ns(const struct trace *);
-static bool can_enter(const struct trace *);
 static selftest_visitor send_as_stand_in;
-static const struct doctor_check *try_stand_in(
-    struct call *, const struct trace *, const struct trace *);
-static void walk_from_host(
-    struct call *, struct trace *, struct trace *, struct doctor_checks *);
-static void find_neighbour(void *, uint32_t, const uint8_t[6]);
-static void blame_neighbour(const struct trace *, struct doctor_check *);
-static void note_lookup(const struct trace *, struct doctor_checks *);
-static void try_udp(
-    const struct trace *, int, struct ipaddr, struct doctor_check *);
-static void probe_from_pod(
-    const char *, struct ipaddr, int, struct trace *, struct doctor_check *);
-static void report_no_route(const char *, struct ipaddr, int,
-    const struct trace *, struct doctor_check *);
-static void try_large_pings(
-    const struct trace *, int, struct doctor_pings *, struct doctor_check *);
-static bool bypasses_mesh(const struct trace *, const struct trace *);
-static void report_group_bypass(const struct trace *, struct doctor_check *);
-static void walk_from_client(
-    struct trace *, struct trace *, int, struct doctor_checks *);
 
 /*
  * Probes the target from the address "from", which may be unset. Without a port

@@ -14,13 +14,6 @@ struct search {
 	struct ipnet gateway; /* the bridge of the node that has the address */
 };
 
-static bool is_exempt(const struct ctl_scope *, uint16_t);
-static void note_gateway(void *, const struct netlink_route *);
-static bool blame_absent_node(
-    const struct trace *, const char *, struct doctor_check *);
-static void examine(
-    struct trace *, uint32_t, const char *, struct doctor_check *);
-
 static bool
 is_exempt(const struct ctl_scope *scope, uint16_t port)
 {

@@ -30,17 +30,9 @@ enum pod_reply {
 
 typedef void step(struct trace *, struct doctor_check *);
 
-static bool sysctl_is_on(const char *);
-static enum pod_reply ask_pod(struct trace *, uint8_t[6]);
 static step step_address, step_duplicate, step_link, step_path, step_pod_mtu,
     step_path_mtu, step_guard, step_firewall, step_answer, step_route,
     step_forwarding, step_outside, step_masquerade, step_listeners, step_budget;
-static bool is_reachable(const struct doctor *);
-static const struct doctor_check *find_problem(
-    const struct doctor_checks *, const char *);
-static void explain_missing_path(struct trace *, struct doctor_check *);
-static bool host_is_outside_subnet(const struct trace *);
-static unsigned kind_of_target(const struct trace *);
 
 #define LOCAL_POD 1u /* step applies to pods of this host */
 #define REMOTE_POD 2u

@@ -21,19 +21,7 @@
 
 #define ID_SHORT 4 /* shortest prefix of a container's id that is accepted */
 
-static void set_address(struct trace *, const struct ipnet *);
-static bool is_conclusive(const struct trace *);
-static bool is_better_match(const struct trace *, const char *, const char *);
-static void match_pod(void *, const struct pod_row *);
-static void match_name(struct trace *);
-static void find_owner(struct trace *);
-static bool locate(struct trace *, const char *, bool);
 static bool probe_for_peer(struct trace *);
-static void cut_protocol(struct trace *);
-static void cut_port(struct trace *);
-static bool has_other_port(const struct trace *, const struct doctor *);
-static bool detect_peer(struct trace *, const struct doctor *);
-static bool is_placeholder(const char *);
 
 static void
 set_address(struct trace *trace, const struct ipnet *net)

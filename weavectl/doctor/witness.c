@@ -26,10 +26,6 @@
 /* for each of the two messages: enough for two programs that hang */
 #define DEADLINE_S (3 * CONFINE_PROGRAM_S)
 
-static bool isolate_child(int, int);
-static void watch(struct nftrace *);
-static void witness_main(struct nftrace);
-
 /*
  * Gives the child its own process group, enters "ns", and moves "fd" to
  * DOCTOR_FD. Closes all other descriptors of doctor, such as sockets of the

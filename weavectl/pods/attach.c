@@ -87,54 +87,8 @@ struct gone {
 	size_t n;
 };
 
-static char *const *parse_options(struct request *, char *const *);
-static int add_name(
-    struct request *, struct ctl_name *, const struct ipnet *, size_t, char *);
-static void boot_suffix(char[BOOT_LEN + 2]);
-static bool wants_hairpin(void);
-static int open_namespace(const char *, char *);
-static int open_request(struct request *, char *const *, char *);
-static bool parse_as_ipv4(const struct request *, const char *, struct ipnet *);
-static int parse_wanted(
-    const struct request *, const char *, struct wanted *, char *);
-static void collect_assigned(void *, const struct ctl_address *);
-static void collect_namespace(void *, const struct ctl_address *);
-static void strike_attached(void *, const struct pod_row *);
-static void avoid_duplicate_mac(void *, const struct pod_row *);
-static void release_gone_namespaces(struct request *);
-static int lock_namespace(int, int, int, char *);
-static int begin_attachment(struct request *);
-static int release_inherited(struct request *, char *);
-static int adopt(struct request *, char *);
-static int assign(
-    struct request *, const struct wanted *, struct ipnet *, char *);
-static int check_unused(struct request *, const struct ipnet *, char *);
-static int obtain(
-    struct request *, const struct wanted *, struct ipnet *, char *);
 static bool is_in(const struct ipnet *, size_t, const struct ipnet *);
-static size_t expand(const struct request *, const struct ipnet *, size_t,
-    struct ipnet[2 * POD_ADDRESSES_MAX]);
-static int change_address(struct request *, const struct ipnet *, bool, char *);
-static int add_addresses(
-    struct request *, const struct ipnet *, size_t, char *);
-static int set_pod_addresses(
-    struct request *, const struct ipnet *, size_t, char *);
-static int create_interface(struct request *, char *);
-static int configure_interface(
-    struct request *, const struct ipnet *, size_t, char *);
-static void release_new(
-    struct request *, const struct owned *, const struct ipnet *, size_t);
-static int obtain_all(
-    struct request *, char *const *, struct ipnet *, size_t *, char *);
-static bool is_wanted(
-    const struct request *, const struct wanted *, const struct ipnet *);
 static void collect_configured(void *, const struct pod_row *);
-static int detach_some(struct request *, char *const *, char *);
-static int detach_all(struct request *, char *);
-static void print_addresses(
-    const struct request *, const struct ipnet *, size_t);
-static int attach_addresses(
-    struct request *, char *const *, struct ipnet *, size_t *, char *);
 
 /* Writes "@" and the beginning of the kernel's boot id. */
 static void

@@ -22,20 +22,6 @@ struct change {
 	bool addrs_given; /* the user gave addresses */
 };
 
-static bool looks_like_address(const char *);
-static bool can_be_name(const char *);
-static bool can_be_pod(const char *);
-static const char *classify_arguments(const struct call *, struct change *);
-static bool parse_change(const struct call *, struct change *);
-static void match_id(struct change *, const char *);
-static void match_address_owner(void *, const struct ctl_address *);
-static void collect_address(void *, const struct ctl_address *);
-static int resolve_pod_id(struct ctlclient *, struct change *, char *);
-static int apply_change(struct call *, struct change *, char *);
-static size_t count_names(struct call *);
-static int query_and_print_json(
-    struct call *, const struct ctl_name *, struct report *);
-
 int
 names_query(struct ctlclient *client, uint32_t type,
     const struct ctl_name *request, struct report *report,

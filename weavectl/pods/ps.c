@@ -28,24 +28,7 @@ struct listing {
 	const struct ip6map *ip6map;
 };
 
-static bool is_asked(char *const *, const char *, const char *);
-static struct pods_row *new_row(struct listing *, const char *, const char *);
-static void read_netns_name(const struct pod_row *, char[PORT_NAME_MAX]);
-static void resolve_pod(void *, const struct pod_row *);
-static void keep_pod(void *, const struct pod_row *);
-static void keep_allocated(void *, const struct ctl_address *);
-static int keep_bridge(struct listing *, const char *, char *);
-static bool name_belongs_to(const struct pods_row *, const struct ctl_name *);
-static void append_name(struct pods_row *, const char *);
-static void keep_names(struct listing *, struct ctlclient *);
-static void json_add_names(json_t *, const char *);
-static int compare_rows(const void *, const void *);
-static void print_json(const struct pods_row *, size_t, FILE *);
-static bool is_redundant(const struct listing *, const struct pods_row *);
 static void print_table(const struct listing *, struct ctlclient *, FILE *);
-static void print_text(const struct pods_row *, FILE *);
-static int collect_rows(
-    struct listing *, struct ctlclient *, const char *, char *);
 
 int
 pods_check_root(char error[CTLCLIENT_ERROR_MAX])

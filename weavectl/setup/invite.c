@@ -42,18 +42,6 @@ static const char *const ranges[] = {"10.32.0.0/12", "10.48.0.0/12",
     "10.64.0.0/12", "10.112.0.0/12", "10.160.0.0/12", "10.176.0.0/12",
     "10.208.0.0/12", "172.28.0.0/14", "198.18.0.0/15"};
 
-static bool parse_arguments(const struct call *, const char **, const char **);
-static const char *choose_range(const char *);
-static bool generate_password(struct service *);
-static bool choose_password(struct service *);
-static bool start_mesh(struct service *, const char *);
-static bool may_reach_others(const struct ifaddrs *, const char *);
-static void add_own_addresses(
-    struct token *, const struct report *, const char *, int);
-static const char *password_path(const struct report *, const json_t *);
-static void add_peer_addresses(struct token *, const struct report *);
-static bool fill_token(
-    struct token *, const struct report *, const json_t *, const char *);
 static bool print_token(struct call *, const char *);
 
 /* "range" is NULL for a command that takes no range. */

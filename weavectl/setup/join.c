@@ -62,34 +62,6 @@ struct join {
 
 static volatile sig_atomic_t interrupted;
 
-static void on_signal(int);
-static void catch_signals(void (*)(int));
-static uint64_t now_ms(void);
-static bool compare_password(struct join *);
-static bool refresh_report(struct join *);
-static bool is_at(const struct ctl_connection *, struct endpoint);
-static const struct ctl_connection *find_proving_connection(
-    const struct join *);
-static bool connects_to_token(
-    const struct join *, const struct ctl_connection *);
-static bool token_host_accepts_own_password(const struct join *);
-static bool may_catch_up(const struct join *);
-static bool configure(struct join *);
-static bool take_rotation_step(struct join *, enum ctl_rotate_action, char *);
-static bool recheck_caught_up(struct join *);
-static bool password_is_known(const struct join *);
-static bool invite(struct join *, size_t);
-static size_t record_failures(struct join *);
-static bool is_own_token(const struct join *);
-static bool is_name_collision(enum cause);
-static void print_failures(const struct join *);
-static bool invite_due(struct join *, uint64_t);
-static bool await_mesh(struct join *);
-static bool catch_up(struct join *);
-static void keep_dns_name(struct join *);
-static bool join_mesh(struct join *);
-static void run_selftest(struct call *);
-
 static void
 on_signal(int number)
 {

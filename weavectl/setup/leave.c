@@ -17,10 +17,6 @@
 #include "weavectl/setup/service.h"
 #include "weavectl/setup/setup.h"
 
-static bool will_rejoin(const json_t *);
-static bool may_remove_password(const struct call *, const char *);
-static bool remove_password(const char *);
-
 /* Returns true if a daemon with these settings finds its mesh again. */
 static bool
 will_rejoin(const json_t *settings)

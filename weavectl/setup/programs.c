@@ -18,11 +18,6 @@
 
 #define TEXT_MAX (1 << 20) /* bytes of the settings, or of the arguments */
 
-static void exec_child(const char *const *, FILE *, bool);
-static bool run(const char *const *, char *, bool);
-static struct json_t *read_settings(const char *, const char *const *, bool);
-static pid_t find_root_listener(const char *);
-
 /* Runs in the child process, and does not return. */
 static void
 exec_child(const char *const *argv, FILE *out, bool quiet)

@@ -10,9 +10,6 @@
 #define INPUT_MAX (4 * TOKEN_MAX) /* bytes, with the text around the token */
 #define PASTE_MS 500 /* a pause of this length ends a paste of several lines */
 
-static bool read_line(char[INPUT_MAX], size_t *, char);
-static void read_terminal(char[INPUT_MAX], const struct termios *);
-
 /*
  * Appends a line to "text". Returns false at EOF, or at the character "end".
  * Avoids stdio, whose buffer would keep the token.

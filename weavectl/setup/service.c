@@ -26,13 +26,6 @@
 /* Bytes of the lines for weaved.conf. Quoting can double a value. */
 #define LINES_MAX (TOKEN_KEYS * 2 * OPTION_MAX)
 
-static bool begin_history(const char *);
-static bool uses_password_file(const struct service *, const struct report *);
-static bool probe_daemon(struct service *, const struct call *);
-static void add_line(char[LINES_MAX], const char *, const char *);
-static bool append(struct service *, const char *, const json_t *);
-static bool lock_conf(struct service *);
-
 const char *
 service_get(const json_t *settings, const char *key)
 {

@@ -26,14 +26,6 @@ _Static_assert(
 const char *const token_keys[TOKEN_KEYS] = {"port", "ipalloc-range",
     "ipalloc-default-subnet", "mesh", "protocol", "mtu"};
 
-static void checksum(const char *, size_t, char[TOKEN_CHECKSUM_LEN]);
-static bool take(const char **, const char *, char *, size_t);
-static bool is_printable(const char *);
-static bool parse_fields(struct token *, const char *, const char *);
-static bool decode(struct token *, const char *, size_t);
-static const char *skip_prefix(const char *);
-static bool parse_words(struct token *, const char *);
-
 void
 token_add_address(struct token *token, struct endpoint at)
 {

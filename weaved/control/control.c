@@ -35,9 +35,7 @@ static bool control_ask(
     void *, enum clients_server, uint32_t, uint32_t, const void *, size_t);
 static void control_accept(evutil_socket_t, short, void *);
 static void control_client_ready(evutil_socket_t, short, void *);
-static void control_tick(evutil_socket_t, short, void *);
 static void control_update(void);
-static void control_flush_at_exit(void);
 
 static struct {
 	struct clients *clients;

@@ -6,7 +6,6 @@ static request_check check_show, check_word, check_log_level, check_ip,
     check_claim, check_bench, check_expose, check_hide, check_rotate,
     check_explain, check_pod, check_name_add, check_name_remove,
     check_docker_ip, check_docker_claim, check_endpoint;
-static bool is_word(const char *);
 
 /*
  * The permissions: each request, the clients that may make it, and the process

@@ -27,14 +27,7 @@ static struct {
 	size_t unanswered;
 } state;
 
-static void ask(const struct addr_filter *);
-static void finish(struct addr_filter *, const struct dns_found *);
-static void time_out(evutil_socket_t, short, void *);
-static bool is_in_networks(const struct imsg_dns_networks *, uint32_t);
-static void keep_reachable(
-    struct addr_filter *, const struct imsg_dns_networks *);
 static dispatch_handler handle_networks;
-static void ended(void *, enum pipe_end);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_DNS_NETWORKS, struct imsg_dns_networks, handle_networks),

@@ -77,31 +77,6 @@ struct answers {
 	unsigned flags; /* response code and truncation flag for the header */
 };
 
-static uint16_t get16(const uint8_t *);
-static uint8_t *put16(uint8_t *, size_t);
-static size_t read_name(const uint8_t *, size_t, char[NAMES_SIZE]);
-static bool read_reverse(char *, uint32_t *);
-static void set_question_kind(char *, bool, struct dns_question *);
-static size_t skip_name(const uint8_t *, size_t, size_t);
-static void apply_options(const struct opt_fields *, struct dns_question *);
-static enum dns_code read_options(
-    const uint8_t *, size_t, struct dns_question *);
-static int name_rank(const struct ctl_name *);
-static size_t write_name(const char *, uint8_t *);
-static uint8_t *put_fields(uint8_t *, uint16_t, const void *, size_t);
-static uint8_t *put_record(uint8_t *, uint16_t, const void *, size_t);
-static uint8_t *put_soa(uint8_t *, const struct dns_question *, bool);
-static void put_ipv4(struct answers *, uint32_t);
-static bool wants_ipv4(const struct dns_question *);
-static void answer_localhost(struct answers *, const struct dns_question *);
-static void answer_not_found(
-    struct answers *, const struct dns_question *, const struct dns_found *);
-static void answer_reverse(struct answers *, const struct dns_found *);
-static void answer_addresses(
-    struct answers *, size_t, const struct dns_found *);
-static void put_answers(struct answers *, size_t, const struct dns_question *,
-    const struct dns_found *);
-
 static uint16_t
 get16(const uint8_t *at)
 {

@@ -2,10 +2,6 @@
 
 #include <string.h>
 
-static bool parse_line(char *, struct server *);
-static struct server *take_untried(
-    struct servers *, unsigned *, bool, uint64_t);
-
 /*
  * Returns false unless the line is "nameserver ADDRESS", or "nameserver
  * ADDRESS%ZONE" with an IPv6 address.

@@ -49,15 +49,6 @@ static struct endpoint own; /* the address at which this process answers */
 static uint64_t reread_at; /* when to read RESOLV_CONF again, ms */
 static bool unreadable; /* RESOLV_CONF exists, but cannot be opened */
 
-static void read_servers(void);
-static void close_socket(struct upstream *);
-static uint32_t zone_index(int, const char *);
-static bool send_query(struct upstream *);
-static bool has_tried_all(const struct upstream *);
-static bool ask_next(struct upstream *);
-static void attempt_failed(struct upstream *);
-static void timed_out(evutil_socket_t, short, void *);
-static bool take_answer(struct upstream *, const uint8_t *, size_t);
 static void datagram_ready(evutil_socket_t, short, void *);
 static void stream_ready(struct bufferevent *, void *);
 static void stream_ended(struct bufferevent *, short, void *);

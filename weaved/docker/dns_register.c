@@ -31,12 +31,6 @@ static struct {
 	void (*done)(const char *);
 } dns_register;
 
-static void collect_name(const char *, uint32_t, bool);
-static void collect_relative_name(const json_t *, uint32_t, bool);
-static void collect_network(const json_t *, const json_t *);
-static void find_stale(uint32_t, const void *);
-static bool next_name_has(uint32_t);
-static bool is_current(const struct ctl_name *);
 static request_done next_address, ask_owner_done, ask_names, ask_names_done,
     add_next;
 

@@ -59,23 +59,8 @@ static call_handler activate, request_pool, request_address, release_address,
 static request_done answer_pool, release_stale_owner, ask_address,
     ask_address_done, release_by_owner, check_options, prepare_endpoint,
     reserve_mac_done, make_endpoint_done, reply_outcome;
-static const char *string_member(const json_t *, const char *);
-static void reply_text(struct call *, int, const char *);
-static void reply(struct call *, json_t *);
-static void refuse(struct call *, const char *, ...)
-    __attribute__((format(printf, 2, 3)));
-static bool is_within(struct subnet, struct subnet);
-static bool is_default_subnet(const struct request *, struct subnet);
-static bool read_pool_id(struct call *);
-static struct recent *find_recent(const char *);
-static bool has_overlap(const struct recent *);
 static void make_endpoint(struct call *);
-static bool read_tag(struct call *, char[DOCKER_TAG_DIGITS + 1]);
-static bool read_pools(struct call *);
-static bool can_obey_option(const char *, const char *, bool);
-static const char *option_advice(const char *);
 static void reserve_mac(struct call *, uint64_t);
-static const struct method *find_method(const char *);
 
 /* Each call has a handler, or always the same answer. */
 static const struct method {
@@ -163,7 +148,7 @@ reply(struct call *call, json_t *answer)
  * Docker shows the text to the user. It reads the member Err in the answers of
  * a network driver, and Error in those of IPAM.
  */
-static void
+__attribute__((format(printf, 2, 3))) static void
 refuse(struct call *call, const char *fmt, ...)
 {
 	char text[CTL_CAUSE_MAX];

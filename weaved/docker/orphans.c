@@ -20,7 +20,6 @@ static struct {
 	size_t released;
 } orphans;
 
-static void collect_port(uint32_t, const void *);
 static request_done list_done, release_done;
 static void release_next(void);
 

@@ -35,9 +35,6 @@ static struct {
 
 static void send_next(void);
 static void tick(evutil_socket_t, short, void *);
-static void store_row(struct request *, uint32_t, const void *);
-static bool must_repeat(const struct request *, const char *);
-static void end_request(struct request *, const char *);
 static void sent_row(uint32_t, const void *, size_t);
 static void sent_done(const char *);
 static bool async_answer(uint32_t, uint32_t, const void *);

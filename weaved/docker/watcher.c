@@ -66,19 +66,7 @@ static struct {
 	struct log_limit limit;
 } watcher;
 
-static void log_failure(const char *, const char *);
-static void ask(enum docker_question, const char *);
-static void enqueue(const char *, unsigned);
 static void inspect_next(evutil_socket_t, short, void *);
-static void inspect_done(const char *);
-static json_t *parse_json(char *, size_t);
-static void handle_event(char *, size_t);
-static void request_ended(struct question *, const char *);
-static void answer_readable(struct bufferevent *, void *);
-static void answer_ended(struct bufferevent *, short, void *);
-static struct question *question_of(const struct imsg *);
-static const char *parse_answer(const struct question *, json_t **);
-static enum answer_status take_headers(struct evbuffer *);
 
 void
 watcher_init(void)

@@ -25,11 +25,6 @@ static struct {
 	struct log_problem problem;
 } file;
 
-static bool is_saved(const struct addrbook *);
-static const char *cause_of(
-    const struct addrbook_entry *, char[CAUSE_TEXT_MAX]);
-static void show_absent(const struct addrbook_entry *);
-
 void
 engine_addrbook_load(struct evbuffer *data)
 {

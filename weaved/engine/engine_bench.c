@@ -18,12 +18,6 @@ struct search {
 	struct ctl_connection connection;
 };
 
-static bool search_matches(const struct search *, uint64_t, const char *);
-static void search_row(void *, uint32_t, const void *, size_t);
-static enum cause find_neighbour(
-    const char *, struct ctl_connection *, uint64_t);
-static enum cause start_measuring(const struct ctl_bench *);
-
 static bool
 search_matches(const struct search *search, uint64_t name, const char *nickname)
 {

@@ -32,10 +32,6 @@ struct tracked_host {
 static struct tracked_host *tracked_hosts;
 static size_t ntracked_hosts;
 
-static bool has_departed(const struct tracked_host *);
-static struct tracked_host *find_or_add(uint64_t);
-static void record_address(void *, uint32_t, const void *, size_t);
-
 static bool
 has_departed(const struct tracked_host *host)
 {

@@ -60,17 +60,7 @@ static struct {
 	} last;
 } state = {.snoop.state = CTL_SNOOPING_OFF, .announce_due = UINT64_MAX};
 
-static bool peer_wants(void *, uint64_t);
-static bool is_path_uncertain(uint64_t, uint64_t, struct ipaddr);
-static uint64_t uid_of(uint64_t);
-static uint32_t next_query_source(void);
 static snoop_query send_query;
-static void announce(uint64_t);
-static uint64_t tick_snooping(uint64_t);
-static void follow_routes(uint64_t, uint64_t);
-static void announce_if_due(uint64_t);
-static void show_row(uint64_t, enum ctl_snooping, struct ipaddr);
-static void show_peer(void *, uint64_t, const char *, uint32_t);
 
 /*
  * Learns from a frame to a group. Returns false if the frame must not pass

@@ -58,16 +58,11 @@ struct destination {
 	uint64_t except;
 };
 
-static bool is_known_or_awaited(uint64_t);
 static names_send broadcast_names;
 static void channel_send(names_send *, void *);
 static bool channel_receive(
     uint64_t, uint64_t, const uint8_t *, size_t, uint64_t);
-static void load_line(const char *);
-static void load(void);
 static names_row print_row, emit_row;
-static void save(void);
-static enum cause run_request(uint32_t, struct ctl_name *);
 
 static const struct mesh_names channel = {channel_send, channel_receive};
 

@@ -5,8 +5,6 @@
 #include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 
-static void collect_peer(void *, uint64_t, const char *, uint32_t);
-
 /*
  * Adds a peer to the message for the parent, and sends the message when it is
  * full. Any host of the mesh can fill the topology with invented peers, and one

@@ -21,8 +21,6 @@ static struct {
 	struct finding_slot found;
 } ranges;
 
-static bool is_ours(const struct range *);
-static bool is_file(const char *);
 static overlay_ranges_cb report_fault;
 
 static bool

@@ -48,11 +48,6 @@ static struct wire notice;
 static struct ctl_removal_host *answers;
 static size_t nanswers;
 
-static struct ctl_removal_host *find_answer(uint64_t);
-static void send_answer(uint64_t, uint32_t, uint32_t);
-static void handle_notice(uint64_t, const struct wire *);
-static void notify_host(void *, uint64_t, const char *, uint32_t);
-
 static struct ctl_removal_host *
 find_answer(uint64_t host)
 {

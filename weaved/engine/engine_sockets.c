@@ -26,13 +26,8 @@
 #define TAP_CHECK_MS 100 /* ms between checks that the TAP still exists */
 
 static void engine_serve(int);
-static bool engine_tap_is_removed(int);
-static void engine_udp_readable(void);
-static void engine_tap_readable(void);
 static workers_watch engine_watch_lane;
 static void engine_accept(void);
-static bool engine_accept_one(uint64_t);
-static void engine_pause_accepting(void);
 static void engine_accept_again(void);
 static void engine_check_tap(uint64_t);
 

@@ -45,16 +45,6 @@ static struct {
 	struct imsg_health_result result;
 } health;
 
-static void send_packet(const struct health_packet *);
-static struct health_packet make_probe(
-    enum health_probe, const struct imsg_health_round *);
-static void end_round(evutil_socket_t, short, void *);
-static bool is_awaited_answer(const struct health_packet *, unsigned);
-static void take_packet(const struct health_packet *);
-static void close_tap(void);
-static void receive(evutil_socket_t, short, void *);
-static void netcfg_ended(void *, enum pipe_end);
-static void configure(const struct imsg_conf *);
 static dispatch_handler handle_round, handle_tap, handle_pipe;
 
 static const struct dispatch_entry table[] = {

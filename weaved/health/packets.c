@@ -25,18 +25,6 @@
 /* A DNS query for "weave.local", which needs no upstream server. */
 static const char query[] = "\0\0\0\0\0\1\0\0\0\0\0\0\5weave\5local\0\0\1\0\1";
 
-static uint32_t pseudo_sum(const struct health_packet *, size_t);
-static size_t put_udp(const struct health_packet *, uint8_t *);
-static size_t put_tcp(const struct health_packet *, uint8_t *);
-static size_t put_icmp(const struct health_packet *, uint8_t *);
-static size_t put_ipv4(const struct health_packet *, uint8_t *);
-static size_t put_ipv6(const struct health_packet *, uint8_t *);
-static size_t put_arp(const struct health_packet *, uint8_t *);
-static bool get_transport(const uint8_t *, size_t, struct health_packet *);
-static bool get_ipv4(const uint8_t *, size_t, struct health_packet *);
-static bool get_ipv6(const uint8_t *, size_t, struct health_packet *);
-static bool get_arp(const uint8_t *, size_t, struct health_packet *);
-
 static uint32_t
 pseudo_sum(const struct health_packet *packet, size_t len)
 {

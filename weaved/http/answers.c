@@ -68,14 +68,10 @@ static void control_gone(enum pipe_end);
 static void control_row(uint32_t, const void *, size_t);
 static void control_done(const char *);
 static void answers_ask_next(void);
-static void answers_complete(size_t, int, const char *, char *, size_t);
 static void answers_print(size_t);
 static void answers_fail(size_t, const char *);
 static void answers_uncache(struct answer *);
-static void answers_free_text(const void *, size_t, void *);
 static void answers_serve(size_t);
-static void answers_send(
-    struct evhttp_request *, const char *, int, struct evbuffer *);
 static void answers_tick(evutil_socket_t, short, void *);
 static void answers_start_timer(void);
 

@@ -76,20 +76,8 @@ static struct {
 } server;
 
 static dispatch_handler http_handle_listen, http_handle_close, http_handle_pipe;
-static struct endpoint_server *http_endpoint(struct imsg *);
-static void http_init_endpoint(struct endpoint_server *);
 static void http_stop_listening(struct endpoint_server *);
-static struct bufferevent *http_accepted(struct event_base *, void *);
-static bool connection_is_closed(const struct connection *);
-static void connection_shut_down(const struct connection *);
-static bool http_sweep_endpoint(struct endpoint_server *);
-static void http_evict_clients(struct endpoint_server *, uint64_t);
 static void http_sweep(evutil_socket_t, short, void *);
-static void http_client_gone(struct evhttp_connection *, void *);
-static void http_request(struct evhttp_request *, void *);
-static struct connection *oldest_evictable(struct endpoint_server *, uint64_t);
-static void start_reply_timeouts(
-    struct endpoint_server *, const struct bufferevent *);
 
 static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,

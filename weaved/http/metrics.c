@@ -31,22 +31,7 @@ struct counter_family {
 	const char *help;
 };
 
-static void print_weave_ipam(const struct report *, FILE *);
-static void print_build(const struct report *, FILE *);
-static void print_fast_path(const struct report *, FILE *);
 static findings_take count_finding;
-static void print_findings(const struct report *, FILE *);
-static void print_node(const struct report *, FILE *);
-static bool process_is_up(const struct ctl_process *, bool);
-static void print_processes(const struct report *, FILE *);
-static void print_lanes(const struct report *, FILE *);
-static void print_ipam(const struct report *, FILE *);
-static const struct counter_family *counter_family_of(const char *);
-static void print_policies(const struct report *, FILE *);
-static void print_guard(const struct report *, FILE *);
-static void print_counters(const struct report *, FILE *);
-static void print_finding_count(FILE *, enum cause, const char *, uint32_t);
-static bool family_has_counter(const struct counter_family *, const char *);
 
 static const struct number_family process_families[] = {
     {"weaved_process_up", "gauge",

@@ -26,22 +26,6 @@ struct peers {
 
 #define PEER_NUMBER(field, unit) NUMBER_OF(ctl_connection, field, (unit))
 
-static int compare_peers(const void *, const void *);
-static void peer_merge(struct ctl_connection *, const struct ctl_connection *);
-static struct peers peers_collect(const struct report *);
-static void print_peer_info(const struct peers *, FILE *);
-static bool peer_is_listed(const struct peers *, uint64_t);
-static void print_peer_drops(
-    const struct report *, const struct peers *, FILE *);
-static void print_paths(const struct report *, FILE *);
-static enum path_type path_type_of(const struct ctl_connection *);
-static void print_connection_count(
-    FILE *, uint32_t, enum path_type, const char *, unsigned);
-static bool is_better(
-    const struct ctl_connection *, const struct ctl_connection *);
-static bool same_peer_and_reason(
-    const struct ctl_drop *, const struct ctl_drop *);
-
 static const struct number_family peer_families[] = {
     {"weaved_peer_up", "gauge",
 	"Whether a connection to the peer is established.",

@@ -57,38 +57,8 @@ struct label_layout {
 	const char *anchor;
 };
 
-static void put_escaped(FILE *, const char *);
 static void put_truncated(FILE *, const char *, size_t);
-static const char *reach_class(const struct map_host *);
-static void put_path(FILE *, const struct map *, const struct map_host *);
-static double radius_of(const struct map *);
-static struct point *layout_hosts(const struct map *);
-static void draw_arc(FILE *, const struct map *, struct point, struct point);
-static void draw_lines(FILE *, const struct map *, const struct point *);
-static void draw_mark(FILE *, const struct map_host *);
-static void draw_label(
-    FILE *, const struct map *, const struct map_host *, struct point);
-static void draw_host(
-    FILE *, const struct map *, const struct map_host *, struct point);
-static void draw_map(FILE *, const struct map *);
-static void list_group(FILE *, const struct map *, size_t, size_t);
-static void list_relayed(FILE *, const struct map *);
-static void list_host(FILE *, const struct map *, const struct map_host *);
-static void list_hosts(FILE *, const struct map *);
-static void list_failed(FILE *, const struct report *);
-static void list_pages(FILE *);
 static findings_take put_finding;
-static void put_encryption(FILE *, const struct report *);
-static bool has_few_hosts(const struct map *);
-static double angle_of(size_t, size_t);
-static void draw_group(
-    FILE *, const struct map *, const struct point *, size_t, size_t);
-static double label_font(const struct map *, const struct map_host *);
-static bool is_label_rotated(const struct map *, const struct map_host *);
-static bool is_left_of_centre(struct point);
-static struct label_layout layout_label(
-    const struct map *, const struct map_host *, struct point);
-static void draw_second_line(FILE *, const struct map_host *, double);
 
 /* The kinds of hosts, from the most healthy to the least. */
 static const enum map_reach by_health[] = {

@@ -26,9 +26,7 @@
 #define HTML "text/html; charset=utf-8"
 #define JSON "application/json"
 
-static const char *view_local_fault(const struct report *);
 static int print_metrics(const struct report *, FILE *);
-static const struct ctl_cause *find_hanging(const struct report *);
 static int print_healthz(const struct report *, FILE *);
 static int print_readyz(const struct report *, FILE *);
 

@@ -48,15 +48,6 @@ struct chain {
 	size_t work; /* see budget.h */
 };
 
-static bool read_name(struct cursor *, char[DOMAIN_SIZE]);
-static bool read_record(struct cursor *, struct record *);
-static void report(struct chain *);
-static bool follow_cname(struct chain *, const struct record *);
-static bool follow(struct chain *);
-static void copy_name(const char *, char[DOMAIN_SIZE]);
-static bool is_successful_answer(const HEADER *);
-static size_t read_message(struct cursor, struct chain *);
-
 /*
  * Reads a possibly compressed name, and moves the cursor past it. Returns false
  * if the name is malformed. Each label ends in a dot. Dots and NULs within

@@ -20,8 +20,6 @@ static struct account {
 	uint64_t full_at; /* when the budget is refilled, ms * BUDGET_RATE */
 } accounts[BUCKETS][BUCKET_SIZE];
 
-static struct account *account_get(struct ipaddr);
-
 /* A new client replaces the one that has spent the least. */
 static struct account *
 account_get(struct ipaddr client)

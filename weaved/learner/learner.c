@@ -28,16 +28,6 @@ static struct pipe *netcfg, *kube;
 static bool has_patterns; /* netcfg has sent a whole list */
 static struct event *readable;
 
-static void send_to_kube(uint32_t, const void *, size_t);
-static void send_learned(const struct learned *);
-static void send_alias(const struct domain_alias *);
-static void send_over_budget(struct ipaddr);
-static void send_number(uint32_t, uint32_t);
-static void read_message(const struct nlmsghdr *);
-static void receive(evutil_socket_t, short, void *);
-static void resume(void *);
-static void netcfg_ended(void *, enum pipe_end);
-static void kube_ended(void *, enum pipe_end);
 static void handle_patterns(void *, struct imsg *);
 static void handle_aliases(void *, struct imsg *);
 static void handle_socket(void *, struct imsg *);

@@ -26,13 +26,6 @@ static size_t nwanted;
 
 static struct domain_alias aliases[DOMAIN_ALIASES];
 
-static int compare(const void *, const void *);
-static bool is_wanted(const struct domain_id *);
-static void add_match(struct matches *, const struct domain_id *, uint64_t);
-static struct domain_alias *bucket_of(const struct domain_id *);
-static const struct domain_alias *remember(
-    const struct domain_alias *, uint64_t);
-
 static int
 compare(const void *a, const void *b)
 {

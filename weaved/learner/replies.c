@@ -43,15 +43,6 @@ static struct stream {
 	size_t contiguous; /* the bytes before this offset have all arrived */
 } streams[STREAMS_MAX];
 
-static void stream_clear(struct stream *);
-static struct stream *stream_slot_for(const struct ends *);
-static bool grow(uint8_t **, size_t, size_t);
-static bool stream_add(struct stream *, uint32_t, const uint8_t *, size_t);
-static void stream_read(struct stream *, struct reader *);
-static void read_segment(
-    struct ends *, const uint8_t *, size_t, struct reader *);
-static void read_datagrams(const uint8_t *, size_t, struct reader *);
-
 static void
 stream_clear(struct stream *stream)
 {

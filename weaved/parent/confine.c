@@ -49,11 +49,6 @@ static const char *const calls[] = {
 
 static char text[CTL_TEXT_MAX];
 
-static void allow_in_dirname(int, const char *, uint64_t);
-static bool limit_file_access(const struct conf *, const char *const *);
-static bool allow_calls(scmp_filter_ctx, const char *const *);
-static bool limit_calls(void);
-
 /* Grants Landlock access rights in the directory that contains this path. */
 static void
 allow_in_dirname(int rules, const char *path, uint64_t allowed)

@@ -24,9 +24,6 @@ static struct {
 	size_t n;
 } added;
 
-static void parent_answer(const struct imsg *, const struct reason *);
-static bool parent_read_target(const struct imsg *, char *, char *);
-
 void
 parent_answer_id(uint32_t id, const struct reason *why)
 {

@@ -82,26 +82,6 @@
 /* The first byte of an IPv6 header is at least this, that of IPv4 less. */
 #define IPV6_FIRST_BYTE_MIN 0x60
 
-static bool descriptors_set_option(int, int, int, int);
-static int descriptors_socket(struct endpoint, int);
-static int descriptors_bind(int, struct endpoint);
-static int descriptors_open_dns_socket(struct endpoint, int);
-static int descriptors_open_tcp(struct endpoint, char *);
-static int descriptors_bind_udp(int, struct endpoint, char *);
-static int descriptors_await_udp(struct endpoint, char *);
-static bool descriptors_drop_input(int);
-static bool descriptors_setup_udp4(int, int, bool);
-static bool descriptors_setup_udp6(int, int, bool);
-static int descriptors_unbound_udp(struct endpoint, int, bool, char *);
-static int descriptors_open_mesh_udp(struct endpoint, int, char *);
-static int descriptors_open_source_port(
-    int[LANE_FDS], struct endpoint, int, char *);
-static int descriptors_open_lanes(
-    struct descriptors *, struct endpoint, bool, char *);
-static int descriptors_steer(int, uint16_t, uint32_t);
-static void descriptors_offload_udp(struct descriptors *, const struct conf *);
-static bool descriptors_family_exists(struct endpoint);
-
 int
 descriptors_fail(char *error, const char *what, const char *name)
 {

@@ -11,9 +11,6 @@
 #include "weaved/parent/descriptors_internal.h"
 #include "weaved/weaved.h"
 
-static int descriptors_unlink_stale(const struct sockaddr_un *);
-static int descriptors_directory(const char *, mode_t, char *);
-
 /*
  * Removes an old UNIX socket on which no process listens. Returns 0 if the
  * path is free then, or -1 with errno.

@@ -28,10 +28,6 @@
 
 static int health_tap = -1;
 
-static void descriptors_offload_tap(struct descriptors *, const struct conf *);
-static void descriptors_set_txqlen(const char *);
-static int descriptors_open_queue(const char *, int, char *);
-
 uint64_t
 descriptors_bridge_mac(const char *bridge)
 {

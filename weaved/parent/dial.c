@@ -35,12 +35,8 @@ struct connector {
 	uint32_t attempts; /* since window_start */
 };
 
-static int dial_connect(const struct connector *, const struct imsg_dial *);
-static bool dial_count_attempt(struct connector *, uint64_t);
 static void dial_finished(evutil_socket_t, short, void *);
 static void dial_free(struct dial *);
-static void dial_fail(struct connector *, uint32_t, int);
-static bool dial_family_fits(struct ipaddr, struct ipaddr);
 
 struct connector *
 dial_connector_new(

@@ -69,16 +69,7 @@ static struct {
 	bool old_unused;
 } host;
 
-static struct ctl_expose *list_find(uint32_t);
-static void list_remove(struct list *, uint32_t);
 static void list_put(struct list *, const struct ctl_expose *);
-static void expose_assigned(void);
-static void hide_old(void);
-static void hide_lost(void);
-static void apply_request(const struct netcfg_request *);
-static void log_own_request(
-    const struct netcfg_request *, const struct reason *);
-static struct subnet subnet_of(const struct ctl_expose *);
 
 /* Loads the saved addresses, and adds that of the key "expose". */
 void

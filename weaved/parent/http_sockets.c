@@ -29,11 +29,6 @@ static struct {
 
 static const char *const keys[HTTP_ENDPOINTS] = {"metrics", "status"};
 
-static int http_find(struct endpoint);
-static void http_discard(size_t);
-static bool http_share_port(uint16_t, int);
-static bool http_is_kept(int);
-
 /*
  * Returns the socket in use that has this address, or -1. It may be the other
  * endpoint's socket, because a reload can swap the addresses of "metrics" and

@@ -37,10 +37,6 @@ static struct {
 	size_t n;
 } scans;
 
-static void send_scan(void);
-static void free_list(void);
-static bool append_address(const struct imsg_in_use *);
-
 static void
 free_list(void)
 {

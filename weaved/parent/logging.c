@@ -44,14 +44,6 @@ static struct {
 /* The thread that changes the password's files logs, too. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
-static void write_line(struct writer_job *);
-static void free_line(struct writer_job *);
-static bool await_room(void);
-static void put_line(enum log_level, const char *);
-static void report_dropped(void);
-static void take_line(void *, enum log_level, const char *);
-static void flush(void);
-
 /* Avoids stdio, because exit(3) flushes its streams, and would block, too. */
 static void
 write_stderr(const char *text)

@@ -22,11 +22,6 @@
 static bool name_is_saved;
 static int machine_error; /* of write_name(), for the second of its files */
 
-static bool hash_machine_uuid(uint8_t[STATE_MACHINE_LEN]);
-static bool is_copied(void);
-static uint64_t random_name(void);
-static uint64_t pick_name(uint64_t, bool);
-
 /*
  * Hashes the machine's UUID, in lower case: older kernels print it in upper
  * case, and the hash must not depend on the kernel. Returns false if the

@@ -92,15 +92,10 @@ struct spawn {
 	char sandbox[CTL_TEXT_MAX];
 };
 
-static void spawn_exec(enum proc_id, int) __attribute__((noreturn));
 static void spawn_pipe_ended(void *, enum pipe_end);
 static void spawn_restart(evutil_socket_t, short, void *);
-static uint32_t spawn_tick_limit(const struct spawn *);
 static void spawn_ping(evutil_socket_t, short, void *);
-static bool spawn_in_crash_loop(const struct spawn *);
 static void spawn_schedule_restart(struct spawn *);
-static void spawn_set_file_limit(void);
-static bool spawn_take_log_token(struct spawn *);
 
 struct spawn *
 spawn_new(struct event_base *base, enum proc_id proc,
@@ -140,7 +135,7 @@ spawn_set_file_limit(void)
  * /proc/self/exe is the running program even after an upgrade has replaced the
  * program's file.
  */
-static void
+__attribute__((noreturn)) static void
 spawn_exec(enum proc_id proc, int fd)
 {
 	char *const argv[] = {(char *)(uintptr_t)"weaved",

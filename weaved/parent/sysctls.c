@@ -51,17 +51,6 @@ static struct {
 	struct event *timer;
 } sysctls;
 
-static bool is_on(const char *, bool);
-static bool switch_on(const char *);
-static void explain_ipv4_forwarding(struct reason *);
-static bool forwards_ipv6(void);
-static void enable_bridge_nf(void);
-static void detect_legacy(void);
-static void warn_if_read_only(void);
-static void warn_if_not_forwarding(void);
-static void warn_of_firewall(void);
-static void poll_host(evutil_socket_t, short, void *);
-
 /*
  * Returns true unless the setting is 0. Returns "missing" if it cannot be read.
  */

@@ -10,11 +10,6 @@
 #define AUTO_MAX 4 /* most lanes that "workers auto" chooses */
 #define CGROUPS "/sys/fs/cgroup"
 
-static unsigned long read_number(const char *, const char *, const char *, int);
-static unsigned long quota_cores(const char *, char *, unsigned long);
-static unsigned long limit_by_cgroup(char *, unsigned long);
-static unsigned long count_cores(void);
-
 /*
  * Returns the first (0) or second (1) word of a group's file as a number.
  * Returns 0 if there is no such file, or if the word is "max" or "-1".

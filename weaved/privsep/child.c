@@ -37,10 +37,6 @@ static struct {
 	} files[STATE_FILES];
 } child;
 
-static void child_log(void *, enum log_level, const char *);
-static void child_pipe_ended(void *, enum pipe_end);
-static void child_prepare(void);
-
 static const char *const names[PROC_MAX] = {
     [PROC_PARENT] = "parent",
     [PROC_ENGINE] = "engine",

@@ -39,8 +39,6 @@ static void pipe_event(evutil_socket_t, short, void *);
 static void pipe_readable(struct pipe *);
 static void pipe_writable(struct pipe *);
 static void pipe_wake(void *);
-static bool pipe_dispatch(struct pipe *);
-static void pipe_end(struct pipe *, enum pipe_end);
 static void pipe_destroy(struct pipe *);
 
 struct pipe *

@@ -181,26 +181,6 @@ static const int parent_caps[] = {
     CAP_KILL, /* to signal children that have another uid */
 };
 
-static bool sandbox_chroot(void);
-static bool sandbox_limit_bounding_set(uint64_t);
-static bool sandbox_caps_set(uint64_t);
-static bool sandbox_caps_are(uint64_t);
-static bool sandbox_drop_root(uint32_t, uint32_t);
-static void sandbox_allow_target(int, const char *);
-static int sandbox_landlock(const struct sandbox_profile *);
-static bool sandbox_seccomp(const struct sandbox_profile *);
-static bool sandbox_add_calls(scmp_filter_ctx, const char *const *);
-static int sandbox_add_call(scmp_filter_ctx, const char *);
-static void sandbox_set_rlimit(int, rlim_t);
-static void sandbox_record(struct sandbox_report *, const char *, bool);
-static int sandbox_allow_if(scmp_filter_ctx, int, unsigned, scmp_datum_t);
-static int sandbox_allow_if_either(
-    scmp_filter_ctx, int, unsigned, scmp_datum_t, scmp_datum_t);
-static void sandbox_drop_privileges(const struct sandbox_profile *, uint32_t,
-    uint32_t, struct sandbox_report *);
-static void sandbox_restrict_access(const struct sandbox_profile *,
-    enum sandbox_policy, struct sandbox_report *);
-
 const char *const *
 sandbox_allowed(enum proc_id proc)
 {

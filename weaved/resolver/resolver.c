@@ -11,8 +11,6 @@
 #include "weaved/privsep/child.h"
 
 static dispatch_handler resolver_handle_lookup;
-static void resolver_collect(
-    const struct addrinfo *, int, struct imsg_resolved *);
 
 static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,

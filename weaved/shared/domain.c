@@ -4,9 +4,6 @@
 
 #include "weaved/shared/domain.h"
 
-static bool normalise(const char *, char[DOMAIN_SIZE]);
-static struct domain_id hash(const char *);
-
 /*
  * Copies a name in lower case and without a final dot. Returns false if it is
  * too long or has an empty label.

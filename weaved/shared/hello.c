@@ -10,8 +10,6 @@
 #define FLAGS_AT (NAME_AT + PEERNAME_LEN)
 #define FLAGS_LEN 4
 
-static uint32_t flags_get(const uint8_t *);
-
 static const uint8_t magic[MAGIC_LEN] = {'W', '3'};
 
 _Static_assert(FLAGS_AT + FLAGS_LEN == HELLO_LEN, "layout of HELLO");

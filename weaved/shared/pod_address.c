@@ -17,9 +17,6 @@ _Static_assert(POD_ADDRESS_WIRE_MAX ==
 	    sizeof((struct pod_address){0}.name),
     "the longest names fit");
 
-static size_t put_string(uint8_t *, const char *);
-static size_t get_string(char *, size_t, const uint8_t *, size_t);
-
 bool
 pod_address_valid(const struct pod_address *pod)
 {

@@ -3,17 +3,6 @@
 
 #include "weaved/shared/policy.h"
 
-static bool exempt_valid(const struct policy_exempt *);
-static bool nodes_valid(const struct policy_nodes *);
-static bool port_valid(const struct policy_port *);
-static bool members_valid(const struct policy_members *, size_t);
-static bool ranges_valid(const struct policy_ranges *, size_t);
-static bool rule_valid(const struct policy_rule *, bool);
-static bool rules_valid(const struct policy_rules *, size_t);
-static bool has_family_of_own(struct ipaddr, size_t);
-static bool rule_fits_chain(const struct policy_rule *, bool);
-static bool rule_protocol_valid(const struct policy_rule *);
-
 size_t
 policy_members_len(size_t n)
 {

@@ -20,17 +20,6 @@
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define MULTICAST 0xe0000000 /* start of multicast; no host addresses above */
 
-static void record_fault(uint32_t *, uint32_t);
-static uint32_t last_address(struct subnet);
-static bool parse_owner(const char *, const char *, struct range *);
-static bool comment_has_range(const char *, size_t);
-static size_t line_length(const char *, size_t);
-static bool add_line(struct ranges *, const char *, size_t, uint32_t);
-static int compare(const void *, const void *);
-static void drop_duplicates(struct ranges *);
-static void drop_unusable(struct ranges *);
-static bool is_duplicate(const struct range *, const struct range *);
-
 /* Keeps the lowest line number with a fault in *first. */
 static void
 record_fault(uint32_t *first, uint32_t line)

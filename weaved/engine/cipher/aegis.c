@@ -28,14 +28,6 @@ struct test {
 	} data[TEST_PACKETS];
 };
 
-static const struct aegis_code *code_at(size_t);
-static void sort(struct cipher_packet *, size_t, struct cipher_packet **);
-static void gather(struct cipher_packet *const *, size_t);
-static void run(aegis_function *, const struct cipher_key *,
-    struct cipher_packet *const *, size_t, uint8_t (*)[CIPHER_TAG_LEN]);
-static void test_prepare(struct test *, struct cipher_key *);
-static bool test_opened(const struct test *, const struct test *, size_t);
-
 static const struct aegis_code *selected;
 
 /* Returns the i-th implementation that this CPU supports, or NULL. */

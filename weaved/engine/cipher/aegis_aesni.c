@@ -10,8 +10,6 @@
 
 #include "weaved/engine/cipher/aegis_slots.h"
 
-static bool supported(void);
-
 static bool
 supported(void)
 {

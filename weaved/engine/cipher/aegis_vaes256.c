@@ -11,8 +11,6 @@
 
 #include "weaved/engine/cipher/aegis_slots.h"
 
-static bool supported(void);
-
 bool
 aegis_has_vaes(void)
 {

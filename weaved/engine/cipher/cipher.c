@@ -40,14 +40,6 @@ struct test {
 	struct cipher_packet packets[TEST_PACKETS];
 };
 
-static const struct cipher_code *code_at(size_t);
-static bool by_library(const struct cipher_packet *, size_t);
-static void init_nonce(uint8_t[NONCE_LEN], bool);
-static void test_prepare(struct test *);
-static bool test_sealed(const struct test *, bool, size_t);
-static bool test_opened(const struct test *, size_t, size_t);
-static bool test_run(struct test *, bool);
-
 /* selected implementation, or NULL for libsodium */
 static const struct cipher_code *selected;
 

@@ -26,8 +26,6 @@
 /* Multiplies the lower 32 bits of each 64-bit number in a by those in b. */
 #define PRODUCT(a, b) ((pairs)_mm256_mul_epu32((__m256i)(a), (__m256i)(b)))
 
-static bool supported(void);
-
 static bool
 supported(void)
 {

@@ -25,8 +25,6 @@
 	((pairs)_mm512_madd52hi_epu64( \
 	    (__m512i)(sum), (__m512i)(a), (__m512i)(b)))
 
-static bool supported(void);
-
 static bool
 supported(void)
 {

@@ -47,19 +47,6 @@ struct group {
 	uint8_t first[GROUP][CIPHER_BLOCK];
 };
 
-static void group_start(struct group *, struct cipher_packet *, size_t);
-static void group_add_block(
-    struct group *, const struct cipher_packet *, size_t, uint8_t *, size_t);
-static void group_flush(struct group *);
-static void group_add_first(struct group *);
-static void group_add_rest(struct group *, size_t);
-static void group_xor_first(struct group *, size_t);
-static void group_auth(struct group *);
-static void group_seal(struct group *);
-static void group_open(struct group *);
-static void batch_run(
-    struct group *, struct cipher_packet *, size_t, void (*)(struct group *));
-
 static void
 group_start(struct group *group, struct cipher_packet *packets, size_t n)
 {

@@ -16,11 +16,6 @@
 _Static_assert(CIPHER_KEY_LEN == crypto_stream_salsa20_KEYBYTES, "subkey");
 _Static_assert(NONCE_LEN == sizeof(uint64_t), "nonce is seqdf");
 
-static void start_stream(const struct cipher_key *,
-    const struct cipher_packet *, uint8_t[NONCE_LEN], uint8_t[CIPHER_BLOCK]);
-static void xor_stream(const struct cipher_key *, const struct cipher_packet *,
-    const uint8_t[NONCE_LEN], const uint8_t[CIPHER_BLOCK]);
-
 /* Writes the nonce of the packet, and the first block of its key stream. */
 static void
 start_stream(const struct cipher_key *key, const struct cipher_packet *packet,

@@ -7,8 +7,6 @@
 
 #include "weaved/engine/cipher/cipher_salsa.h"
 
-static bool supported(void);
-
 /*
  * Salsa20 reads little-endian words, and salsa_stream() does not convert them.
  */

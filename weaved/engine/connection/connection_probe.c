@@ -17,9 +17,6 @@
 
 #include "weaved/engine/connection/connection_internal.h"
 
-static bool is_probe_pending(const struct connection *, uint64_t);
-static bool is_unacknowledged(const struct connection *);
-
 /* Returns true if the last probe has not succeeded, or not yet. */
 static bool
 is_probe_pending(const struct connection *conn, uint64_t now)

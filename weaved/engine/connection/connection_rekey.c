@@ -18,13 +18,9 @@
 #define CONFIRM_POLL 10 /* ms between two calls of poll_key_confirm() */
 
 static bool answer(struct connection *, uint64_t);
-static void receive_with_next(struct connection *, uint64_t);
-static bool poll_key_confirm(struct connection *, uint64_t);
 static bool take_rekey(struct connection *, const uint8_t *, size_t, uint64_t);
 static bool take_ok(struct connection *, const uint8_t *, size_t, uint64_t);
 static bool take_done(struct connection *, const uint8_t *, size_t, uint64_t);
-static bool is_due(const struct connection *, uint64_t);
-static uint64_t earlier(uint64_t, uint64_t);
 
 /* Indices in rekey->next.tcp: the key for sending, and that for receiving. */
 #define OURS(conn) ((conn)->outbound ? 0 : 1)

@@ -56,27 +56,18 @@ struct values {
 	char text[KEYS][VALUE_MAX];
 };
 
-static bool refuse(char *, size_t, const char *, ...)
-    __attribute__((format(printf, 3, 4)));
 static bool read_map(struct gob_decoder *, struct values *);
 static void keep(
     struct values *, const uint8_t *, size_t, const uint8_t *, size_t);
 static bool check_required(const struct values *, char *, size_t);
-static bool parse_number(
-    const struct values *, enum key, uint64_t, uint64_t *, char *, size_t);
-static bool parse_trusted(const struct values *, bool *, char *, size_t);
 static bool parse_values(
     const struct values *, struct features *, char *, size_t);
-static void put_text(struct gob_encoder *, enum key, const char *);
-static void put_number(struct gob_encoder *, enum key, uint64_t);
-static unsigned count_keys(const struct features *);
-static void put_map(struct gob_encoder *, const struct features *);
 
 /*
  * Writes the reason into the buffer "cause", with text from the network made
  * printable. Always returns false.
  */
-static bool
+__attribute__((format(printf, 3, 4))) static bool
 refuse(char *cause, size_t size, const char *fmt, ...)
 {
 	char text[256];

@@ -28,9 +28,6 @@ typedef unsigned handshake3_action(
     struct handshake3 *hs, const uint8_t *data, size_t len);
 
 static unsigned close_with(struct handshake3 *, enum handshake3_reason);
-static unsigned reject_with(struct handshake3 *, enum handshake3_reason);
-static size_t own_role(const struct handshake3 *);
-static size_t peer_role(const struct handshake3 *);
 static handshake3_action do_begin, do_header, do_hello, do_share, do_answer,
     do_confirm, do_started, do_finished, do_refused, do_sealed, do_joined,
     do_reject, do_timeout, do_hangup, do_hangup_late;

@@ -23,18 +23,11 @@ enum step {
 	STEP_RESULT
 };
 
-static unsigned build_step(
-    struct reauth *, enum step, const uint8_t *, size_t, uint64_t);
-static unsigned fail(struct reauth *, uint8_t, bool, uint64_t);
-static unsigned reject(struct reauth *, enum step, uint8_t, uint64_t);
-static unsigned pass_to_parent(struct reauth *, const uint8_t *, size_t);
 static unsigned take_share(struct reauth *, uint32_t, const uint8_t *, size_t);
 static unsigned take_answer(struct reauth *, const uint8_t *, size_t, uint64_t);
 static unsigned take_confirm(
     struct reauth *, const uint8_t *, size_t, uint64_t);
 static unsigned take_result(struct reauth *, const uint8_t *, size_t, uint64_t);
-static bool is_reject(const uint8_t *, size_t);
-static uint8_t result_of(uint32_t);
 
 void
 reauth_init(

@@ -19,9 +19,6 @@
 #define NONCE_EPOCH_AT 2
 #define NONCE_COUNTER_AT 16
 
-static void nonce3_put(
-    uint8_t[WIRE_NONCE_LEN], const struct record_flow *, bool);
-
 void
 record_key2(
     struct record *record, bool outbound, const uint8_t key[WIRE_KEY_LEN])

@@ -15,10 +15,6 @@
 _Static_assert(REKEY_KEY_LEN == KEYLABEL_KEY_LEN, "keys");
 _Static_assert(REKEY_KEY_LEN == crypto_scalarmult_BYTES, "X25519");
 
-static bool is_next(const struct rekey *, const uint8_t *);
-static void make_pair(uint8_t[REKEY_KEY_LEN], uint8_t[REKEY_KEY_LEN]);
-static bool make_next(struct rekey *, const uint8_t *, const uint8_t *,
-    const uint8_t *, const uint8_t *);
 static void renew_times(struct rekey *, uint64_t);
 
 void

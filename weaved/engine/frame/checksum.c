@@ -14,8 +14,6 @@
 
 typedef uint32_t checksum_vector __attribute__((vector_size(4 * LANES)));
 
-static uint64_t add(uint64_t, bool, uint8_t *, const uint8_t *, size_t);
-
 /*
  * Adds len bytes to the sum and, if "copy" is true, copies them to "to". This
  * function is always inlined, so that its loops need not test "copy" each time.

@@ -72,29 +72,7 @@ struct candidate {
 	bool partial; /* the checksum is partial */
 };
 
-static uint64_t mix(uint64_t, const uint8_t *, size_t);
-static uint64_t flow_key(const struct candidate *);
-static bool flow_same(const struct flow *, const struct candidate *);
-static bool flow_continues_ipv4(const struct flow *, const uint8_t *);
-static bool flow_continues_tcp(const struct flow *, const struct candidate *);
-static bool flow_continues(const struct flow *, const struct candidate *);
-static void flow_start(struct flow *, const struct candidate *);
 static void flow_add(struct flow *, const struct candidate *);
-static void flow_build_headers(struct flow *);
-static size_t candidate_payload(const struct candidate *);
-static bool candidate_parse(const struct coalesce *, struct candidate *);
-static bool candidate_is_joinable(const struct candidate *);
-static bool candidate_ends(const struct candidate *, const struct flow *);
-static size_t coalesce_find(const struct coalesce *, const struct candidate *);
-static struct virtio_net_hdr partial_csum_header(const struct inet *);
-static void coalesce_write_one(struct coalesce *, const struct candidate *);
-static void coalesce_write_flow(struct coalesce *, size_t);
-static void coalesce_write_hosts(struct coalesce *, const uint8_t *, size_t);
-static void coalesce_begin(struct coalesce *, const struct candidate *);
-static inline bool same_field(const uint8_t *, const uint8_t *, size_t, size_t);
-static bool flow_same_hosts(
-    const struct flow *, const uint8_t *, const struct inet *);
-static bool flow_continues_ipv6(const struct flow *, const uint8_t *);
 
 struct coalesce *
 coalesce_new(const struct coalesce_conf *conf)

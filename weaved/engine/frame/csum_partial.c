@@ -6,8 +6,6 @@
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/frame.h"
 
-static uint16_t pseudo_sum(const uint8_t *, size_t, const struct inet *);
-
 static uint16_t
 pseudo_sum(const uint8_t *data, size_t len, const struct inet *inet)
 {

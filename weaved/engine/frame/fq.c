@@ -82,17 +82,7 @@ struct fq {
 	struct waiting frames[];
 };
 
-static uint64_t mix(uint64_t, const uint8_t *, size_t);
-static uint64_t hash_ip(uint64_t, const uint8_t *, size_t, const struct inet *);
-static struct flow *flow_of(struct fq *, const uint8_t *, size_t);
-static struct waiting *flow_take(struct fq *, struct flow *);
-static void flow_add(struct fq *, struct waiting *);
 static void fq_release(struct fq *, struct waiting *);
-static struct flow *fq_longest(struct fq *, enum kind);
-static size_t fq_drop_longest(struct fq *, enum kind);
-static struct waiting *fq_get(struct fq *, enum kind, uint64_t *);
-static void fq_move(struct flow *, struct flow_queue *, struct flow_queue *);
-static enum kind kind_of(const struct waiting *);
 
 struct fq *
 fq_new(struct packet_pool *pool, size_t copies, size_t parts, uint64_t seed)

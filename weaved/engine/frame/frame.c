@@ -25,14 +25,6 @@
  */
 #define ICMP_QUOTED 8
 
-static uint16_t get16(const uint8_t *);
-static void put16(uint8_t *, size_t);
-static void put_checksum(uint8_t *, size_t, size_t);
-static bool ip_options_valid(const uint8_t *, size_t);
-static bool ip_is_host(const uint8_t *);
-static bool icmp_is_error(uint8_t);
-static void frame_decode_ipv4(struct frame *);
-
 static uint16_t
 get16(const uint8_t *p)
 {

@@ -10,8 +10,6 @@
 #define VLAN_TAGS 2
 #define IPV4_NO_OPTIONS 0x45 /* first byte: version 4, header of 5 words */
 
-static bool find_ip(const uint8_t *, size_t, int, struct inet *);
-
 static inline bool
 find_ip(const uint8_t *data, size_t len, int most_tags, struct inet *inet)
 {

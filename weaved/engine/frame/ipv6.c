@@ -37,15 +37,6 @@ struct chain {
 	bool error; /* the packet is an ICMPv6 error or a redirect */
 };
 
-static const uint8_t *find_ip(const struct frame *);
-static bool read_chain(const struct frame *, struct chain *);
-static bool is_host(const uint8_t *);
-static bool may_cut(const struct frame *, uint32_t, struct chain *);
-static bool may_answer(const struct frame *, const struct chain *);
-static void put_link_local(uint8_t *, const uint8_t *);
-static void put_answer_headers(
-    const struct frame *, uint64_t, size_t, uint8_t *);
-
 /* Returns the fixed header, or NULL if the frame has no IPv6 or a VLAN tag. */
 static const uint8_t *
 find_ip(const struct frame *frame)

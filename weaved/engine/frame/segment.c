@@ -20,13 +20,6 @@
 /* Longest IP header with its extensions, bytes; longer ones are refused. */
 #define IP_HEADER_MAX 256
 
-static bool segment_set_protocol(struct inet *, uint8_t);
-static void segment_tcp(const struct segments *, size_t, uint8_t *);
-static uint64_t common_ipv4_sum(const struct segments *);
-static uint64_t common_pseudo_sum(const struct segments *);
-static void segment_ipv4(const struct segments *, size_t, size_t, uint8_t *);
-static bool may_start_transport(const uint8_t *, const struct inet *, size_t);
-
 bool
 segment_wanted(const struct virtio_net_hdr *header)
 {

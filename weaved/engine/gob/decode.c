@@ -37,22 +37,14 @@
 
 #define USER_ID_MIN 64 /* lower type ids are reserved for built-in types */
 
-static bool read_uint(struct gob_decoder *, uint64_t *);
-static bool read_int(struct gob_decoder *, int64_t *);
-static bool read_delta(struct gob_decoder *, uint64_t *, uint64_t);
-static const struct gob_type *type_find(const struct gob_decoder *, int64_t);
 static bool define(struct gob_decoder *, int64_t);
 static bool define_as(struct gob_decoder *, struct gob_type *, uint64_t);
 static bool skip_common(struct gob_decoder *);
 static bool define_part(struct gob_decoder *, struct gob_type *, uint64_t);
 static bool define_members(struct gob_decoder *, struct gob_type *);
 static bool define_member(struct gob_decoder *, struct gob_member *);
-static bool check(struct gob_decoder *, const struct gob_schema *, int64_t);
 static bool check_struct(
     struct gob_decoder *, const struct gob_schema *, const struct gob_type *);
-static bool is_empty_or_shares_field(const struct gob_decoder *,
-    const struct gob_schema *, const struct gob_type *);
-static bool check_top(struct gob_decoder *, const struct gob_schema *, int64_t);
 static int field_find(const struct gob_schema *, const struct gob_member *);
 static bool skip(struct gob_decoder *, int64_t, unsigned);
 static bool skip_bytes(struct gob_decoder *);
@@ -60,8 +52,6 @@ static bool skip_struct(
     struct gob_decoder *, const struct gob_type *, unsigned);
 static bool skip_elems(struct gob_decoder *, const struct gob_type *, unsigned);
 static bool skip_interface(struct gob_decoder *);
-static bool begin_value(
-    struct gob_decoder *, const struct gob_schema *, int64_t, struct gob_ref *);
 
 const struct gob_schema gob_bool = {.kind = GOB_BOOL};
 const struct gob_schema gob_int = {.kind = GOB_INT};

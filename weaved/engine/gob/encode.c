@@ -23,14 +23,6 @@ enum {
 	FIELD_ID
 };
 
-static bool reserve(struct gob_encoder *, size_t);
-static size_t uint_put(uint64_t, uint8_t[UINT_LEN_MAX]);
-static void message_begin(struct gob_encoder *);
-static int64_t schema_id(const struct gob_encoder *, const struct gob_schema *);
-static void schema_collect(struct gob_encoder *, const struct gob_schema *);
-static void name_and_id_encode(struct gob_encoder *, const char *, int64_t);
-static void schema_define(struct gob_encoder *, const struct gob_schema *);
-
 void
 gob_encode_init(struct gob_encoder *enc, size_t max)
 {

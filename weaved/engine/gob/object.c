@@ -11,16 +11,6 @@
 #include "common/addr.h"
 #include "weaved/engine/gob/gob.h"
 
-static bool read_number(struct gob_decoder *, const struct gob_field *, void *);
-static bool read_name_or_text(
-    struct gob_decoder *, const struct gob_field *, void *);
-static bool read_field(struct gob_decoder *, const struct gob_ref *,
-    const struct gob_field *, void *);
-static uint64_t number_at(const struct gob_field *, const void *);
-static bool left_out(const struct gob_field *, const char *);
-static void write_field(
-    struct gob_encoder *, const struct gob_field *, const void *);
-
 static bool
 read_number(struct gob_decoder *dec, const struct gob_field *field, void *at)
 {

@@ -35,23 +35,13 @@
 
 static bool adopt_store(struct ipam *, struct store *);
 static void load(struct ipam *, const uint8_t *, size_t, const char **);
-static bool is_shared(const struct ring *);
 static void propose(struct ipam *, uint64_t);
 static void create_agreed_ring(struct ipam *, uint64_t);
 static void create_ring(struct ipam *, const uint64_t *, size_t, uint64_t);
 static void set_nickname(struct ipam *, uint64_t, const char *);
-static int name_compare(const void *, const void *);
-static void prune_nicknames(struct ipam *);
-static void end_ring_wait(struct ipam *, uint64_t);
 static bool merge_state(
     struct ipam *, uint64_t, const struct ipam_state *, uint64_t);
 static void receive_paxos(struct ipam *, const struct paxos_table *, uint64_t);
-static void bad_message(struct ipam *, uint64_t, const char *, uint64_t);
-static bool may_share_ring(const struct ipam *);
-static void init_empty(struct ipam *, const struct ipam_conf *, uint64_t);
-static bool has_lost_shared_ring(const struct ipam *);
-static bool is_listed(const uint64_t *, size_t, uint64_t);
-static bool is_other_peer(const struct ipam *, uint64_t);
 
 bool
 ipam_has_ring(const struct ipam *ipam)

@@ -14,23 +14,6 @@ struct share {
 	uint32_t addresses;
 };
 
-static int share_compare(const void *, const void *);
-static struct share *list_shares(const struct ipam *, size_t *);
-static size_t count_waiting(const struct ipam *, enum request_kind);
-static bool all_unreachable(const struct ipam *);
-static enum ctl_ipam_state current_state(const struct ipam *);
-static void show_ipam(const struct ipam *, ipam_emit, void *);
-static void show_peer(
-    const struct ipam *, const struct share *, ipam_emit, void *);
-static void show_peers(const struct ipam *, ipam_emit, void *);
-static void show_conflicts(const struct ipam *, ipam_emit, void *, uint64_t);
-static void show_ring(const struct ipam *, ipam_emit, void *);
-static void show_pending(const struct ipam *, ipam_emit, void *);
-static void show_addresses(const struct ipam *, ipam_emit, void *);
-static void show_counters(const struct ipam *, ipam_emit, void *);
-static void escape(char *, size_t, const char *);
-static bool smaller_subnet_is_full(const struct ipam *);
-
 /* Makes text from the network safe to print. */
 static void
 escape(char *out, size_t size, const char *text)

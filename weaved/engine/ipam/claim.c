@@ -13,17 +13,8 @@
 #include "common/podid.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
-static bool take_over_port_address(
-    struct ipam *, struct request *, struct owner *);
-static void record_claim(struct ipam *, struct request *, bool, uint64_t);
 static void claim_from_peer(
     struct ipam *, struct request *, uint64_t, uint64_t);
-static bool is_starting(enum ipam_asker);
-static bool block_claim(
-    struct ipam *, struct request *, const struct owner *, uint64_t);
-static void claim_recorded(
-    struct ipam *, struct request *, struct owner *, uint64_t);
-static void claim_unrecorded(struct ipam *, struct request *, uint64_t);
 
 void
 ipam_claim(struct ipam *ipam, uint32_t id, enum ipam_asker asker,

@@ -20,11 +20,7 @@
 
 #define SAVE_RETRY_MS 5000 /* pause after a failed save */
 
-static struct ipam_state state_of(const struct ipam *);
-static bool encode_state(const struct ipam_state *, struct gob_encoder *);
-static void save(struct ipam *);
 static void publish(struct ipam *);
-static size_t count_full(const struct ring *);
 static void send_announcements(struct ipam *);
 
 /*

@@ -42,17 +42,7 @@
  */
 #define RECLAIM_ENTRIES (RING_ENTRIES_MAX / 4)
 
-static struct conflict *conflict_slot(struct ipam *, const char *, uint64_t);
-static bool merge_yielding(struct ipam *, const struct ring *, bool *);
-static bool break_ties(struct ring *, const struct ring *);
-static bool restore_last_range(struct ring *, const struct ring *);
-static void drop_last_range_splits(const struct ring *, struct ring *);
-static const char *range_text(const struct ring *, char[RANGE_TEXT]);
-static void record_ring_conflict(
-    struct ipam *, uint64_t, const struct ring *, const char *, uint64_t);
-static bool request_back(struct ipam *, struct owner *);
 static bool drop_bridge_address(struct ipam *, struct owner *);
-static bool seems_gone(const struct ipam *, const struct owner *, uint64_t);
 
 /*
  * Returns the entry of a recent conflict with this text, or else reuses the

@@ -18,14 +18,6 @@
 
 #include "weaved/engine/ipam/allocator_internal.h"
 
-static bool send_range(
-    struct ipam *, uint64_t, enum ipam_kind, struct ip_range);
-static struct announcement *unsaved_for(const struct ipam *, uint64_t);
-static void deny(struct ipam *, uint64_t, struct ip_range);
-static bool donate(struct ipam *, uint64_t, struct ip_range);
-static void answer(struct ipam *, uint64_t, struct ip_range, uint64_t);
-static bool answer_needs_scan(struct ipam *, struct ip_range, uint64_t);
-
 static bool
 send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
     struct ip_range range)

@@ -23,12 +23,6 @@
 /* probes in a row without two answers that end the suspicion */
 #define MISSES 2
 
-static struct suspect *find(struct ipam *, uint32_t);
-static void add_suspect(struct ipam *, uint32_t);
-static bool count_answers(struct ipam *, struct suspect *);
-static void describe(
-    const struct ipam *, const struct suspect *, struct reason *);
-
 static struct suspect *
 find(struct ipam *ipam, uint32_t addr)
 {

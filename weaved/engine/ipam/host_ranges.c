@@ -7,8 +7,6 @@
 
 #include "weaved/engine/ipam/allocator_internal.h"
 
-static bool append(struct ring *, uint32_t, uint64_t);
-
 static bool
 append(struct ring *ring, uint32_t token, uint64_t peer)
 {

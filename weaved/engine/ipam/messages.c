@@ -28,17 +28,10 @@
 	GOB_AT(structure, field), PEERNAME_MAX, \
 	    "a peer name has more than 48 bits"
 
-static bool read_name(struct gob_decoder *, uint64_t *);
 static gob_read read_value, read_seeds, read_entries, read_nicknames,
     read_paxos, read_ring;
-static bool read_nickname(struct gob_decoder *, struct ipam_state *);
-static void write_names(struct gob_encoder *, const uint64_t *, size_t);
 static gob_write write_value, write_seeds, write_entries, write_nicknames,
     write_paxos, write_ring;
-static const char *read_top(
-    const struct gob_schema *, void *, const uint8_t *, size_t);
-static int nickname_compare(const void *, const void *);
-static const char *state_finish(struct ipam_state *);
 
 static const struct gob_field node_fields[] = {
     {"Name", &gob_uint, NAME(paxos_node, name)},

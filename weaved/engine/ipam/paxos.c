@@ -11,18 +11,6 @@
 #include "common/array.h"
 #include "weaved/engine/ipam/paxos.h"
 
-static int node_compare(const struct paxos_node *, const struct paxos_node *);
-static int proposal_compare(
-    const struct paxos_proposal *, const struct paxos_proposal *);
-static bool proposal_equal(
-    const struct paxos_proposal *, const struct paxos_proposal *);
-static int claims_compare(const void *, const void *);
-static struct paxos_claims *table_find(
-    const struct paxos_table *, size_t, const struct paxos_node *);
-static struct paxos_claims *own_claims(struct paxos *);
-static bool accept_value(struct paxos_claims *, const struct paxos_claims *);
-static int claims_update(struct paxos_claims *, const struct paxos_claims *);
-static bool claims_copy(struct paxos_table *, const struct paxos_claims *);
 static int promise_highest(struct paxos *);
 static bool accept_own_proposal(struct paxos *, struct paxos_claims *);
 static bool propose_members(const struct paxos *, struct paxos_claims *);

@@ -44,22 +44,6 @@
  */
 #define ATTACH_MS 300000
 
-static bool is_port_id(const char *);
-static void start_scan(struct ipam *, uint64_t);
-static bool record_is_outdated(const struct owner *, const char *);
-static void confirm_records(
-    struct ipam *, const struct ipam_in_use *, uint32_t);
-static bool record_address(
-    struct ipam *, const struct ipam_in_use *, uint32_t, uint64_t);
-static void apply_scan(
-    struct ipam *, const struct ipam_in_use *, size_t, uint32_t, uint64_t);
-static bool is_exhausted(const struct ipam *);
-static bool is_wanted(const struct ipam *, const struct owner *);
-static void free_gone(struct ipam *, uint64_t);
-static bool port_was_seen(const struct owner *);
-static void count_holder(
-    struct ipam *, const struct ipam_in_use *, uint32_t, uint32_t);
-
 /* Returns true if the id names a port that another program has made. */
 static bool
 is_port_id(const char *id)

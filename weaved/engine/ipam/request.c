@@ -70,32 +70,13 @@ struct round {
 	size_t n;
 };
 
-static void request_free(struct ipam *, struct requests *, struct request *);
-static void finish(struct ipam *, struct request *, const struct reason *);
-static struct ip_range subnet_range(struct subnet);
-static const struct owner *owned_in(
-    const struct ipam *, const char *, struct ip_range);
-static bool take_address(
-    struct ipam *, struct request *, struct round *, uint32_t *);
 static void try_allocate(struct ipam *, struct request *, struct round *);
 static void ask_once_per_round(struct ipam *, struct request *, struct round *);
 static void ask_peers(struct ipam *, struct subnet, struct reason *);
-static bool entry_overlaps(const struct ring *, size_t, struct ip_range);
-static uint64_t count_reachable_free(const struct ipam *, struct subnet);
 static void record_failure(
     struct ipam *, const struct request *, const struct reason *);
 static uint64_t count_offered(const struct ipam *);
-static bool has_denied(const struct ipam *, uint64_t, struct ip_range);
-static size_t list_candidates(
-    struct ipam *, struct ip_range, struct candidate *);
-static int candidate_compare(const void *, const void *);
-static bool hand_over_address(struct ipam *, const struct request *);
 static void settle_undelivered(struct ipam *, const struct request *);
-static bool is_default_subnet(const struct ipam *, struct subnet);
-static enum owner_port expected_port(enum ipam_asker);
-static bool promises(const struct request *, const char *, uint32_t);
-static bool needs_retry(const struct request *);
-static void allocate_new(struct ipam *, struct request *, struct round *);
 
 static struct ip_range
 subnet_range(struct subnet subnet)

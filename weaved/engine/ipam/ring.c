@@ -41,23 +41,14 @@ struct merge {
 	bool changed;
 };
 
-static bool version_newer(uint32_t, uint32_t);
-static uint32_t distance(const struct ring *, uint32_t, uint32_t);
-static uint32_t next_token(const struct ring *, size_t);
 static const char *check_tokens(const struct ring *);
-static bool reserve(struct ring *, size_t);
-static size_t find_entry(const struct ring *, uint32_t);
 static uint32_t range_count_free(
     const struct ring *, const struct space *, size_t);
-static int peer_compare(const void *, const void *);
-static size_t peers_unique(uint64_t *, size_t);
 static const char *divide(
     struct ring *, struct ip_range, const uint64_t *, size_t);
 static const char *check_same_division(
     const struct ring *, const struct ring *);
-static bool tokens_in_use(const struct merge *, uint32_t, uint32_t);
 static void keep_ours(struct merge *);
-static void take_theirs(struct merge *);
 static const char *merge_walk(struct merge *);
 static const char *merge_only_theirs(struct merge *);
 static const char *merge_same_token(struct merge *);
@@ -65,14 +56,9 @@ static const char *merge_same_version(struct merge *);
 static const char *merge_theirs_newer(struct merge *);
 static const char *merge_finish(struct merge *, struct ring *);
 static bool owns(const struct ring *, struct ip_range);
-static void insert(struct ring *, size_t, uint32_t, uint64_t);
 static void grant_start(struct ring *, struct ip_range, uint64_t);
 static void grant_inside(struct ring *, struct ip_range, uint64_t);
 static void grant_end(struct ring *, uint32_t);
-static bool has_token_at(const struct ring *, size_t, uint32_t);
-static size_t previous_index(const struct ring *, size_t);
-static bool our_entry_in_use(const struct merge *);
-static void limit_free(struct ring *);
 
 /*
  * Returns true if version a is newer than b. The highest version is followed by

@@ -12,26 +12,6 @@
 #define MAX(a, b) ((a) > (b) ? (a) : (b))
 #define MIN(a, b) ((a) < (b) ? (a) : (b))
 
-static bool list_reserve(struct range_list *, size_t);
-static bool list_append(struct range_list *, struct ip_range);
-static bool list_subtract(
-    struct range_list *, const struct range_list *, const struct range_list *);
-static size_t list_find(const struct range_list *, uint32_t);
-static bool list_contains(const struct range_list *, uint32_t);
-static uint32_t list_count(const struct range_list *, struct ip_range);
-static void list_replace(
-    struct range_list *, size_t, size_t, const struct ip_range *, size_t);
-static bool list_add(struct range_list *, struct ip_range);
-static bool list_remove(struct range_list *, struct ip_range);
-static uint64_t hash(const char *);
-static size_t find_released(const struct space *, uint32_t);
-static bool is_spare(const struct space *, uint32_t);
-static bool largest_block(
-    const struct range_list *, struct ip_range, struct ip_range *);
-static void remember_released(struct space *, uint32_t, const char *);
-static bool choose_donation(
-    const struct space *, struct ip_range, struct ip_range *);
-
 static bool
 list_reserve(struct range_list *list, size_t want)
 {

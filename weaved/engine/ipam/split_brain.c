@@ -21,12 +21,6 @@ enum {
 	SCORES
 };
 
-static bool is_shared_or_used(const struct ring *);
-static void score(const struct ipam *, const struct ring *, size_t[SCORES]);
-static bool seeds_before(const struct ring *, const struct ring *);
-static bool other_ring_wins(const struct ipam *);
-static bool may_adopt(const struct ipam *);
-
 /* Returns true if the ring has several owners, or any address is not free. */
 static bool
 is_shared_or_used(const struct ring *ring)

@@ -16,12 +16,6 @@
 #define PORTS_END "ports"
 #define PORTS_END_LEN (sizeof(PORTS_END) - 1)
 
-static void put_address(struct gob_encoder *, uint32_t, uint8_t, const char *);
-static void put_owners(struct gob_encoder *, const struct store *);
-static const char *read_owners(struct store *, struct reading *);
-static void read_ports(struct store *, const uint8_t *, size_t);
-static const char *read_body(struct store *, struct reading *);
-
 static void
 put_address(
     struct gob_encoder *enc, uint32_t addr, uint8_t flags, const char *id)

@@ -37,19 +37,7 @@
 #define TRANSFER_WAIT_MS 60000 /* deadline of a request for a transfer */
 #define REPEATS_MAX 3 /* how often a peer is asked again for its ring */
 
-static enum cause find_peer(const struct ipam *, const char *, uint64_t *);
 static enum cause check_removal(const struct ipam *, uint64_t);
-static bool request_ring(struct ipam *, uint64_t);
-static void ask(struct ipam *, uint64_t);
-static void ask_all(struct ipam *, uint64_t);
-static uint64_t choose_successor(const struct ipam *);
-static uint64_t waits_until(const struct transfer *);
-static void finish(struct ipam *, uint64_t, uint32_t);
-static void leave(struct ipam *);
-static void end_asking(struct ipam *);
-static void end_confirming(struct ipam *);
-static bool is_before_write(const struct transfer *);
-static void begin_asking(struct ipam *, enum cause, uint64_t);
 
 /*
  * Finds a peer by peer ID or nickname. A reinstalled host often has its old

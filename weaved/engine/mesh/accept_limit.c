@@ -3,11 +3,6 @@
 
 #include "weaved/engine/mesh/accept_limit.h"
 
-static size_t set_of(const struct accept_limit *, struct ipaddr);
-static struct accept_limit_source *source_find_or_add(
-    struct accept_limit *, struct ipaddr);
-static uint64_t decayed_attempts(const struct accept_limit_source *, uint64_t);
-
 void
 accept_limit_init(struct accept_limit *accept_limit, uint64_t seed)
 {

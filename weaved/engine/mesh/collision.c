@@ -42,18 +42,10 @@
 #define CLONE_YIELD 5000
 #define SHED_TRIES 3 /* maximum number of candidates checked for shedding */
 
-static bool must_wait(const struct connection *, uint64_t);
 static size_t count_witnesses(const struct mesh *, const struct connection *);
 static void send_collision(struct connection *, bool, struct ipaddr);
 static void set_collision(
     struct mesh *, struct ipaddr, struct ipaddr, struct reason *, uint64_t);
-static void record_original(struct mesh *, struct ipaddr, uint64_t);
-static bool we_are_clone_of(const struct mesh *, struct ipaddr, uint64_t);
-static void yield_name(
-    struct mesh *, struct connection *, const struct reason *, uint64_t);
-static struct connection *find_silent(const struct mesh *, uint64_t);
-static bool shed_for(struct mesh *, const struct connection *, uint64_t);
-static bool any_probe_unanswered(const struct mesh *);
 
 /*
  * Returns true if the new connection, conn, should wait, because the peers of

@@ -52,17 +52,8 @@
 /* lowest discovery_goal(), unless connection-limit is lower */
 #define GOAL_MIN 4
 
-static bool dials_first(uint64_t, uint64_t);
 static bool has_enough(const struct mesh *);
 static bool is_far(const struct mesh *, const struct topology_peer *);
-static bool measure_any_far(struct mesh *);
-static uint32_t dial_delay(const struct mesh *, const struct topology_peer *);
-static void add_address(struct mesh *, const struct topology_conn *, uint32_t);
-static void add_peer_addresses(
-    struct mesh *, const struct topology_peer *, bool);
-static void add_placeholder_address(
-    struct mesh *, const struct topology_peer *);
-static void add_overflow_addresses(struct mesh *, const struct topology_peer *);
 
 size_t
 discovery_limit(const struct mesh *mesh)

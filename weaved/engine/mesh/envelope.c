@@ -5,13 +5,6 @@
 #include "weaved/engine/connection/wire.h"
 #include "weaved/engine/mesh/envelope.h"
 
-static bool next_value(struct gob_decoder *, const struct gob_schema *);
-static bool next_name(struct gob_decoder *, uint64_t *, struct envelope *);
-static bool next_channel(struct gob_decoder *, struct envelope *);
-static bool parse_header(
-    struct gob_decoder *, const uint8_t *, size_t, struct envelope *);
-static bool next_data(struct gob_decoder *, struct envelope *);
-
 static bool
 next_value(struct gob_decoder *dec, const struct gob_schema *schema)
 {

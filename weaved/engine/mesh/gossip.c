@@ -26,37 +26,14 @@
 /* bytes; GOSSIP_PASS_TOTAL does not limit messages shorter than this */
 #define GOSSIP_SMALL 65536
 
-static struct gossip_item *item_new(
-    struct channel *, uint8_t, uint64_t, uint64_t);
-static void item_free(struct gossip_item *);
-static struct gossip_item *item_find(const struct gossip_queue *,
-    const struct channel *, uint8_t, uint64_t, uint64_t);
-static size_t item_add(struct gossip_item *, const struct payload *);
-static void enqueue(struct mesh *, struct connection *, struct channel *,
-    uint8_t, uint64_t, const struct payload *);
-static void enqueue_to(struct mesh *, uint64_t, struct channel *, uint8_t,
-    uint64_t, const struct payload *);
-static void pass_gossip(
-    struct mesh *, struct channel *, uint64_t, const struct payload *);
-static void pass_broadcast(
-    struct mesh *, struct channel *, uint64_t, const struct payload *);
 static void defer(struct mesh *, struct channel *, uint8_t, uint64_t, uint64_t,
     const struct payload *);
-static bool send_envelope(struct connection *, const struct gossip_item *,
-    uint64_t, const uint8_t *, size_t);
 static void encoded_forget(struct gossip_encoded *);
-static const struct gossip_encoded *encode_topology(
-    struct mesh *, const struct nameset *, bool);
 static bool send_records(
     struct mesh *, struct connection *, struct gossip_item *);
 static bool send_blob(struct mesh *, struct connection *, struct gossip_item *);
 static bool send_state(
     struct mesh *, struct connection *, const struct gossip_item *);
-static struct gossip_item *next_item(const struct connection *);
-static uint32_t random_below(void *, uint32_t);
-static void pass_now(struct mesh *, struct channel *, uint8_t, uint64_t,
-    uint64_t, const struct payload *);
-static void pass_deferred(struct mesh *, struct gossip_item *);
 
 static uint32_t
 random_below(void *arg, uint32_t bound)

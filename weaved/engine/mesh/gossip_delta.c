@@ -43,22 +43,6 @@
 #define ANSWER_PAUSE 10
 #define ANSWER_CREDIT 2000
 
-static bool update_digest(struct mesh *);
-static uint64_t ask_pause(const struct mesh *);
-static void send_request(
-    struct mesh *, struct connection *, uint64_t, uint64_t);
-static void set_ahead(struct mesh *, struct connection *);
-static bool recheck_ahead(struct mesh *, struct connection *);
-static bool recv_records(struct mesh *, struct connection *, const uint8_t *,
-    size_t, struct reason *, uint64_t);
-static void recv_digest(
-    struct mesh *, struct connection *, const uint8_t *, size_t);
-static bool send_reply(
-    struct mesh *, struct connection *, const uint8_t *, size_t, uint64_t);
-static bool recv_reply(struct mesh *, struct connection *, const uint8_t *,
-    size_t, struct reason *, uint64_t);
-static bool restart_changes_digest(struct mesh *, struct connection *);
-
 /*
  * Recomputes the hash of our records if the topology has changed. Returns false
  * if there is no memory.

@@ -9,8 +9,6 @@ struct recipient {
 	struct connection *conn;
 };
 
-static void send_names(void *, const uint8_t *, size_t);
-
 void
 mesh_names_open(struct mesh *mesh, const struct mesh_names *names)
 {

@@ -22,12 +22,8 @@ static bool receive_topology(struct mesh *, const struct connection *,
     const struct envelope *, struct reason *, uint64_t);
 static void relay_once(struct mesh *, struct connection *, struct channel *,
     const struct envelope *, uint64_t);
-static bool parse_safe_unicast(const uint8_t *, size_t, struct envelope *);
 static void receive_unicast(struct mesh *, struct connection *,
     struct envelope *, const uint8_t *, size_t, uint64_t);
-static void relay(struct mesh *, struct channel *, const struct envelope *,
-    const struct payload *);
-static void deliver_unicast(struct mesh *, const struct envelope *, uint64_t);
 
 bool
 gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,

@@ -18,11 +18,6 @@
  */
 #define HALF_OPEN_KNOWN_SRC 2
 
-static bool half_open(const struct connection *);
-static size_t half_open_count(const struct mesh *);
-static size_t half_open_from(const struct mesh *, struct ipaddr);
-static void half_open_displace(struct mesh *, uint64_t);
-
 /*
  * Returns true if the peer has dialled us and the handshake has not ended yet.
  * Unauthenticated hosts can open such connections, so we limit their number.

@@ -10,7 +10,6 @@
 
 #include "weaved/engine/mesh/mesh_internal.h"
 
-static void update_watch(struct mesh *, struct connection *, bool, bool);
 static void on_watch(void *, struct connection *, bool, bool);
 static bool on_identified(
     void *, struct connection *, uint64_t, struct reason *);

@@ -34,17 +34,6 @@ union parent_msg {
 	struct imsg_reauth_finished reauth_finished;
 };
 
-static void notify_revoked(struct mesh *, struct connection *);
-static void handle_dialling(
-    struct mesh *, uint32_t, const union parent_msg *, uint64_t);
-static void handle_exchange(
-    struct mesh *, uint32_t, const union parent_msg *, uint64_t);
-static void redial_previous(struct mesh *, struct endpoint, uint64_t);
-static void finish_kx3(struct mesh *, struct connection *,
-    const struct imsg_kx3_finished *, uint64_t);
-static bool is_of_session(
-    const struct connection *, const struct imsg_session *);
-
 /*
  * Notifies a peer that has dialled us that we have revoked the connection's
  * password. Only the dialling side re-authenticates, so otherwise it would

@@ -23,47 +23,11 @@ struct counting {
 	struct ctl_status *status;
 };
 
-static enum ctl_connection_state state_of(const struct connection *, uint64_t);
-static bool failure_is_harmless(const struct mesh *, const struct dialer_row *);
-static void count_row(void *, const struct dialer_row *);
-static uint32_t age_of(const struct connection *, uint64_t, uint64_t);
-static enum ctl_slot slot_of(const struct mesh *, const struct connection *);
-static void describe_keys(
-    const struct show *, const struct connection *, struct ctl_connection *);
-static void show_by_tcp(const struct show *);
-static void show_losses(const struct show *);
-static void show_proving(const struct show *);
-static void show_blocked(const struct show *);
-static bool has_other_password(
-    const struct mesh *, const struct connection *, struct reason *);
-static void show_mismatches(const struct show *);
-static void show_crowded(const struct show *);
-static void show_no_range(const struct show *);
-static void show_connection(const struct show *, const struct connection *);
-static void show_dialer_row(void *, const struct dialer_row *);
 static bool failure_is_listed(
     const struct mesh *, const struct conn_failure *, uint64_t);
-static void show_inbound_failures(const struct show *);
-static void show_paths(const struct show *);
-static void show_connections(const struct show *);
-static void show_peer(const struct show *, const struct topology_peer *);
-static void show_peer_connections(
-    const struct show *, const struct topology_peer *);
-static void show_neighbours(const struct show *, const struct topology_peer *);
-static void show_peers(const struct show *, uint32_t);
-static void show_targets(const struct show *);
-static void show_unicast(
-    const struct show *, uint64_t, enum routes_graph, uint32_t);
-static void show_broadcast(
-    const struct show *, uint64_t, enum routes_graph, uint32_t);
-static void show_routes(const struct show *);
-static void show_counter(const struct show *, const char *, uint64_t);
-static void show_causes(const struct show *);
-static void show_counters(const struct show *);
 
 static void emit_connection(
     const struct show *, struct ctl_connection *, const struct reason *);
-static const char *protocol_name(const struct mesh_conf *);
 
 static enum ctl_connection_state
 state_of(const struct connection *conn, uint64_t now)

@@ -19,18 +19,12 @@
 #define DIAL_PAUSE 50
 #define USED_PAUSE 30000 /* ms between reports that a neighbour has traffic */
 
-static uint64_t earlier(uint64_t a, uint64_t b);
 static void mark_due(struct mesh *, uint64_t);
-static uint64_t tick_tcp_connection(
-    struct mesh *, struct connection *, uint64_t);
-static void tick_connection(struct mesh *, struct connection *, uint64_t);
 static uint64_t tick_connections(struct mesh *mesh, uint64_t now);
 static uint64_t tick_collect(struct mesh *mesh, uint64_t now);
 static uint64_t tick_routes(struct mesh *mesh, uint64_t now);
 static uint64_t tick_update(struct mesh *mesh, uint64_t now);
 static uint64_t tick_dialer(struct mesh *mesh, uint64_t now);
-static struct dialer_held *list_connections(
-    const struct mesh *mesh, size_t *count);
 
 static uint64_t
 earlier(uint64_t a, uint64_t b)

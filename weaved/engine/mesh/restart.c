@@ -36,14 +36,6 @@
 #define RESTART_ACK_KEPT 0x01
 #define RESTART_ACK_TCP 0x02
 
-static size_t index_of(const struct mesh *, uint64_t);
-static struct awaited *find(struct mesh *, uint64_t);
-static bool may_keep(const struct mesh *, const struct connection *);
-static void withdraw(struct mesh *, struct awaited *, uint64_t);
-static void stop_waiting_at(struct mesh *, struct endpoint, uint64_t);
-static void end_quiet(struct mesh *, uint64_t);
-static bool all_peers_are_back(struct mesh *);
-
 /* Returns restarts.count if we do not wait for this peer. */
 static size_t
 index_of(const struct mesh *mesh, uint64_t peer)

@@ -33,8 +33,6 @@ struct surrogate {
 
 static void hash(const struct surrogate *, const char *, uint64_t,
     const uint8_t *, size_t, uint8_t[crypto_generichash_BYTES_MIN]);
-static struct seen_chain *chain_of(
-    struct surrogate *, const uint8_t[crypto_generichash_BYTES_MIN]);
 static void forget(struct surrogate *, struct seen *);
 
 struct surrogate *

@@ -93,17 +93,6 @@ struct packet_view {
 	size_t len;
 };
 
-static struct ipaddr address_at(const uint8_t *, size_t);
-static void view_ipv4(const uint8_t *, struct packet_view *);
-static size_t view_ipv6(const uint8_t *, size_t, struct packet_view *);
-static bool view_packet(const struct frame *, struct packet_view *);
-static void notify_group(
-    const uint8_t *, size_t, enum igmp_change, igmp_record *, void *);
-static void read_records(const struct packet_view *, igmp_record *, void *);
-static enum igmp_kind read_message(
-    const struct packet_view *, igmp_record *, void *);
-static uint8_t *put_ethernet(uint8_t *, uint64_t, uint64_t, uint16_t);
-
 /* Reads an IPv4 address if width is 4, or an IPv6 address if it is 16. */
 static struct ipaddr
 address_at(const uint8_t *bytes, size_t width)

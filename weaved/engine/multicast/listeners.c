@@ -24,9 +24,6 @@ struct header {
 
 _Static_assert(sizeof(struct header) == LISTENERS_HEADER, "size on the wire");
 
-static int compare_groups(const void *, const void *);
-static void read_groups(struct listener *, const uint8_t *, size_t);
-
 static int
 compare_groups(const void *a, const void *b)
 {

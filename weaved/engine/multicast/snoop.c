@@ -30,13 +30,7 @@ struct reading {
 	uint64_t now;
 };
 
-static void start_queries(struct snoop *, bool, uint64_t);
-static void probe_group(struct snoop *, struct snoop_group *, uint64_t);
-static size_t find_position(const struct snoop *, struct ipaddr);
 static igmp_record take_record;
-static void query_periodically(struct snoop *, snoop_query *, uint64_t);
-static void step(struct snoop *, snoop_query *, uint64_t);
-static void set_state(struct snoop *, enum ctl_snooping);
 
 void
 snoop_start(struct snoop *snoop, uint64_t now)

@@ -29,10 +29,6 @@ static const struct gob_schema message_schema = {.kind = GOB_STRUCT,
     .fields = message_fields,
     .nfields = 2};
 
-static bool is_word(const char *, size_t);
-static void read_entries(
-    struct gob_decoder *, const struct gob_ref *, entries_take *, void *);
-
 /*
  * Returns true for printable text without spaces. A text that fills its array
  * is refused, because it may have been truncated.

@@ -75,25 +75,8 @@ struct merge {
 static int compare_names(const struct node *, const struct node *);
 static int compare_addrs(const struct node *, const struct node *);
 static int compare_endings(const struct node *, const struct node *);
-static struct node *find(struct names *, const struct name_entry *);
-static struct node *insert(struct names *, const struct name_entry *);
 static void forget(struct names *, struct node *);
 static void set_tombstone(struct names *, struct node *, int64_t);
-static void enqueue(struct queue *, struct node *);
-static void change_own(struct names *, struct node *, int64_t);
-static bool origin_is_known(const struct names *, const struct node *);
-static bool show(
-    const struct names *, const struct node *, names_row *, void *);
-static void batch_flush(struct batch *);
-static void batch_add(struct batch *, const struct node *);
-static void send_queue(struct queue *, names_send *, void *, int64_t);
-static void merge_own(struct merge *, const struct name_entry *);
-static bool marks_primary(int64_t);
-static void lookup_addr(struct names *, uint32_t, names_row *, void *);
-static void lookup_name(struct names *, const char *, names_row *, void *);
-static bool outranks(const struct name_entry *, const struct name_entry *);
-static bool tombstone_expired(const struct name_entry *, int64_t);
-static void merge_other(struct merge *, const struct name_entry *);
 static entries_take merge_entry;
 
 RB_GENERATE_INTERNAL(

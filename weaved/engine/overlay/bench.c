@@ -123,23 +123,7 @@ static const uint8_t header[] = {0x02, 'W', 'e', 'a', 'v', 'e', 0x02, 'W', 'e',
     'a', 'v', 'd', 0x88, 0xb5, 'w', 'b', 'c', 'h'};
 _Static_assert(sizeof(header) == AT_KIND, "the kind follows the header");
 
-static void put64(uint8_t *, uint64_t);
-static uint64_t get64(const uint8_t *);
-static void bench_send(struct bench *, size_t, bool, uint64_t);
-static void bench_load(struct bench *, uint64_t);
-static void bench_decide(struct bench *, uint64_t);
-static void bench_echoed(struct bench *, const struct bench_frame *, uint64_t);
-static bool bench_take_echo_credit(struct bench *, uint64_t);
-static struct bench_session *bench_session(
-    struct bench *, uint64_t, uint64_t, uint64_t);
-static void bench_data(
-    struct bench *, uint64_t, const struct bench_frame *, size_t, uint64_t);
-static int samples_compare(const void *, const void *);
 static uint32_t samples_percentile(struct bench_samples *, unsigned);
-static bool echo_is_possible(
-    const struct bench *, const struct bench_frame *, uint64_t);
-static bool echo_is_overtaken(
-    const struct bench_frame *, const struct bench_mark *);
 
 static void
 put64(uint8_t *out, uint64_t value)

@@ -16,8 +16,6 @@
 
 #define MISSES_MAX 16 /* net futile waits after which polling pauses */
 
-static void pause_polling(struct busy_poll *, uint64_t);
-
 /* Starts a pause, which doubles if the last one ended only recently. */
 static void
 pause_polling(struct busy_poll *busy_poll, uint64_t now)

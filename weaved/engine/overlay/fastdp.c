@@ -46,8 +46,6 @@
 #define IDLE_HEARTBEATS 12 /* without large frames, until the path is idle */
 #define IDLE_BYTES 512 /* a frame of this size fits every path, bytes */
 
-static uint64_t interval(const struct fastdp *);
-
 void
 fastdp_start(struct fastdp *fastdp, uint64_t now)
 {

@@ -18,10 +18,6 @@
 
 #define MAC_SHIFT 16 /* position of the MAC address in fast_mac.entry */
 
-static uint64_t mac_number(const uint8_t *);
-static struct fast_mac *slot_for_mac(struct fast *, uint64_t);
-static uint64_t take(__u64 *);
-
 struct fast *
 fasttable_open(int fd)
 {

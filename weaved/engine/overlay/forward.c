@@ -38,31 +38,7 @@
 #define DIGEST_LEN 54
 #define MLD2_REPORT 143 /* type in ICMPv6 */
 
-static void forward_drop(struct forward *, enum overlay_drop);
-static void forward_towards(
-    struct forward *, uint64_t, struct frame *, uint64_t);
-static uint64_t forward_guess_owner(struct forward *, const struct frame *);
-static void forward_flood(struct forward *, uint64_t, struct frame *, uint64_t);
-static void forward_learn(struct forward *, const struct frame *, uint64_t);
-static uint64_t frame_digest(const struct frame *);
-static bool forward_is_echo(struct forward *, const struct frame *, uint64_t);
-static bool forward_arp_to_owner(struct forward *, struct frame *, uint64_t);
-static bool forward_take_flood_credit(
-    struct forward *, const struct frame *, uint64_t);
-static void forward_deliver(
-    struct forward *, uint64_t, struct frame *, uint64_t);
 static bool forward_knows(struct forward *, uint64_t);
-static bool forward_answer_ping(
-    struct forward *, const struct frame *, uint64_t);
-static uint64_t forward_pinged_peer(struct forward *, const struct frame *);
-static bool forward_recv_arp(struct forward *, const struct frame *);
-static bool mac_is_group(const uint8_t *);
-static bool forward_snoop(struct forward *, const struct frame *, uint64_t);
-static bool joins_solicited_node(const struct frame *);
-static void forward_to_likely_owner(
-    struct forward *, uint64_t, struct frame *, uint64_t);
-static void flap_count_move(struct forward_flap *, uint64_t, uint64_t);
-static void forward_by_mac(struct forward *, struct frame *, uint64_t);
 
 static void
 forward_drop(struct forward *forward, enum overlay_drop drop)

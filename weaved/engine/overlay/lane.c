@@ -45,12 +45,6 @@
 #define TAP_READS 256
 #define TAP_READ_BYTES (1024 * 1024)
 
-static void end_batch_and_release(struct lane *, uint64_t);
-static size_t handle_local(struct overlay *, struct fq_frame *, uint64_t);
-static size_t read_tap(struct lane *);
-static void serve_local(struct lane *, uint64_t);
-static bool make_queues(struct lane *, const struct coalesce_conf *, uint64_t);
-
 /* Returns false if out of memory; lane_free() then frees what was made. */
 static bool
 make_queues(

@@ -40,17 +40,6 @@
  */
 #define YIELD_BUFFERS 32
 
-static size_t buffers_of(const struct virtio_net_hdr *, size_t);
-static void queue_or_coalesce(struct lane *, const struct lane_incoming *);
-static void process_batch(struct lane *, uint64_t);
-static void add_to_batch(
-    struct lane *, struct packet *, size_t, const struct endpoint *, uint64_t);
-static void split_packet(
-    struct lane *, struct packet *, const struct endpoint *, uint64_t);
-static bool read_packets(struct lane *, size_t *, size_t *);
-static void adapt_rx_budget(struct lane *, size_t);
-static void renew_buffer(struct lane *, struct packet **);
-
 /*
  * Frames to the TAP.
  */

@@ -51,18 +51,10 @@ struct mactable {
 };
 
 static struct mac_chain *mac_chain(const struct mactable *, const uint8_t *);
-static struct mac_entry **mac_recent(struct mactable *, const uint8_t *);
-static struct mac_entry *mac_find(struct mactable *, const uint8_t *);
 static uint64_t mac_last_used(
     const struct mactable *, const struct mac_entry *);
-static bool mac_expired(
-    const struct mactable *, const struct mac_entry *, uint64_t);
 static void mac_mirror(const struct mactable *, struct mac_entry *);
-static void mac_remove(struct mactable *, struct mac_entry *);
-static void mac_make_room(struct mactable *);
-static void mac_insert(struct mactable *, const uint8_t *, uint64_t, uint64_t);
 static void mac_refresh(struct mactable *, struct mac_entry *, uint64_t);
-static int peer_compare(const void *, const void *);
 
 struct mactable *
 mactable_new(size_t max)

@@ -15,8 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct conn_list *id_bucket(struct overlay *, uint32_t);
-static struct conn_list *peer_bucket(struct overlay *, uint64_t);
 static void on_control(void *, uint8_t, const uint8_t *, size_t, uint64_t);
 static void on_established(void *, uint64_t);
 static void on_suspect(void *, enum cause, uint64_t);
@@ -29,8 +27,6 @@ static bool on_may_answer(void *, struct endpoint);
 static void on_checked(
     void *, struct ipaddr, struct endpoint, uint8_t, uint64_t);
 static void on_answer(void *, struct frame *, uint64_t);
-static struct sleeve *make_sleeve(
-    struct overlay *, struct overlay_conn *, const struct mesh_link *);
 
 const struct sleeve_ops overlay_sleeve_ops = {
     .send = overlay_socket_send,

@@ -42,26 +42,6 @@ _Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
 static const uint8_t header[FRAME_ETHERNET] = {
     FORWARD_OUTER_FRAME_MAC, 0x02, 'W', 'e', 'a', 0, 0, 0x88, 0xb5};
 
-static bool needs_tcp(const struct overlay_conn *);
-static uint32_t hop_mtu(const struct overlay_conn *);
-static uint32_t sealed_mtu(
-    const struct overlay_conn *, const struct overlay_conn *);
-static bool may_seal(const struct overlay_conn *);
-static struct overlay_conn *fallback_hop(struct overlay_conn *);
-static void compare_paths(struct overlay_conn *, uint64_t);
-static void record_use(struct overlay_conn *, uint64_t);
-static void send_sealed(
-    struct overlay_conn *, struct overlay_conn *, struct packet *, uint64_t);
-static void receive_datagram(
-    struct overlay_conn *, const uint8_t *, size_t, uint64_t);
-static bool relay_is_better(struct overlay_conn *, const struct estimates *);
-static bool relay_has_failed(struct overlay_conn *, const struct estimates *);
-static void use_udp_or_tcp(struct overlay_conn *, uint64_t);
-static void choose_for_neighbour(struct overlay_conn *, uint64_t);
-static bool relays_may_read(const struct overlay *, const struct frame *);
-static struct overlay_conn *choose_for_peer_behind(
-    struct overlay_conn *, const struct frame *, uint64_t);
-
 /*
  * Returns true if datagrams to this neighbour should use the TCP fallback. They
  * should not if the peer is silent on TCP too, because UDP recovers sooner

@@ -54,19 +54,7 @@ struct overlay_fast {
 static bool mirror_put(void *, const uint8_t *, uint64_t);
 static void mirror_remove(void *, const uint8_t *);
 static uint64_t mirror_last_used(void *, const uint8_t *);
-static void update_table(struct overlay *, uint64_t);
 static void update_hop(struct overlay_conn *, uint64_t);
-static void send_heartbeat(struct overlay_conn *, uint64_t);
-static void explain_failure(const struct overlay_conn *, struct reason *);
-static void track_failure(struct overlay_conn *, uint64_t);
-static void request_keys_on_failure(struct overlay_conn *, uint64_t);
-static struct overlay_conn *conn_at(struct overlay *, uint32_t, uint64_t);
-static void recv_heartbeat(
-    struct overlay_conn *, const struct packet *, uint32_t, uint64_t);
-static void recv_miss(struct overlay *, struct packet *, uint64_t);
-static uint32_t choose_heartbeat_mtu(struct overlay_conn *, uint64_t);
-static bool has_fast_address(const struct overlay_conn *, uint32_t);
-static void recv_frame(struct overlay *, struct frame *, uint32_t, uint64_t);
 
 static const struct mactable_mirror mirror = {
     .put = mirror_put,

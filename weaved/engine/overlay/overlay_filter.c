@@ -8,15 +8,6 @@
 #include "weaved/engine/frame/csum_partial.h"
 #include "weaved/engine/overlay/overlay_internal.h"
 
-static bool is_lane_port(const struct overlay *, uint16_t);
-static struct endpoint endpoint_at(const uint8_t *, bool, const uint8_t *);
-static bool read_endpoints(
-    const struct frame *, uint8_t *, struct endpoint *, struct endpoint *);
-static bool has_mesh_ports(const struct overlay *, bool, uint16_t, uint16_t);
-static bool answer_too_big(struct overlay *, const struct frame *, uint64_t);
-static void write_fragments(
-    struct overlay *, struct frame, uint8_t *, uint8_t *);
-
 static struct endpoint
 endpoint_at(const uint8_t *addr, bool ipv6, const uint8_t *port)
 {

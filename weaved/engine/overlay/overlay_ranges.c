@@ -47,18 +47,6 @@ struct ends {
 	bool link_local_ns;
 };
 
-static bool is_link_local(const uint8_t *);
-static enum dest read_ipv6(
-    const struct overlay *, const uint8_t *, size_t, struct ends *);
-static enum dest read_ends(
-    const struct overlay *, const struct frame *, struct ends *);
-static bool owns(const struct overlay *, struct range_holder *, uint32_t);
-static void send_to(struct overlay_conn *, struct frame *, uint64_t);
-static void send_to_all(struct overlay *, struct frame *, uint64_t);
-static void drop_ownerless(struct overlay *, uint32_t, uint64_t);
-static void send_to_peer(
-    struct overlay *, uint64_t, const struct range *, struct frame *, uint64_t);
-
 static bool
 is_link_local(const uint8_t *addr)
 {

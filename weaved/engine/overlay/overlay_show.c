@@ -15,14 +15,6 @@ struct flows {
 	uint64_t count;
 };
 
-static void count_flow(void *, const uint8_t[6], uint64_t, uint64_t);
-static void show_mac(void *, const uint8_t[6], uint64_t, uint64_t);
-static void show_counter(const struct show_arg *, const char *, uint64_t);
-static void show_counters(const struct overlay *, const struct show_arg *);
-static void show_drops(const struct overlay_conn *, const struct show_arg *);
-static void show_connections(const struct overlay *, const struct show_arg *);
-static void show_lane(const struct lane *, const struct show_arg *);
-
 static void
 show_mac(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen)
 {

@@ -35,30 +35,8 @@
 #define WAITING_BATCH 16 /* waiting packets sent per wake-up */
 #define ERRORS_BATCH 64 /* errors read per call */
 
-static struct overlay_socket *socket_of(struct lane *, int);
-static struct overlay_socket *socket_for(
-    const struct overlay_conn *, bool, const struct packet *);
-static bool socket_may_wait(
-    struct overlay *, const struct overlay_socket *, const struct packet *);
-static void socket_count_waiting(struct overlay *, const struct packet *, int);
-static void socket_enqueue(struct overlay *, struct overlay_socket *,
-    struct packet *, struct sleeve_result *);
-static void socket_path_mtu(struct overlay *, struct udp_error, uint64_t);
-static int socket_try_twice(int, const struct packet *, unsigned, size_t);
-static int socket_retry_datagram(
-    struct overlay *, int, const struct packet *, int, uint32_t *, uint64_t);
-static void socket_run_refused(struct overlay *, int);
-static unsigned socket_run_max(const struct overlay *);
 static bool socket_push(struct overlay *, const struct overlay_socket *,
     struct packet *, struct sleeve_result *, uint64_t);
-static void socket_submit(struct overlay *, struct overlay_socket *,
-    struct packet *, struct sleeve_result *, uint64_t);
-static bool socket_send_outgoing(const struct lane_outgoing *);
-static int socket_retry_run(struct overlay *, int, const struct packet *,
-    unsigned, size_t, int, uint64_t);
-static bool is_send_error(int);
-static void socket_advance(
-    struct packet *, unsigned, size_t, int, struct sleeve_result *);
 
 void
 overlay_socket_init(struct overlay_socket *sock, enum lane_fd kind)

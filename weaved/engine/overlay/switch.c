@@ -10,8 +10,6 @@
 
 #include <string.h>
 
-static bool list_has(const char *, const char *);
-
 static const char *const kind_names[OVERLAY_KINDS] = {
     [OVERLAY_FASTDP] = "fastdp",
     [OVERLAY_SLEEVE] = "sleeve",

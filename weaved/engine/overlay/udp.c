@@ -32,12 +32,6 @@
 #define ICMP_PATH_MIN 552
 #define ICMP6_PATH_MIN 1280
 
-static void control_add(struct msghdr *, int, int, const void *, size_t);
-static void control_source(struct msghdr *, struct ipaddr);
-static void control_read(struct msghdr *, struct packet *);
-static bool control_is(const struct cmsghdr *, int, int);
-static int control_int(struct cmsghdr *);
-
 /* Appends a control message to msg, whose buffer must be large enough. */
 static void
 control_add(

@@ -62,14 +62,6 @@ static int miss_fd = -1;
 static int wake_fd = -1; /* eventfd(2) by which the others wake worker 0 */
 static bool woken; /* worker 0 has not run since the last wake-up */
 
-static bool watch(int, int, int, uint32_t);
-static uint64_t worker_serve(const struct epoll_event *, int);
-static void serve_and_poll(struct epoll_event *, int);
-static void watch_socket(void);
-static void set_in_loop(bool);
-static void *worker_main(void *);
-static bool worker_spawn(struct worker *);
-
 static bool
 watch(int set, int change, int fd, uint32_t events)
 {

@@ -46,9 +46,6 @@
 /* The same after this many ms in which frames have come only by a fallback. */
 #define FALLBACK_MS 2500
 
-static void liveness_tcp_answered(struct liveness *);
-static void liveness_evaluate(struct liveness *, uint64_t, bool);
-
 void
 liveness_start(struct liveness *liveness, uint64_t now)
 {

@@ -63,16 +63,7 @@
 #define BACK_OFF_MAX 8
 #define CONTROL_PROBE_MAX 480 /* fits PATH_SURE */
 
-static uint32_t pmtu_payload_at(const struct pmtu *, uint32_t);
-static void pmtu_begin_test(struct pmtu *, enum pmtu_state, uint32_t, uint64_t);
-static void pmtu_idle(struct pmtu *, uint64_t);
 static uint32_t pmtu_next(const struct pmtu *);
-static bool pmtu_continue_search(struct pmtu *, uint64_t);
-static void pmtu_check_passed(struct pmtu *, uint64_t);
-static bool pmtu_check_failed(struct pmtu *, uint64_t);
-static bool pmtu_verdict(struct pmtu *, bool, uint64_t);
-static void pmtu_begin_grow(struct pmtu *, uint64_t);
-static bool pmtu_may_grow(const struct pmtu *);
 
 void
 pmtu_init(struct pmtu *pmtu, uint32_t outer, uint32_t inner)

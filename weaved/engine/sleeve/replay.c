@@ -14,11 +14,6 @@
 #define HALF (UINT64_C(1) << REPLAY_HALF_BITS)
 #define HALF_BYTES (HALF / 8)
 
-static bool replay_slide(struct replay *, uint64_t);
-static bool bits_mark(uint64_t *, uint64_t);
-static bool bits_reset(uint64_t **);
-static void bits_free(uint64_t *);
-
 /*
  * Makes *bits an empty set, and allocates it if it is NULL. Does not use huge
  * pages, to save memory: most peers send little under one key, and a page takes

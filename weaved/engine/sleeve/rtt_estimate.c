@@ -50,11 +50,6 @@
 #define FRAMES_LASTING 3
 #define FRAMES_STALE 30000 /* ms without a report until the loss is forgotten */
 
-static bool loses(const struct estimate *, unsigned);
-static bool is_clean_beside(const struct estimate *, const struct estimate *);
-static bool is_answered(const struct estimate *, unsigned);
-static uint64_t low_bits(unsigned);
-
 /* "age" is 0 for the last ping, 1 for the ping before it, and so on. */
 static bool
 is_answered(const struct estimate *estimate, unsigned age)

@@ -56,32 +56,7 @@ struct train {
 	struct inet inet;
 };
 
-static void sleeve_bad_packet(struct sleeve *);
-static void sleeve_fragment_test(struct sleeve *, uint64_t);
-static void sleeve_answer(
-    struct sleeve *, uint8_t, const uint8_t *, size_t, uint64_t);
-static void sleeve_special(struct sleeve *, const struct sleeve_frame *,
-    const struct sleeve_datagram *, uint64_t);
-static void sleeve_heartbeat_received(struct sleeve *,
-    const struct sleeve_frame *, const struct sleeve_datagram *, uint64_t);
-static bool sleeve_accept(struct sleeve *, enum sleeve_opened);
-static void sleeve_pass_frame(
-    struct sleeve *, struct frame *, struct train *, uint64_t);
-static void sleeve_receive_frames(
-    struct sleeve *, struct sleeve_datagram *, struct train *, uint64_t);
 static void sleeve_test_answered(struct sleeve *, uint32_t, uint64_t);
-static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
-static void sleeve_tick_liveness(struct sleeve *, uint64_t);
-static void sleeve_advertise_mtu(struct sleeve *, uint64_t);
-static uint64_t min_time(uint64_t, uint64_t);
-static bool sleeve_is_running(const struct sleeve *);
-static bool sleeve_is_check(const struct sleeve *, const struct sleeve_frame *,
-    const struct sleeve_datagram *);
-static void sleeve_check_received(struct sleeve *, const struct sleeve_frame *,
-    const struct sleeve_datagram *, uint64_t);
-static void sleeve_mtu_test_received(struct sleeve *, size_t, uint64_t);
-static void sleeve_reject_untrusted(struct sleeve *,
-    const struct sleeve_datagram *, size_t, enum sleeve_opened *);
 
 /*
  * Forgets the MTU. "addr" selects the address family, and so the header

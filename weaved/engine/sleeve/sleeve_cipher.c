@@ -35,21 +35,12 @@
 #define EPOCH_MASK 0x7f
 #define COUNTER_MASK ((UINT64_C(1) << EPOCH_SHIFT) - 1)
 
-static struct sleeve_epoch *epoch_at(struct sleeve_cipher *, uint32_t);
-static void epoch_wipe(struct sleeve_epoch *);
-static void epoch_set_keys(const struct sleeve_cipher *, struct sleeve_epoch *,
-    const uint8_t[2][CIPHER_KEY_LEN]);
-static void epoch_stop_receiving(struct sleeve_cipher *, struct sleeve_epoch *);
 static void epoch_received(
     struct sleeve_cipher *, struct sleeve_epoch *, uint64_t);
-static void make_key(struct cipher_key *, const uint8_t[CIPHER_KEY_LEN], bool,
-    uint32_t, bool, bool);
 static const struct cipher_key *key_of(struct sleeve_cipher *,
     const struct sleeve_datagram *, struct sleeve_opening *, size_t);
 static enum sleeve_opened accept_one(struct sleeve_cipher *,
     const struct sleeve_datagram *, const struct sleeve_opening *, uint64_t);
-static struct sleeve_epoch *epoch_of(struct sleeve_cipher *, uint64_t);
-static bool peek_field(const struct sleeve_datagram *, uint64_t *);
 
 /*
  * Only two epochs exist at a time, so even and odd numbers have one slot each.

@@ -20,9 +20,6 @@
 _Static_assert(SLEEVE_SEALED_HEADER == PEERNAME_LEN + SEQ_LEN + CIPHER_TAG_LEN,
     "header of an encrypted packet");
 
-static struct cipher_packet packet_text(const struct packet *);
-static uint8_t *datagram_pull(struct sleeve_datagram *, size_t);
-
 /* Returns the text of the datagram that is being filled. */
 static struct cipher_packet
 packet_text(const struct packet *packet)

@@ -11,10 +11,6 @@
  */
 #include "weaved/engine/sleeve/sleeve_internal.h"
 
-static void sleeve_set_path(
-    struct sleeve *, struct ipaddr, struct endpoint, uint64_t);
-static bool sleeve_may_follow(struct sleeve *, struct ipaddr, struct endpoint);
-
 /* Forgets the MTU if our address changes, because the route may differ. */
 static void
 sleeve_set_path(struct sleeve *sleeve, struct ipaddr local,

@@ -110,30 +110,6 @@ enum ping_purpose {
 #define LOAD_RATE 32 /* rate from which frames may fill a queue, bytes per ms */
 #define LOAD_MEMORY 10000 /* how long the path then counts as loaded */
 
-static uint32_t microseconds(struct sleeve *, uint64_t);
-static void send_message(
-    struct sleeve *, enum sleeve_path, bool, uint8_t *, size_t, uint64_t);
-static void send_ping(
-    struct sleeve *, bool, enum ping_purpose, uint32_t, size_t, uint64_t);
-static void confirm(struct sleeve *, uint64_t);
-static void recv_answer(struct sleeve *, const uint8_t *, bool, uint64_t);
-static bool is_rx_silent(const struct pings *, uint64_t);
-static unsigned lost_limit(const struct pings *);
-static void probe_by_tcp(struct sleeve *, uint64_t);
-static void evaluate(struct sleeve *, uint64_t);
-static void record_load(struct sleeve *, uint64_t);
-static void ask_kernel_for_mtu(struct sleeve *, uint64_t);
-static void ping_regular(struct sleeve *, uint64_t);
-static void ping_retry(struct sleeve *, uint64_t);
-static uint64_t ping_due(const struct sleeve *);
-static uint64_t tick_mtu(struct sleeve *, uint64_t);
-static void detect_tiny_path(struct sleeve *, uint64_t);
-static void recv_report(struct sleeve *, uint32_t, uint64_t);
-static bool large_tests_due(const struct sleeve *, uint64_t);
-static void record_frames(struct sleeve *, uint64_t);
-static void record_traffic(struct sleeve *, uint64_t);
-static bool is_lively(const struct sleeve *, uint64_t);
-
 static uint32_t
 microseconds(struct sleeve *sleeve, uint64_t now)
 {

@@ -28,8 +28,6 @@
 #define PORT_ROUNDS 4
 #define PORT_IDLE 600000 /* between two rounds while no frames are sent, ms */
 
-static void test_port(struct sleeve *, unsigned, bool, uint64_t);
-
 /*
  * While the mesh's port gets no answers, the lanes' own ports are not tested,
  * and so fall out of use. Otherwise their packets would hide that the packets

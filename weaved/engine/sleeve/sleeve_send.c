@@ -37,47 +37,9 @@ struct layout {
 	uint8_t ecn;
 };
 
-static bool sleeve_fragments_arrive(const struct sleeve *);
-static bool sleeve_pod_mtu_allows(
-    const struct sleeve *, const struct frame *, size_t);
-static uint32_t sleeve_limit(const struct sleeve *, const struct frame *);
-static bool sleeve_kernel_may_fragment(
-    const struct sleeve *, const struct frame *, size_t);
-static void sleeve_close_datagram(struct sleeve *, enum sleeve_path);
-static bool sleeve_begin_datagram(
-    struct sleeve *, enum sleeve_path, size_t, uint64_t);
-static struct layout sleeve_layout(
-    const struct sleeve *, enum sleeve_path, const struct frame *);
-static uint8_t *sleeve_reserve(struct sleeve *, const struct layout *,
-    const struct frame *, size_t, uint64_t);
-static void sleeve_put_frame(
-    struct sleeve *, enum sleeve_path, const struct frame *, uint64_t);
-static void sleeve_put_segments(
-    struct sleeve *, enum sleeve_path, const struct frame *, uint64_t);
 static void sleeve_flush_path(struct sleeve *, enum sleeve_path, uint64_t);
-static struct packet *sleeve_put_special(
-    struct sleeve *, enum sleeve_path, const uint8_t *, size_t, uint64_t);
-static void sleeve_send_segments(
-    struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_send_singly(
-    struct sleeve *, const struct frame *, size_t, uint64_t);
-static void sleeve_send_without_df(
-    struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_handle_large_df(
-    struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_send_large_other(
-    struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_send_checksummed(
-    struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_fragments(
     struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_keep_order(struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_transmit(
-    struct sleeve *, bool, struct packet *, struct sleeve_sealing *, uint64_t);
-static enum overlay_drop drop_reason(int);
-static bool sleeve_can_send(const struct sleeve *);
-static void sleeve_send_ipv4(
-    struct sleeve *, const struct frame *, bool, uint64_t);
 
 /*
  * Returns true if fragments are known to arrive on the path that frames take.

@@ -90,54 +90,7 @@ struct patching {
 	uint64_t last_gone; /* last name read from "gone", or 0 */
 };
 
-static void put_name(struct gob_encoder *, uint64_t);
-static const uint8_t *hash_of(struct topology *, const struct topology_peer *);
-static void put_entry(
-    struct topology *, const struct topology_peer *, struct gob_encoder *);
-static void put_conn(struct gob_encoder *, const struct topology_conn *);
-static int name_compare(const void *, const void *);
-static void put_gone(
-    struct gob_encoder *, const struct topology_peer *, uint64_t);
-static void put_changes(
-    const struct topology_peer *, uint64_t, struct gob_encoder *);
-static void put_whole(const struct topology_peer *, struct gob_encoder *);
-static void put_record(struct topology *, const struct topology_peer *,
-    uint64_t, enum form, struct gob_encoder *);
-static size_t count_changed(const struct topology_peer *, uint64_t);
-static size_t count_gone(const struct topology_peer *, uint64_t);
-static enum form form_of(const struct topology_peer *, uint64_t);
-
-static uint64_t take_next_name(struct reading *, uint64_t);
-static bool take_entry(struct reading *, struct delta_entry *);
-static void take_conn(struct reading *, uint64_t, struct topology_conn *);
-
 static bool has_valid_record(const struct topology_peer *);
-static bool is_same(struct topology *, const struct topology_peer *,
-    const struct delta_entry *);
-static bool may_be_newer(struct topology *, const struct topology_peer *,
-    const struct delta_entry *);
-static void want(struct merging *, const struct delta_entry *);
-static bool add_record(struct merging *, struct topology_record *);
-static bool conns_new(
-    struct merging *, struct topology_record *, size_t, size_t);
-static void merge_whole(
-    struct merging *, struct reading *, struct topology_record *);
-static void copy_conns(struct topology_record *, struct patching *, uint64_t);
-static void merge_changes(struct merging *, struct reading *,
-    const struct delta_entry *, struct topology_record *);
-static void merge_contents(
-    struct merging *, struct reading *, const struct delta_entry *);
-static void merge_record(struct merging *, const struct delta_entry *);
-static bool answer_peer(struct topology *, const struct topology_peer *,
-    const struct delta_entry *, struct gob_encoder *);
-static enum form announced_form(const struct topology_peer *, uint64_t);
-static void interleave_conns(
-    struct topology_record *, struct patching *, struct reading *, size_t);
-static bool changes_apply_to(
-    const struct topology_peer *, uint64_t, const struct topology_record *);
-static void add_patched(struct merging *, const struct delta_entry *,
-    const struct topology_peer *, struct topology_record *);
-static bool is_ahead(const struct delta_entry *, const struct topology_peer *);
 
 static void
 put_name(struct gob_encoder *enc, uint64_t name)

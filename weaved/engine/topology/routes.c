@@ -100,11 +100,9 @@ struct search {
 
 static struct table *table_new(const struct table *, const struct topology *);
 static void table_free(struct table *);
-static bool table_alloc(struct table *);
 static bool table_fill(
     struct table *, const struct table *, const struct topology *);
 static uint32_t table_find(const struct table *, uint64_t);
-static uint32_t find_from(const struct table *, uint64_t, size_t);
 static void fill_edges(struct table *, uint32_t, const struct topology_peer *);
 static void fill_established(struct table *, uint32_t, uint32_t);
 static void graph_free(struct graph *, size_t);
@@ -112,33 +110,7 @@ static bool set_has(const uint64_t *, uint32_t);
 static void set_add(uint64_t *, uint32_t);
 static void set_remove(uint64_t *, uint32_t);
 static uint32_t set_next(const uint64_t *, size_t, uint32_t);
-static bool search_begin(
-    struct search *, const struct table *, const struct graph *, uint32_t);
-static void search_end(struct search *);
-static bool search_next_level(struct search *);
-static bool search_until(struct search *, uint32_t);
-static void search_expand(struct search *, uint32_t);
 static bool unicast_fill(const struct table *, struct graph *);
-static void expand_unicast(
-    const struct table *, struct graph *, struct search *, uint32_t);
-static bool broadcast_fill(
-    struct routes *, const struct graph *, uint32_t, struct hops *);
-static uint16_t *chain_new(struct routes *, uint32_t);
-static size_t neighbours_wanted(size_t);
-static uint32_t hop_weights(
-    const struct table *, uint64_t, uint32_t *, size_t *);
-static uint64_t hop_draw(
-    const struct table *, uint32_t *, uint32_t *, uint32_t);
-static bool same_peers(const struct table *, const struct table *);
-static void graphs_build(struct table *, const struct topology *);
-static void graphs_update(
-    struct table *, const struct table *, const struct topology *);
-static uint32_t lowest_peer(size_t, uint64_t);
-static uint32_t nearest_relay(
-    const struct table *, uint32_t, uint32_t, const uint8_t *);
-static bool hops_store(struct hops *, const struct table *, const uint64_t *);
-static void chain_link(const struct search *, uint32_t, uint16_t *);
-static void chain_fill(const struct table *, struct search *, uint16_t *);
 
 struct routes *
 routes_new(void)

@@ -19,9 +19,6 @@
 /* ms until a new record has reached nearly all peers */
 #define STABLE_MS 2000
 
-static void gone_forget(struct topology_peer *, size_t);
-static bool short_id_draw(struct topology *, uint16_t *);
-
 int
 peer_compare(const struct topology_peer *a, const struct topology_peer *b)
 {

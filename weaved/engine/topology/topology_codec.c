@@ -42,13 +42,7 @@ struct reading {
 	size_t nconns; /* number of connections in all records */
 };
 
-static void decode_conns(
-    struct reading *, const struct gob_ref *, struct topology_record *);
 static void conns_sort_unique(struct topology_record *);
-static int conn_compare(const void *, const void *);
-static struct topology_record *record_new(struct reading *);
-static void decode_all(struct reading *);
-static void encode_peer(struct gob_encoder *, const struct topology_peer *);
 
 /*
  * Leaves out all connections of the peer if there are more than we can keep. We

@@ -48,37 +48,8 @@ struct merge {
 	bool contested;
 };
 
-static void handle_own_record(struct topology *, const struct topology_record *,
-    struct topology_update *);
-static int conns_compare(
-    const struct topology_conn *, size_t, const struct topology_conn *, size_t);
 static bool record_newer(
     const struct topology_peer *, const struct topology_record *);
-static bool far_ahead(uint64_t, uint64_t);
-static bool record_wanted(
-    const struct topology_peer *, const struct topology_record *);
-static bool record_hostile(const struct merge *, const struct topology_peer *,
-    const struct topology_record *);
-static bool record_usable(const struct merge *, const struct topology_peer *,
-    const struct topology_record *);
-static const char *create_placeholder(struct merge *, uint64_t, bool);
-static const char *create_far_ends(
-    struct merge *, const struct topology_record *);
-static const char *merge_prepare(struct merge *);
-static void set_conn_versions(
-    struct topology_peer *, const struct topology_record *, uint64_t);
-static void track_changes(
-    struct topology *, struct topology_peer *, struct topology_record *);
-static void merge_record(
-    struct topology *, struct topology_peer *, struct topology_record *);
-static void merge_apply(struct merge *, struct topology_update *);
-static const char *prepare_and_apply(struct merge *, struct topology_update *);
-static bool conn_unchanged(
-    const struct topology_conn *, const struct topology_conn *);
-static bool record_fits(const struct topology *, const struct topology_peer *,
-    const struct topology_record *);
-static void accept_record(
-    struct merge *, struct topology_peer *, struct topology_record *);
 
 /*
  * If gossip has a newer record of this host than our own, raises our version

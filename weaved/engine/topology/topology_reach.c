@@ -35,16 +35,6 @@ struct search {
 	size_t nrest;
 };
 
-static bool established_by_both(const struct topology_peer *,
-    const struct topology_conn *, const struct topology_peer *);
-static bool is_near(const struct topology *, const struct topology_peer *);
-static bool is_reached(const struct search *, const struct topology_peer *);
-static void reach(struct search *, const struct topology_peer *,
-    const struct topology_conn *, struct topology_peer *);
-static bool search_list_rest(struct search *);
-static bool search_expand(struct search *, const struct topology_peer *);
-static bool search_run(struct search *, struct topology_peer *);
-
 static bool
 established_by_both(const struct topology_peer *peer,
     const struct topology_conn *conn, const struct topology_peer *far)

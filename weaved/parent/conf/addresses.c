@@ -13,18 +13,6 @@
 #define HOST_MAX 253 /* longest host name, without the last dot (RFC 1035) */
 #define LABEL_MAX 63
 
-static bool host_check(const char *, char[CONF_CAUSE_MAX]);
-static bool host_label_check(const char *, size_t);
-static bool is_bindable(struct ipaddr);
-static bool host_ends_in_number(const char *);
-static bool is_meant_as_ipv6(const char *);
-static bool peer_check_ipv6(const char *, char[CONF_CAUSE_MAX]);
-static bool peer_check(const char *, char[CONF_CAUSE_MAX]);
-static struct endpoint endpoint_with_defaults(const char *, uint16_t);
-static bool endpoint_value_parse(
-    const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
-static bool is_label_character(unsigned char);
-
 /* Returns true if a socket can be bound to this address. */
 static bool
 is_bindable(struct ipaddr addr)

@@ -23,10 +23,6 @@ static void key_print(const struct conf_key *, const struct conf *, FILE *);
 static bool key_equal(
     const struct conf_key *, const struct conf *, const struct conf *);
 static char *key_format(const struct conf_key *, const struct conf *);
-static bool endpoints_collide(struct endpoint, struct endpoint);
-static int check_settings(const struct settings *, char[CONF_ERROR_MAX]);
-static int default_nickname(
-    struct conf *, const struct conf_source *, char[CONF_ERROR_MAX]);
 
 int
 conf_error(char error[CONF_ERROR_MAX], const char *fmt, ...)

@@ -149,18 +149,6 @@ struct arguments {
 	char cause[CONF_CAUSE_MAX];
 };
 
-static const struct conf_key *setting_key(const struct setting *);
-static bool setting_apply(const struct setting *, struct conf *, const char *,
-    const char *, char[CONF_CAUSE_MAX]);
-static const char *yesno(enum setting_kind, const char *);
-static const struct setting *flag_find(const char *, size_t);
-static char *arguments_next(struct arguments *);
-static bool arguments_option(struct arguments *, const char *);
-static bool arguments_flag(struct arguments *, const char *, const char *);
-static bool arguments_word(struct arguments *, const char *);
-static bool arguments_read(
-    struct arguments *, const struct conf_source *, const char *);
-
 const char *
 conf_environment_get(const struct conf_source *source, const char *name)
 {

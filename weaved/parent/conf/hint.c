@@ -25,8 +25,6 @@ static const struct {
     {"\u2014", "a dash instead of a hyphen"},
 };
 
-static bool line_hint(const char *, char[CONF_CAUSE_MAX]);
-
 bool
 conf_hint_text(const char *text, char cause[CONF_CAUSE_MAX])
 {

@@ -31,24 +31,14 @@ static bool subnet_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
 static void subnet_print(
     const struct conf_key *, const struct conf *, size_t, FILE *);
-static bool prefix_read(struct ip6map *, const char *, char[CONF_CAUSE_MAX]);
 static bool range_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
 static void range_print(
     const struct conf_key *, const struct conf *, size_t, FILE *);
-static bool seeds_read(
-    struct conf_ipalloc_init *, const char *, char[CONF_CAUSE_MAX]);
-static bool seed_add(
-    struct conf_ipalloc_init *, const char *, char[CONF_CAUSE_MAX]);
 static bool init_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
-static bool count_read(
-    struct conf_ipalloc_init *, const char *, char[CONF_CAUSE_MAX]);
 static void init_print(
     const struct conf_key *, const struct conf *, size_t, FILE *);
-static bool server_check(const char *, char[CONF_CAUSE_MAX]);
-static bool is_reserved(uint32_t);
-static bool range_split(char *, const char **, const char **);
 
 const struct conf_type conf_type_expose = {
     .parse = expose_read, .print = expose_print};

@@ -14,13 +14,6 @@
 #define SURROGATE_FIRST 0xd800
 #define SURROGATE_LAST 0xdfff
 
-static int utf8_next(const char **);
-static bool length_check(
-    const struct conf_key *, const char *, char[CONF_CAUSE_MAX]);
-static const char *yesno_spelling(const char *);
-static bool text_is_plain(const char *);
-static bool is_control(int);
-
 bool
 conf_cause(char cause[CONF_CAUSE_MAX], const char *fmt, ...)
 {

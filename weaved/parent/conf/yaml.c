@@ -39,13 +39,8 @@ struct reader {
 
 static int reader_fail(struct reader *, size_t, const char *, ...)
     __attribute__((format(printf, 3, 4)));
-static int reader_fail_syntax(struct reader *, size_t, const char *);
-static int reader_fail_yaml(struct reader *);
 static bool is_utf16(const char *, size_t);
-static bool is_control(const struct reader *, size_t);
-static size_t reader_line(const struct reader *);
 static size_t line_of_byte(const struct reader *, size_t);
-static int reader_next(struct reader *);
 static int node_check(struct reader *);
 static int stream_read(struct reader *);
 static int document_read(struct reader *);
@@ -58,7 +53,6 @@ static int list_read(struct reader *, const struct conf_key *);
 static const char *scalar_text(struct reader *, const struct conf_key *);
 static int value_set(struct reader *, const struct conf_key *, const char *);
 static bool scalar_is_null(const yaml_event_t *);
-static int item_next(struct reader *, const struct conf_key *, const char **);
 static int list_read_joined(struct reader *, const struct conf_key *);
 
 int

@@ -20,9 +20,6 @@ _Static_assert(CPACE_ISK_LEN == crypto_hash_sha512_BYTES, "session key");
 _Static_assert(
     crypto_core_ristretto255_HASHBYTES == crypto_hash_sha512_BYTES, "hash");
 
-static size_t put_length(uint8_t[LEB128_LEN_MAX], size_t);
-static void hash_padding(struct crypto_hash_sha512_state *, size_t);
-
 static size_t
 put_length(uint8_t out[LEB128_LEN_MAX], size_t len)
 {

@@ -59,18 +59,8 @@ struct esp_peers {
 	struct esp_peer peers[SESSIONS_MAX];
 };
 
-static struct esp_peer *find_peer(struct esp_peers *, uint32_t);
-static struct imsg_esp_peer imsg_peer_of(
-    const struct esp_peers *, const struct esp_peer *);
-static void install_key(
-    struct esp_peers *, struct esp_peer *, bool, const struct esp_message *);
-static void make_offer(struct esp_peers *, struct esp_peer *);
 static void accept_theirs(struct esp_peers *, struct esp_peer *);
 static void begin_peer(struct esp_peers *, struct esp_peer *);
-static bool shares_addresses(const struct esp_peers *, const struct esp_peer *);
-static void end_peer(struct esp_peers *, struct esp_peer *);
-static bool session_is_allowed(
-    struct esp_peers *, const struct imsg_esp_start *);
 
 struct esp_peers *
 esp_peers_new(

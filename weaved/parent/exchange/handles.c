@@ -8,14 +8,6 @@
 
 #include "weaved/parent/exchange/handles.h"
 
-static struct handle *handle_at(const struct handles *, size_t);
-static struct handle *handle_by_id(const struct handles *, uint32_t);
-static void handle_wipe(const struct handles *, struct handle *);
-static void handles_expire(struct handles *, uint64_t);
-static size_t handles_unfinished(const struct handles *, struct ipaddr);
-static struct handle *handles_claim_slot(
-    struct handles *, const struct handle *);
-
 bool
 handles_init(struct handles *handles, size_t size)
 {

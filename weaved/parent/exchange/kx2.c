@@ -21,15 +21,6 @@ struct kx2 {
 	uint32_t serial[PASSWORD_SLOTS];
 };
 
-static enum cause refusal_cause(enum penalty_verdict);
-static bool opens_frame(const struct kx2_peer *, const uint8_t *);
-static enum cause find_password(const struct kx2 *, const struct exchange *,
-    const struct kx2_peer *, uint8_t *, uint32_t *);
-static enum cause try_password(const struct exchange *, const struct kx2_peer *,
-    const struct password *, bool, uint8_t *);
-static enum cause authenticate(struct kx2 *, uint64_t, struct exchange *,
-    const struct kx2_peer *, uint8_t *, uint32_t *);
-
 struct kx2 *
 kx2_new(void)
 {

@@ -66,35 +66,21 @@ enum tag_sender {
 	FROM_RESPONDER
 };
 
-static enum kx3_result result_of(enum penalty_verdict);
-static enum kx3_result run_from_message(
-    struct kx3 *, const struct imsg_kx3_start *, struct run *);
 static void make_sid(struct run *, const struct imsg_kx3_start *);
 static void hash_frames(
     crypto_hash_sha512_state *, const char *, const struct imsg_kx3_start *);
-static void transcript_end(
-    crypto_hash_sha512_state, const struct answer *, uint8_t[KX3_HASH_LEN]);
-static void make_generator(
-    const struct kx3 *, const struct run *, size_t, uint8_t[CPACE_LEN]);
 static enum kx3_result start_outbound(
     struct kx3 *, const struct run *, struct exchange *, struct opening *);
 static enum kx3_result start_inbound(
     struct kx3 *, const struct run *, struct exchange *, struct opening *);
-static size_t make_shares(const struct kx3 *, const struct run *,
-    struct exchange *, uint8_t[KX3_SLOTS_MAX][CPACE_LEN], struct answer *);
 static bool make_prk(const struct exchange *, const uint8_t *, const uint8_t *,
     const struct answer *, uint8_t, uint8_t[HKDF_KEY_LEN]);
 static void make_tag(uint8_t[KX3_TAG_LEN], const uint8_t[HKDF_KEY_LEN],
     const uint8_t[KX3_HASH_LEN], enum tag_sender, uint8_t);
-static void make_keys(struct kx3_keys *, const struct outcome *);
-static uint32_t answer_len(const struct answer *);
 static enum kx3_result finish_outbound(struct exchange *,
     const struct imsg_kx3_finish *, struct outcome *, uint8_t[KX3_CONFIRM_LEN]);
 static enum kx3_result finish_inbound(
     struct exchange *, const struct imsg_kx3_finish *, struct outcome *);
-static uint32_t begin_session(struct kx3 *, const struct outcome *, uint64_t);
-static bool make_host_secret(const struct kx3 *, struct exchange *);
-static bool has_host_keys(const struct exchange *);
 
 struct kx3 *
 kx3_new(uint64_t name, const char *mesh)

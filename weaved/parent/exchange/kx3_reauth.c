@@ -17,12 +17,6 @@
 
 #define COUNT_LEN 4
 
-static void count_put(uint32_t, uint8_t[COUNT_LEN]);
-static void hash_begin(
-    crypto_hash_sha512_state *, const char *, const struct session *, uint32_t);
-static void reauth_fill_run(struct kx3 *, const struct session *, uint32_t,
-    const uint8_t *, struct run *);
-
 static void
 count_put(uint32_t count, uint8_t out[COUNT_LEN])
 {

@@ -15,18 +15,6 @@
 #define BURST_UNKNOWN (BURST / 2)
 #define BURST_UNKNOWN_FAILING (BURST / 4)
 
-static struct penalty_source *source_cache_set(
-    struct penalty *, struct ipaddr, bool);
-static struct penalty_source *source_find(
-    struct penalty *, struct ipaddr, bool);
-static struct penalty_source *source_get(
-    struct penalty *, struct ipaddr, bool, uint64_t);
-static bool source_is_known(const struct penalty_source *, uint64_t);
-static bool source_is_better_victim(
-    const struct penalty_source *, const struct penalty_source *, uint64_t);
-static uint64_t source_wait(const struct penalty_source *, uint64_t);
-static uint64_t source_last_used(const struct penalty_source *);
-
 void
 penalty_init(struct penalty *penalty, uint64_t seed)
 {

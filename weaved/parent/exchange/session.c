@@ -53,17 +53,6 @@ struct sessions {
 	struct session all[SESSIONS_MAX];
 };
 
-static void put_number(uint8_t *, size_t, uint64_t);
-static uint64_t get_number(const uint8_t *, size_t);
-static void make_nonce(
-    uint8_t[crypto_secretbox_NONCEBYTES], bool, const uint8_t *);
-static void encode(const struct session_body *, uint8_t[SESSION_BODY_LEN]);
-static bool decode(const uint8_t[SESSION_BODY_LEN], struct session_body *);
-static void advance_rate_window(struct session *, uint64_t);
-static const uint8_t *key_for(struct session *, uint32_t, uint64_t **);
-static const uint8_t *send_key(const struct session *);
-static const uint8_t *receive_key(const struct session *);
-
 struct sessions *
 sessions_new(void)
 {

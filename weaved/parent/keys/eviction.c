@@ -116,34 +116,7 @@ static struct {
 /* What the running save writes. */
 static struct kept saving[KEPT_MAX];
 
-static struct chosen *find_chosen(const struct session *);
-static void send_as(
-    struct session *, const struct session_body *, enum evict_step);
-static const uint8_t *signer_of(const struct session_body *);
-static const struct marks *marks_of(const struct session_body *);
-static struct keyring *version3_keyring(void);
-static bool is_signed(const struct session_body *);
-static struct session_body stored_eviction(size_t);
-static size_t read_evictions(FILE *);
-static bool is_stored(const struct session_body *);
-static void store_eviction(const struct session_body *);
-static bool evict_names(const struct session_body *, enum origin);
-static void flood(const struct session_body *, enum evict_step);
-static void obey(const struct session_body *, enum origin);
-static bool warn_of_other_password(void);
-static bool take_relay_token(void);
-static void record_missed(const struct session_body *);
-static bool revoked_has_grace(void);
-static size_t slot_proved_by(const struct session *);
-static void note_confirmation(
-    const struct session *, const struct session_body *);
 static bool may_obey(bool, const struct session_body *);
-static void yield_and_confirm(struct session *, const struct session_body *);
-static enum cause check_request(const struct ctl_evict *);
-static bool host_stays(const struct ctl_evict *, size_t);
-static bool choose_hosts(const struct ctl_evict *);
-static void make_eviction(const struct ctl_evict *, struct session_body *);
-static void lead(evutil_socket_t, short, void *);
 
 /* Returns NULL unless the peer has proved a key that the operator chose. */
 static struct chosen *

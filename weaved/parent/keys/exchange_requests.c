@@ -19,9 +19,6 @@
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
-static void log_throttled(void);
-static void session_renewed(const struct session *);
-
 /* Logs, rate-limited, how many key exchanges were throttled. */
 static void
 log_throttled(void)

@@ -92,37 +92,11 @@ struct forgetting {
 	uint8_t key[KX3_KEY_LEN];
 };
 
-static struct ctl_host *find_host(uint64_t);
-static void announce_eviction(const struct ctl_host *, bool);
-static struct ctl_host *oldest_replaceable(void);
-static struct ctl_host *add_host(uint64_t);
-static void remove_gone(size_t);
-static void add_gone(const struct ctl_host *);
-static void print_host(FILE *, const struct ctl_host *);
-static void follow_clock(void);
-static void on_clock(evutil_socket_t, short, void *);
-static void set_pin(struct ctl_host *, const uint8_t *);
 static void save_soon(void);
 static void on_save(evutil_socket_t, short, void *);
-static void end_grace(evutil_socket_t, short, void *);
-static void begin_grace(void);
 static void refuse_revoked(void);
-static bool unhex(void *, size_t, const char *);
-static bool parse_key(const char *, struct ctl_host *);
-static bool load_line(const char *, size_t *);
-static void update_key_warning(const struct ctl_host *);
-static enum ctl_host_state state_shown_by(const struct session *);
-static bool must_prove_pin(const struct session *);
-static void pin_first_key(struct ctl_host *, const uint8_t *);
-static void update_state(
-    struct ctl_host *, const struct session *, enum ctl_host_state);
-static void keep_first_nickname(struct ctl_host *, const char *);
 static void refuse_version2(void);
 static void refuse_session(struct session *);
-static bool has_mark(const struct marks *, const uint8_t *);
-static void list_own_host(struct pipe *, uint32_t);
-static void list_page(struct pipe *, uint32_t, uint64_t);
-static void list_gone(struct pipe *, uint32_t);
 
 bool
 known_hosts_is_mismatch(enum ctl_host_state state)

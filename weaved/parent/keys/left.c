@@ -15,8 +15,6 @@ static bool marked;
 /* a copy for remove_mark(), because a reload frees the configuration */
 static char directory[PATH_MAX];
 
-static bool has_lost_state(const struct passwords_read *);
-
 /*
  * Returns true if this host was set up by "init" or "join", as the password's
  * history shows, but has neither a saved peer ID nor configured peers. After

@@ -91,14 +91,8 @@ static struct {
 	size_t n;
 } saving;
 
-static bool known_matters_less(const struct known *, const struct known *);
 static struct known *known_find_or_add(uint64_t);
-static bool is_remembered(const struct known *, time_t);
-static void save_known(bool);
 static void on_save_timer(evutil_socket_t, short, void *);
-static void save_soon(void);
-static uint16_t minutes_absent(const struct known *, time_t);
-static void merge_missing(const struct missing_entry *);
 
 void
 members_start(void)

@@ -84,16 +84,6 @@ static struct {
 	struct reason not_used;
 } change;
 
-static bool needs_common(const struct conf *);
-static bool needs_hardened(const struct conf *);
-static void explain_no_password(const struct conf *, char[CONF_ERROR_MAX]);
-static bool refuse_placeholder(const struct passwords_read *, size_t,
-    const struct password *, struct reason *);
-static struct keyring *version3_keyring(void);
-static uint64_t written_at(const struct password_source *);
-static void load_keyring(struct passwords_read *, enum password_kind);
-static void save_for_restart(enum password_kind);
-static void add_to_history(const struct keyring *);
 static void apply(void);
 static void on_applied(void);
 static void reauthenticate(void);

@@ -51,10 +51,6 @@ static struct notice {
 	struct imsg_removal report; /* the latest one of the engine */
 } notices[NOTICES_MAX];
 
-static struct notice *find_or_add(uint64_t, uint32_t);
-static void verify_and_flood(uint64_t, uint32_t);
-static bool is_unencrypted(void);
-
 /* Returns NULL if the rate limit, or a stalled disk, allows no new notice. */
 static struct notice *
 find_or_add(uint64_t peer, uint32_t id)

@@ -68,16 +68,6 @@ static struct record_save {
 	struct rotation_saved latest, saving;
 } records[PASSWORD_KINDS];
 
-static bool reauth_if_revoked(const struct session *);
-static enum password_kind kind_of(bool);
-static bool is_leader_message(uint8_t);
-static void receive_rotation(
-    struct session *, const struct session_body *, enum password_kind);
-static enum cause check_mesh_request(const struct ctl_rotate *);
-static bool password_from_request(
-    const struct ctl_rotate *, bool, struct password **, struct reason *);
-static void run_local_request(
-    uint32_t, const struct ctl_rotate *, const struct password *, bool);
 static void op_send(void *, uint64_t, const struct session_body *);
 static enum ctl_rotation_step op_step(void *);
 static const uint8_t *op_password(void *, size_t, size_t *);
@@ -86,16 +76,8 @@ static bool op_may_finish(void *);
 static void op_keep(void *, const struct rotation_saved *);
 static void op_progress(const struct ctl_rotation_node *);
 static void op_ended(void *, const struct reason *, const char *);
-static struct password *new_password(const uint8_t *, size_t, struct reason *);
-static bool is_moot_finish(const struct ctl_rotate *);
-static void give_up_old(enum password_kind);
-static bool all_have_new(enum password_kind);
 static void expire_old_passwords(evutil_socket_t, short, void *);
-static void update_view(void);
 static void tick(evutil_socket_t, short, void *);
-static enum cause check_request(const struct ctl_rotate *);
-static bool lead(uint32_t, const struct ctl_rotate *, const struct password *,
-    struct reason *);
 
 static const struct rotation_ops ops = {
     .send = op_send,

@@ -42,11 +42,6 @@ static struct {
 	struct settings set;
 } ahead;
 
-static struct kdf_input input_of(
-    const struct password *, const char *, uint8_t[SALT_MAX]);
-static void forget_ahead(void);
-static struct stretched key_for_slot(
-    const struct password_slot *, const struct stretched *);
 static void stretched_free(struct stretched *);
 static struct kdf *next_unfinished(void);
 static void take_results(void);

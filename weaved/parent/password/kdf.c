@@ -23,10 +23,6 @@ struct kdf {
 	uint8_t result[KDF_LEN_MAX];
 };
 
-static void kdf_round(struct kdf *);
-static void kdf_rounds(struct kdf *, uint32_t);
-static void kdf_begin_block(struct kdf *);
-static void kdf_end_block(struct kdf *);
 static void kdf_wipe_state(struct kdf *);
 
 bool kdf_by_library;

@@ -26,9 +26,6 @@ struct keyfile {
 	uint8_t secret[MEMFILE_SECRET_LEN];
 };
 
-static size_t make_salt(
-    const struct keyfile *, const struct kdf_input *, uint8_t[BOX_SALT_MAX]);
-
 struct keyfile *
 keyfile_new(
     const char *control_socket, const uint8_t secret[MEMFILE_SECRET_LEN])

@@ -26,17 +26,11 @@
 typedef bool files_step(const struct keyring *, struct password_files *,
     const struct password *, struct reason *);
 
-static uint32_t next_serial(void);
-static void make_mark(const struct password *, uint8_t[crypto_shorthash_BYTES]);
-static bool may_stage(
-    const struct keyring *, const struct password *, bool, struct reason *);
 static bool change_files(const struct keyring *, files_step *,
     const struct password *, struct reason *);
 static files_step stage_files, commit_files, uncommit_files, unstage_files,
     finish_files;
 static bool source_holds_new(const struct keyring *, struct reason *);
-static bool swap_in_file(struct password_files *, enum password_file,
-    enum password_file, const struct password *, struct reason *);
 static void resume_rotation(struct keyring *);
 
 static uint32_t

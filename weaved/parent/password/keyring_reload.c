@@ -18,9 +18,6 @@
 #include "common/log.h"
 #include "weaved/parent/password/keyring_internal.h"
 
-static void end_start_rotation(
-    struct keyring *, const struct password *, bool, uint64_t);
-static bool is_ours(const struct keyring *, const struct password *);
 static bool reload_files(struct keyring *, bool, uint64_t, struct reason *);
 static bool was_committed_by_hand(
     const struct keyring *, const struct password_files *);
@@ -35,8 +32,6 @@ static bool replace_gracefully(
     struct keyring *, const struct password *, uint64_t, struct reason *);
 static bool adopt_files(
     struct keyring *, const struct found *, uint64_t, struct reason *);
-static bool may_adopt(const struct keyring *, const struct found *);
-static uint32_t claim_serial(struct keyring *, const struct password *);
 
 /*
  * The daemon was started with a new password, B, and still accepts the old one,

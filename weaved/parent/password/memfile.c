@@ -21,8 +21,6 @@ struct memfile {
 	char name[NAME_MAX + 1];
 };
 
-static int open_memory_directory(const char *);
-
 /*
  * Returns -1 if the directory is on a disk, because secrets could be read there
  * after a reboot.

@@ -28,17 +28,7 @@ enum {
 	CLASS_OTHER = 8
 };
 
-static struct password *password_read_fd(int, const char *, char *);
-static bool password_candidate(
-    const struct conf *, enum rank, struct password_source *, bool *);
-static struct password *password_copy_environment(
-    struct password_source *, char *);
-static void password_error(char *, const char *, const char *);
-static const char *stray_prefix(const struct password *);
 static const char *whitespace_byte(char);
-static const char *stray_text(const struct password *);
-static unsigned int class_of(unsigned char);
-static unsigned int bits_per_character(unsigned int);
 
 #define GENERATED_LEN 32 /* random bytes in a generated password */
 #define DISTINCT_MIN 5 /* see password_bits() */

@@ -26,21 +26,8 @@
 static const char *const suffixes[PASSWORD_FILES] = {
     "", ".next", ".prev", ".pair"};
 
-static bool files_fail(
-    const struct password_files *, const char *, struct reason *);
-static bool files_split(struct password_files *, const char *);
-static bool files_lock_is_current(const struct password_files *);
-static int files_open_password(const struct password_files *);
-static bool files_try_lock(struct password_files *);
-static bool files_lock(struct password_files *, struct reason *);
 static void files_name(
     const struct password_files *, const char *, char[NAME_MAX + 1]);
-static void digest(const struct password *, char[DIGEST_LEN + 1]);
-static bool is_in_pair_file(const struct password_files *, enum password_file);
-static bool write_pair(
-    struct password_files *, const struct password *, struct reason *);
-static void tidy_pair(const struct password_files *);
-static bool files_write_bytes(int, const struct password *);
 
 /* Sets *why from errno and the name of the file. Always returns false. */
 static bool

@@ -40,10 +40,6 @@ struct box {
 	uint8_t sealed[crypto_secretbox_MACBYTES + sizeof(struct text)];
 };
 
-static struct password *entry_password(const struct text *, size_t);
-static bool is_better(const struct prev_password_entry *,
-    const struct prev_password_entry *, uint64_t);
-
 struct prev_password_file *
 prev_password_new(const char *control_socket,
     const uint8_t secret[MEMFILE_SECRET_LEN], bool hardened)

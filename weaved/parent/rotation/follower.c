@@ -45,33 +45,7 @@
  */
 #define GENERATION_JUMP (UINT64_C(1) << 20)
 
-static const uint8_t *nonce_of(const struct session_body *);
-static void put_nonce(struct session_body *, const uint8_t *);
-static void append_leader(struct session_body *, uint64_t);
-static bool accepts_flag(const struct session_body *);
-static void append_cannot_finish(struct session_body *);
-static bool is_command(enum rotation_kind);
-static bool is_leader_kind(enum rotation_kind);
 static void save_record(struct rotation *);
-static bool change(struct rotation *, enum ctl_rotate_action);
-static void raise_finished_generation(struct rotation_saved *);
-static bool grant_lease(struct rotation *, uint64_t, bool, uint64_t);
-static bool keeps_lead(const struct rotation *, uint64_t);
-static void add_leader_to_refusal(const struct rotation *, uint64_t,
-    const struct session_body *, struct session_body *);
-static bool began_by_hand(const struct rotation *);
-static bool try_join(struct rotation *, const struct session_body *);
-static uint8_t obey(struct rotation *, const struct session_body *);
-static uint8_t obey_stage(struct rotation *, const struct session_body *);
-static uint8_t obey_finish(struct rotation *);
-static void make_answer(struct rotation *, const struct session_body *, uint8_t,
-    struct session_body *);
-static uint8_t serve_ask(
-    struct rotation *, uint64_t, bool, const struct session_body *, uint64_t);
-static uint8_t serve_command(
-    struct rotation *, uint64_t, bool, const struct session_body *, uint64_t);
-static uint8_t begin_rotation(struct rotation *, const struct session_body *);
-static bool undoes(enum rotation_kind, enum ctl_rotation_step);
 
 static const uint8_t *
 nonce_of(const struct session_body *body)

@@ -61,22 +61,12 @@
 /* room that this text must have left for one more host, bytes */
 #define MISSING_ROOM_MIN (2 * ROTATION_NAME_MAX)
 
-static bool goes_forward(enum ctl_rotate_action);
-static struct member *member_find(struct rotation *, uint64_t);
-static void send_to(
-    struct rotation *, struct member *, enum rotation_kind, uint64_t);
-static bool takes_part(const struct rotation *, const struct member *);
-static bool is_fresh(const struct member *, uint64_t);
-static enum ctl_rotation_step target_step(enum rotation_kind);
-static bool must_obey(const struct rotation *, const struct member *);
 static void begin_asking(struct rotation *, uint64_t);
-static enum cause fault_of(const struct rotation *, const struct member *);
 static void drive_asking(struct rotation *, uint64_t);
 static void drive_acting(struct rotation *, uint64_t);
 static void decide(struct rotation *, uint64_t);
 static void decide_forward(struct rotation *, enum ctl_rotation_step, uint64_t);
 static bool prepare_finish(struct rotation *);
-static const struct member *find_in_other_rotation(const struct rotation *);
 static void decide_abort(struct rotation *, enum ctl_rotation_step, uint64_t);
 static bool choose_abort_target(struct rotation *);
 static bool choose_rotation(struct rotation *);
@@ -89,26 +79,7 @@ static size_t put_name(
     const struct rotation *, char *, size_t, uint64_t, size_t);
 static size_t put_leader(
     const struct rotation *, const struct member *, char *, size_t);
-static bool includes_commit(enum ctl_rotate_action);
 static bool includes_finish(enum ctl_rotate_action);
-static bool is_earlier(enum ctl_rotation_step, enum ctl_rotation_step);
-static bool is_self(const struct rotation *, const struct member *);
-static bool is_mid_rotation(const struct member *);
-static bool has_other_id(const struct rotation *, const struct member *);
-static bool is_flapping(const struct member *);
-static bool may_send(const struct member *, uint64_t);
-static bool has_our_nonce(const struct rotation *, const struct session_body *);
-static void take_refusal(
-    struct rotation *, struct member *, const struct session_body *);
-static void take_state(
-    struct rotation *, struct member *, const struct session_body *, uint64_t);
-static enum cause check_new_password(
-    const struct rotation *, enum ctl_rotation_step, const uint8_t *, size_t);
-static bool lacks_rotation(
-    const struct rotation *, enum ctl_rotation_step, enum ctl_rotate_action);
-static void load_rotation_id(struct rotation *);
-static bool may_skip_faulty(const struct rotation *, const struct member *);
-static bool is_late(const struct rotation *, const struct member *, uint64_t);
 static size_t put_refusal(
     const struct rotation *, const struct member *, char *, size_t);
 

@@ -33,9 +33,6 @@ static const char *const paths[DOCKER_QUESTIONS] = {
 
 static int sockets[DRIVERS];
 
-static int send_request(const struct imsg_docker_ask *);
-static bool is_valid_request(const struct imsg_docker_ask *);
-
 bool
 docker_open(char error[CONF_ERROR_MAX])
 {

@@ -16,9 +16,6 @@
 
 static int answers_fd = -1;
 
-static bool bind_group(uint16_t);
-static void close_answers(void);
-
 /* Binds the socket to an nflog group. Returns false if the kernel refuses. */
 static bool
 bind_group(uint16_t group)

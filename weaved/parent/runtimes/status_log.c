@@ -13,8 +13,6 @@ static struct event *timer;
 /* the number of log lines, as last reported to the engine */
 static uint64_t last_sent;
 
-static void poll_cb(evutil_socket_t, short, void *);
-
 static void
 poll_cb(evutil_socket_t fd, short what, void *arg)
 {

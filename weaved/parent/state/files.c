@@ -79,12 +79,6 @@ static struct {
 	struct finding_slot unusable;
 } ranges;
 
-static void send_parts(
-    struct spawn *, enum state_file, const uint8_t *, size_t);
-static void set_ranges(uint8_t *, size_t);
-static struct file *file_of_message(const struct spawn *, const struct imsg *);
-static void add_part(struct file *, const struct imsg *);
-
 static void
 send_parts(
     struct spawn *child, enum state_file which, const uint8_t *data, size_t len)

@@ -27,12 +27,6 @@ struct identity {
 	uint8_t hash[crypto_generichash_BYTES]; /* zeros until it was read */
 };
 
-static bool poll_change(struct watched *, const char *, bool);
-static void check_conf(bool);
-static void check_ranges(bool);
-static void check_password(enum password_kind, bool);
-static void check_identity(struct identity *);
-
 /*
  * Records what stat(2) shows, and returns true if the file must be read again.
  * Any client can cause a check, so a file is read only if it has changed or if

@@ -20,12 +20,6 @@
 static const char *const child_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES,
     STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK, STATE_ANSWERS};
 
-static int state_make_directory(const char *);
-static bool only_root_can_write(int);
-static int state_open_lock(int);
-static bool file_is_copy(const struct statx *);
-static bool file_predates_boot(const struct statx *);
-
 /*
  * Makes the directory and, like mkdir -p, all missing ones above it. Of the new
  * directories, only the last one is private to root. Returns its descriptor, or

@@ -34,16 +34,6 @@ struct host_key_file {
 };
 #define HOST_KEY_CHECKED_LEN offsetof(struct host_key_file, check)
 
-static const char *state_rotation_file(bool);
-static bool state_parse_exposed(char *, struct ctl_expose *);
-static bool host_key_is_intact(const struct host_key_file *, ssize_t);
-static int host_key_create(
-    const struct state *, uint64_t, struct host_key_file *);
-static bool host_key_is_expected(const struct state *);
-static bool neighbours_are_recent(FILE *);
-static size_t neighbours_read(FILE *, const char *, struct endpoint *, size_t);
-static bool rotation_id_parse(const char *, uint8_t[SESSION_ROTATION_LEN]);
-
 uint64_t
 state_load_name(const struct state *state)
 {

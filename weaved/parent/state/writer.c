@@ -21,8 +21,6 @@ struct writer {
 	uint64_t busy_since, job_since;
 };
 
-static void *writer_main(void *);
-
 static void *
 writer_main(void *arg)
 {

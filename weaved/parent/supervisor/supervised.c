@@ -21,10 +21,6 @@
 
 static uint64_t started; /* time of supervised_watch(), ms */
 
-static bool is_healthy(void);
-static bool has_most_neighbours(void);
-static void answer_health_check(evutil_socket_t, short, void *);
-
 bool
 supervised_await_start(int supervisor, bool (*prepare)(void))
 {

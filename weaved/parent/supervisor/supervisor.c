@@ -91,29 +91,6 @@ static struct {
     .running.fd = -1,
     .backup.fd = -1};
 
-static void close_fd(int *);
-static bool send_byte(int, enum supervisor_message);
-static int recv_byte(int);
-static void set_role(enum role);
-static enum role open_record(const char *);
-static void note_exit(struct supervised *, pid_t, int);
-static void reap(void);
-static void stop(struct supervised *);
-static void stop_and_exit(int) __attribute__((noreturn));
-static void handle_signal(void);
-static int await(int, int, int);
-static void fork_backup(void);
-static void prepare_backup(void);
-static void request_handover(void);
-static void acquire_lock(void);
-static void start_daemon(void);
-static bool accept_request(void);
-static void serve(void);
-static void become_standby(void);
-static bool is_from_root(int);
-static bool recv_request(int);
-static void check_health(struct probation *);
-
 static void
 close_fd(int *fd)
 {
@@ -215,7 +192,7 @@ stop(struct supervised *supervised)
 }
 
 /* Stops the parent processes and exits, which releases the lock. */
-static void
+__attribute__((noreturn)) static void
 stop_and_exit(int status)
 {
 	/* This ends the parent even if the record's disk stalls. */

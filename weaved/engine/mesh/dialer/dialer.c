@@ -53,27 +53,7 @@
 /* minimum interval between dialer_redial() dials of one address, ms */
 #define REDIAL_PAUSE 10000
 
-static struct attempt *attempt_by_dial(
-    const struct dialer *dialer, uint32_t dial);
-static void attempt_dial_done(struct dialer *dialer, struct attempt *attempt);
-static bool attempt_try_yield(
-    struct attempt *attempt, const struct dialer_view *view, uint64_t now);
-static bool attempt_ensure_resolved(
-    struct dialer *dialer, struct attempt *attempt, uint64_t now);
-static void attempt_dial(
-    struct dialer *dialer, struct attempt *attempt, uint64_t now);
-static uint64_t attempt_time(const struct attempt *attempt);
 static bool nobody_answered(const struct reason *reason);
-static void attempt_fail(
-    struct attempt *attempt, const struct reason *reason, uint64_t now);
-static void attempt_await_name(
-    struct dialer *dialer, struct attempt *attempt, uint64_t now);
-static bool attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
-    const struct dialer_view *view, uint64_t now);
-static uint64_t run_due_dials(struct dialer *dialer,
-    const struct dialer_view *view, bool targeted, uint64_t now);
-static void cap_backoff(struct dialer *dialer, uint64_t now);
-static void attempt_schedule_retry(struct attempt *attempt, uint64_t now);
 
 RB_GENERATE(attempt_tree, attempt, entry, attempt_compare)
 

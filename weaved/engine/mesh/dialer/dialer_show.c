@@ -4,12 +4,6 @@
 
 #include "weaved/engine/mesh/dialer/dialer_internal.h"
 
-static uint32_t seconds_until(uint64_t at, uint64_t now);
-static void show_attempt(
-    const struct attempt *attempt, dialer_emit emit, void *arg, uint64_t now);
-static void show_unresolved(const struct dialer_target *target,
-    dialer_emit emit, void *arg, uint64_t now);
-
 static uint32_t
 seconds_until(uint64_t at, uint64_t now)
 {

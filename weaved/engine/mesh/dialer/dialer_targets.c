@@ -14,15 +14,6 @@
  */
 #define RESOLVE_FRESH 5000
 
-static struct dialer_target *target_find(
-    const struct dialer *dialer, uint32_t id);
-static bool target_parse(struct dialer_target *target, const char *text);
-static uint64_t target_tick(
-    struct dialer *dialer, struct dialer_target *target, uint64_t now);
-static struct endpoint target_endpoint(
-    const struct dialer *dialer, const struct dialer_target *target, size_t i);
-static uint64_t last_peer(const struct attempt *attempt);
-
 void
 dialer_targets_free(struct dialer *dialer)
 {

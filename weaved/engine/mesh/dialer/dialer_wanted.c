@@ -16,19 +16,6 @@
  */
 #include "weaved/engine/mesh/dialer/dialer_internal.h"
 
-static bool is_connected_at(const struct dialer_view *, struct ipaddr, bool);
-static void want_target(struct dialer *dialer, struct dialer_target *target,
-    const struct dialer_view *view, uint64_t now);
-static bool evict_unwanted(struct dialer *dialer, struct attempt **cursor);
-static void want_found(struct dialer *dialer, const struct dialer_found *found,
-    struct attempt **cursor, uint64_t now);
-static void attempt_plan_identify(
-    struct attempt *attempt, const struct dialer_held *held, uint64_t now);
-static void reset_to_invited(struct dialer *, uint64_t);
-static void skip_connected_address(struct dialer *, const struct dialer_held *);
-static void skip_connected_peer(
-    struct attempt *, const struct dialer_view *, uint64_t);
-
 const struct dialer_held *
 dialer_connection_of_peer(const struct dialer_view *view, uint64_t peer)
 {

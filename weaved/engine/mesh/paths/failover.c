@@ -94,22 +94,6 @@ struct failover {
 	uint32_t conn; /* the connection that we made last */
 };
 
-static void failover_free(struct paths *, struct failover *);
-static bool is_relayed(const struct paths *, uint64_t);
-static bool is_over(const struct paths *, const struct failover *, uint64_t);
-static bool in_handshake(const struct paths *, const struct failover *);
-static bool is_lossy_not_dead(
-    const struct paths *, const struct connection *, uint64_t);
-static void begin_round(struct failover *, uint64_t);
-static bool must_end(const struct paths *, struct connection *, uint64_t);
-static bool is_alternative(
-    const struct addresses *, struct ipaddr, struct ipaddr);
-static bool next_pair(
-    const struct paths *, struct failover *, struct imsg_dial *, uint64_t);
-static void dial_next(struct paths *, struct failover *, uint64_t);
-static bool may_dial(
-    const struct paths *, const struct failover *, size_t, uint64_t);
-
 static void
 failover_free(struct paths *paths, struct failover *failover)
 {

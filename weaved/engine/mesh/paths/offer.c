@@ -23,16 +23,6 @@
 #define ASK_PAUSE 5000 /* ms between two queries for our reflexive addresses */
 #define ASK_NEIGHBOURS 2 /* how many neighbours are queried */
 
-static size_t count_of(const struct addresses *, struct ipaddr);
-static struct endpoint guess_reflexive(
-    const struct paths *, const struct connection *);
-static void list_own(struct paths *, struct addresses *);
-static void add_outer(struct paths *, struct endpoint, size_t);
-static void list_outer(struct paths *);
-static bool knows_outer(struct paths *);
-static void query_reflexive(struct paths *, uint64_t);
-static bool is_same(const struct addresses *, const struct addresses *);
-
 /*
  * A peer must not make us send to an address that discovery would not dial.
  * Packets to the pods' range would go through the overlay itself.

@@ -64,20 +64,6 @@ struct path_eval {
 	const struct candidate *hold_down;
 };
 
-static struct candidate *find(struct path_eval *, struct punch_pair);
-static enum pair_rank rank(
-    const struct paths *, struct connection *, const struct candidate *);
-static bool is_better(const struct paths *, struct connection *,
-    const struct candidate *, const struct candidate *, bool);
-static const struct candidate *choose(
-    const struct paths *, struct connection *, const struct estimates *);
-static void send_round(struct paths *, struct connection *, uint64_t);
-static uint64_t due_after(const struct punch *, uint64_t, uint64_t);
-static uint64_t due_on_backup(
-    const struct punch *, const struct estimates *, uint64_t);
-static bool is_active_and_poor(const struct estimates *, uint64_t);
-static bool competes(const struct path_eval *, const struct candidate *);
-
 /*
  * Returns the end of this pause after the last evaluation, or "now" if there
  * has been no evaluation yet.

@@ -60,15 +60,6 @@
 #define RTT_AGE 120000 /* ms after which an RTT sample is stale */
 #define DETOUR_ODDS 16 /* see path_next_hop_conn() */
 
-static bool can_relay(const struct connection *, uint64_t);
-static uint64_t propose_relays(struct paths *, struct connection *, uint64_t);
-static void follow_distance(struct paths *, struct connection *, uint64_t);
-static struct connection *connection_or_shortcut(
-    const struct paths *, uint64_t);
-static enum cause why_not_direct(
-    const struct paths *, struct connection *, const struct shortcut *);
-static bool will_reopen(const struct shortcut *);
-
 bool
 path_needs_fallback(struct connection *conn)
 {

@@ -5,13 +5,6 @@
  */
 #include "weaved/engine/mesh/paths/paths.h"
 
-static struct ipaddr default_route_src(const struct paths *, struct ipaddr);
-static struct ipaddr preferred_address(
-    const struct paths *, const struct preferred_src *);
-static bool restore_preference(
-    struct paths *, struct connection *, struct ipaddr);
-static bool ends_by_fault(const struct connection *);
-
 /*
  * Returns the default route's source address in the family of "like", or "like"
  * itself if there is none.

@@ -102,41 +102,6 @@ enum nat_rating {
 	NAT_MANY_PORTS /* one address was seen with several ports */
 };
 
-static bool is_running(const struct punch *);
-static bool lacks_udp_path(struct connection *);
-static bool is_nat_address(struct connection *, struct endpoint);
-static void report_round(
-    struct connection *, unsigned, const struct addresses *);
-static void send_checks(
-    struct paths *, struct connection *, struct endpoint, uint8_t, uint64_t);
-static void send_round(struct paths *, struct connection *, uint64_t);
-static enum nat_rating rate_nat(const struct addresses *, uint16_t);
-static enum cause diagnose(const struct paths *, const struct punch *);
-static void end_path_eval(struct punch *, uint64_t);
-static void give_up(struct paths *, struct connection *, enum cause, uint64_t);
-static void succeed(struct paths *, struct connection *, uint64_t);
-static void use_pair(
-    struct paths *, struct connection *, struct punch_pair, uint64_t);
-static void begin_attempt(struct paths *, struct connection *, bool, uint64_t);
-static void recv_round(
-    struct paths *, struct connection *, const uint8_t *, size_t, uint64_t);
-static uint64_t try_without_nat(struct paths *, struct connection *, uint64_t);
-static bool is_needed(const struct paths *, struct connection *, uint64_t);
-static uint64_t tick_path_eval(struct paths *, struct connection *, uint64_t);
-static uint64_t begin_when_due(struct paths *, struct connection *, uint64_t);
-static void send_reflexive(struct connection *, struct endpoint, uint8_t);
-static void record_answer(struct punch *, struct punch_pair, uint8_t);
-static bool assign_number(struct punch *, struct punch_pair, int *);
-static bool must_skip_nats(const struct paths *, struct connection *, uint64_t);
-static void recv_failure(struct paths *, struct connection *, uint64_t);
-static void recv_decline(struct paths *, struct connection *, uint64_t);
-static void recv_candidates(
-    struct paths *, struct connection *, const uint8_t *, size_t);
-static bool may_share_lan(const struct paths *, struct connection *);
-static bool avoids_nats(
-    const struct paths *, struct connection *, struct punch_pair);
-static void choose_pair(struct paths *, struct connection *, uint64_t);
-
 /*
  * A peer that does not announce its addresses is too old for checks. It punches
  * only for shortcuts, with heartbeats, and uses the source address of the last

@@ -52,16 +52,6 @@
 /* ms between two visits of one peer; the parent remembers a peer for a day */
 #define VISIT_AGAIN 21600000
 
-static struct shortcut *shortcut_find_or_add(struct paths *, uint64_t);
-static struct shortcut *shortcut_need(struct paths *, uint64_t, uint64_t);
-static bool is_nearly_up(const struct shortcut *, uint64_t);
-static void shortcut_open(
-    struct paths *, struct shortcut *, bool, uint64_t, uint64_t);
-static void visit_distant(struct paths *, uint64_t);
-static void shortcut_failed(struct shortcut *, uint64_t);
-static void dial_direct(struct paths *, struct path *, uint64_t);
-static size_t count_distant(const struct paths *);
-
 RB_GENERATE(shortcut_tree, shortcut, entry, shortcut_compare)
 
 int

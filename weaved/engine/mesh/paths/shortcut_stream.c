@@ -40,13 +40,6 @@ enum piece_kind {
 	PIECE_RESEND /* asks for the bytes from this offset on */
 };
 
-static bool send_piece(struct paths *, const struct shortcut *, enum piece_kind,
-    uint32_t, const uint8_t *, size_t);
-static bool send_last(struct paths *, const struct shortcut *, size_t);
-static void recv_bytes(struct paths *, struct shortcut *, uint32_t,
-    const uint8_t *, size_t, uint64_t);
-static void retransmit(struct paths *, struct shortcut *, uint32_t, uint64_t);
-
 /* Returns false if the unicast could not be sent. */
 static bool
 send_piece(struct paths *paths, const struct shortcut *shortcut,
