@@ -21,7 +21,7 @@
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/takeover.h"
 #include "regress/lib/test.h"
-#include "weaved/parent/spawn.h"
+#include "weaved/parent/core/spawn.h"
 #include "weaved/privsep/child.h"
 #include "weaved/shared/domain.h"
 #include "weaved/shared/policy.h"

@@ -18,8 +18,8 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/takeover.h"
+#include "weaved/parent/core/spawn.h"
 #include "weaved/parent/exchange/kx3.h"
-#include "weaved/parent/spawn.h"
 #include "weaved/privsep/child.h"
 #include "weaved/weaved.h"
 

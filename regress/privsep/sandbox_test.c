@@ -23,8 +23,8 @@
 #include "regress/lib/test.h"
 #include "weaved/engine/topology/routes.h"
 #include "weaved/engine/topology/topology.h"
+#include "weaved/parent/core/descriptors.h"
 #include "weaved/privsep/child.h"
-#include "weaved/parent/descriptors.h"
 #include "weaved/privsep/sandbox.h"
 
 #define CALL_MAX 470 /* higher than any system call number in current kernels */

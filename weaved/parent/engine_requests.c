@@ -1,9 +1,9 @@
 /* Dials peers and looks up their names for the engine. */
 #include <string.h>
 
-#include "weaved/privsep/child.h"
+#include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/runtimes/kubernetes.h"
+#include "weaved/privsep/child.h"
 
 void
 parent_handle_dial(void *arg, struct imsg *imsg)

@@ -6,7 +6,7 @@
 #define PARENT_HTTP_SOCKETS_H
 
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/spawn.h"
+#include "weaved/parent/core/spawn.h"
 
 /*
  * Opens the sockets of a new configuration that are not open yet. Returns false

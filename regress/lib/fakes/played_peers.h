@@ -50,8 +50,8 @@ setup(void)
 	ATF_REQUIRE((parent.state = state_open(directory, error)) != NULL);
 	ATF_REQUIRE(parent_start_exchanges() && parent_start_esp());
 	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
-	known_hosts_start();
-	passwords_start(&read);
+	known_hosts_start(parent_configure_engine);
+	passwords_start(&read, parent_passwords_changed);
 	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
 	parent_make_children();
 	rotation_driver_start();

@@ -12,7 +12,7 @@
 #include "weaved/shared/kx3.h"
 #include "common/log.h"
 #include "regress/lib/fakes/simulator.h"
-#include "weaved/parent/dial.h"
+#include "weaved/parent/core/dial.h"
 
 #define PORT 6783
 #define ANSWER 1 /* how long the parent takes to answer, ms */
@@ -317,7 +317,7 @@ dialled(struct sim_host *host, uint32_t dial, int fd, int error)
 	mesh_dialled(host->mesh, dial, fd, local, error, host->sim->now);
 }
 
-/* Connects one host to another, within the dial limits of parent/dial.h. */
+/* Connects one host to another, within the dial limits of parent/core/dial.h. */
 static void
 do_dial(struct sim_host *host, const struct sim_task *task)
 {

@@ -1,6 +1,7 @@
 /* Connects the keys for ESP (esp_peers.h) with the engine and netcfg. */
+#include "weaved/parent/core/context.h"
 #include "weaved/parent/exchange/esp_peers.h"
-#include "weaved/parent/parent_internal.h"
+#include "weaved/parent/keys/requests.h"
 
 static struct esp_peers *peers;
 

@@ -46,12 +46,12 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/privsep/child.h"
+#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/parent_internal.h"
+#include "weaved/privsep/child.h"
 
 #define BUSY_MS 100 /* wait while a change of our password is not in use yet */
 /*

@@ -12,12 +12,13 @@
 #include <sodium.h>
 
 #include "common/log.h"
-#include "weaved/privsep/child.h"
+#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/requests.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/parent_internal.h"
+#include "weaved/privsep/child.h"
 
 /* Logs, rate-limited, how many key exchanges were throttled. */
 static void

@@ -25,13 +25,13 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/privsep/child.h"
+#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/parent_internal.h"
 #include "weaved/parent/password/previous.h"
+#include "weaved/privsep/child.h"
 
 #define SAVE_MS 1000 /* delay that batches saves of new pins, ms */
 /*
@@ -61,6 +61,7 @@ static struct {
 	bool changed; /* changed since the last save */
 	bool in_grace; /* STOLEN_GRACE is running */
 	struct event *save, *grace, *clock; /* timers */
+	void (*forgot)(void); /* see known_hosts_start() */
 } hosts;
 static const uint8_t no_key[KX3_KEY_LEN];
 
@@ -460,13 +461,14 @@ known_hosts_retry_key(void)
 }
 
 void
-known_hosts_start(void)
+known_hosts_start(void (*forgot)(void))
 {
 	static struct finding_slot new_key;
 	FILE *file = state_open_hosts(parent.state);
 	char text[PEERNAME_STRLEN];
 	struct reason warning = {0};
 
+	hosts.forgot = forgot;
 	if (file == NULL && errno != ENOENT)
 		log_warn_errno("cannot read the keys of the peers");
 	known_hosts_read(file);
@@ -984,7 +986,7 @@ request_done(struct disk_job *job, int error)
 		    peername_format(forgetting->name, text));
 	else
 		forget_host(forgetting);
-	parent_configure_engine(); /* ends the backoff of all dials */
+	hosts.forgot();
 	parent_answer_id(forgetting->request, &why);
 }
 

@@ -16,8 +16,11 @@ struct marks {
 	uint8_t of[KX3_SLOTS_MAX][KX3_MARK_LEN];
 };
 
-/* Loads our key and the pins. Call this before passwords_start(). */
-void known_hosts_start(void);
+/*
+ * Loads our key and the pins. Call this before passwords_start(). forgot() is
+ * called after each request of the operator to forget a key.
+ */
+void known_hosts_start(void (*forgot)(void));
 /* Makes our key, if a full disk has prevented that so far. */
 void known_hosts_retry_key(void);
 /* Replaces pins and marks by those in the file, without its damaged lines. */

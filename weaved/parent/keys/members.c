@@ -20,11 +20,11 @@
 
 #include "common/vis.h"
 #include "common/log.h"
-#include "weaved/privsep/child.h"
+#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/parent_internal.h"
+#include "weaved/privsep/child.h"
 
 /* a rotation must reach all peers that were connected within this time */
 #define REMEMBER_SECONDS 86400

@@ -23,13 +23,13 @@
 
 #include "common/files/history.h"
 #include "common/log.h"
-#include "weaved/privsep/child.h"
+#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/keys/stretch.h"
-#include "weaved/parent/parent_internal.h"
-#include "weaved/parent/password/previous.h"
 #include "weaved/parent/password/placeholder.h"
+#include "weaved/parent/password/previous.h"
+#include "weaved/privsep/child.h"
 
 #define HOUR_MS 3600000
 
@@ -46,6 +46,7 @@ static struct {
 	 */
 	uint64_t old_until[PASSWORD_KINDS];
 	struct event *expiry;
+	void (*changed)(void); /* see passwords_start() */
 	/*
 	 * Serials of the passwords for protocol version 3, kept to notice when
 	 * these passwords change: the one that this host dials with, and the
@@ -337,8 +338,9 @@ passwords_old_left(enum password_kind kind)
 }
 
 void
-passwords_start(struct passwords_read *read)
+passwords_start(struct passwords_read *read, void (*changed)(void))
 {
+	passwords.changed = changed;
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		if (read->password[i] != NULL)
 			load_keyring(read, i);
@@ -413,7 +415,7 @@ reload_done(struct disk_job *job, int error)
 	if (memcmp(&change.not_used, &passwords.not_used,
 		sizeof(change.not_used)) != 0) {
 		passwords.not_used = change.not_used;
-		parent_passwords_changed();
+		passwords.changed();
 	}
 	if (changed)
 		apply();
@@ -594,7 +596,7 @@ on_applied(void)
 	if (parent.base == NULL)
 		return;
 	watch_expiry();
-	parent_passwords_changed();
+	passwords.changed();
 	rotation_driver_applied();
 }
 

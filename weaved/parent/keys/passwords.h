@@ -64,9 +64,9 @@ void passwords_forget(void);
 /*
  * Takes over the passwords in *read. Called once, at start. If the previous
  * daemon has saved another password, peers can still use that one for some
- * time.
+ * time. changed() is called after each later change of the passwords.
  */
-void passwords_start(struct passwords_read *read);
+void passwords_start(struct passwords_read *read, void (*changed)(void));
 /*
  * Called at each reload of the configuration, unless passwords_await_disk().
  * Replaces the passwords in use with those in *read, which it takes over.

@@ -16,9 +16,10 @@
 
 #include "common/log.h"
 #include "common/ratelimit.h"
+#include "weaved/parent/core/context.h"
+#include "weaved/parent/core/target_requests.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/parent_internal.h"
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/privsep/child.h"
 

@@ -22,13 +22,13 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/privsep/child.h"
+#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/parent_internal.h"
+#include "weaved/privsep/child.h"
 
 /* bit in the "kind" of messages that rotate PASSWORD_HARDENED */
 #define HARDENED_BIT 0x40

@@ -30,7 +30,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "weaved/parent/descriptors.h"
+#include "weaved/parent/core/descriptors.h"
 #include "weaved/parent/supervisor/supervisor.h"
 
 #define LOCK_MS 5 /* interval between attempts to get the lock */

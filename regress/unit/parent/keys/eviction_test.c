@@ -143,7 +143,7 @@ TEST(valid_eviction_is_applied_and_flooded)
 	ATF_CHECK(pinned(2));
 	say(late, (struct session_body){.kind = ROTATE_MESH_LEAVE});
 	ATF_CHECK(pinned(5));
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_CHECK(
 	    !admits(3, 3) && !admits(6, 6) && !admits(2, 3) && admits(2, 2));
 

@@ -38,7 +38,7 @@ TEST(first_key_is_pinned)
 	ATF_CHECK(!admits(2, 9) && !admits(2, NO_KEY) && admits(2, 2));
 	ATF_CHECK(admits(3, 3) && admits(4, NO_KEY) && !admits(3, NO_KEY));
 	known_hosts_save();
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_CHECK(!admits(2, 9) && admits(2, 2));
 	ATF_CHECK_STREQ("nick?name", known_hosts_at(0)->nickname);
 	say(join(2, 2), leave);
@@ -52,10 +52,10 @@ TEST(own_key_lasts_but_not_in_copy)
 
 	setup();
 	memcpy(key, kx3_host_key(parent.kx3), sizeof(key));
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) == 0);
 	parent.name++;
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) != 0);
 }
 
@@ -72,7 +72,7 @@ TEST(bad_lines_are_skipped)
 	    "0a:00:00:00:00:02 %s 5 good\n0a:00:00:00:00:02 none 6 twice\n0a:00",
 	    hex, hex, hex);
 	write_file("state/hosts", text);
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_CHECK(pinned(2) && !known_hosts_pinned_only());
 	ATF_CHECK_STREQ("good", known_hosts_at(0)->nickname);
 	ATF_CHECK_EQ(0, known_hosts_at(1)->name);
@@ -119,7 +119,7 @@ TEST(new_pin_never_looks_old)
 	known_hosts_save();
 	/* Forty days later, the host boots with a clock that is behind. */
 	clock_error = right - 30 * day;
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_REQUIRE(admits(3, 3));
 	clock_error = right;
 	ATF_REQUIRE(admits(4, 4));
@@ -128,14 +128,14 @@ TEST(new_pin_never_looks_old)
 	ATF_CHECK(age(1) < 60);
 	clock_error = right + 2 * day;
 	known_hosts_save();
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_CHECK(age(1) < 60);
 	/* It runs in 1970, and the clock is set only after it has stopped. */
 	clock_error = right - 1900000000 + day;
 	ATF_REQUIRE(admits(5, 5));
 	known_hosts_save();
 	clock_error = right;
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_CHECK(age(0) >= 40 * day && age(3) < 60);
 }
 
@@ -162,7 +162,7 @@ TEST(key_of_zeros_is_a_damaged_line)
 	    "0a:00:00:00:00:03 %064d 1 zero\n0a:00:00:00:00:04 none 1 good\n",
 	    0);
 	write_file("state/hosts", text);
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_CHECK_EQ(NAME(4), known_hosts_at(0)->name);
 }
 
@@ -177,7 +177,7 @@ load_keyless(unsigned n)
 		fprintf(file, "0a:00:00:01:%02x:%02x none %u\n", i >> 8,
 		    i & 255, 1700000000 - i);
 	ATF_REQUIRE_EQ(0, fclose(file));
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 }
 
 TEST(full_table_replaces_the_oldest_keyless_host_even_with_strict_keys)
@@ -215,7 +215,7 @@ TEST(oldest_gone_host_is_dropped_from_a_full_list)
 		fprintf(file, "gone 0a:00:00:01:%02x:%02x old%u.\n", i >> 8,
 		    i & 255, i);
 	ATF_REQUIRE_EQ(0, fclose(file));
-	known_hosts_start();
+	known_hosts_start(parent_configure_engine);
 	ATF_REQUIRE(admits(2, 2));
 	known_hosts_save();
 	ATF_CHECK(!atf_utils_grep_file("old0\\.", "state/hosts"));

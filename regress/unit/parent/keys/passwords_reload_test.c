@@ -47,7 +47,7 @@ setup(const char *text)
 
 	conf.password_file = file;
 	ATF_REQUIRE(sodium_init() != -1 && parent_start_exchanges());
-	passwords_start(read_file(text));
+	passwords_start(read_file(text), parent_passwords_changed);
 	open_state();
 	rotation_driver_start();
 }

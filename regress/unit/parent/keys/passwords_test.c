@@ -54,7 +54,7 @@ setup(void)
 	parent.conf = &conf;
 	ATF_REQUIRE(parent_start_exchanges());
 	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
-	passwords_start(&read);
+	passwords_start(&read, parent_passwords_changed);
 }
 
 static bool

@@ -125,7 +125,7 @@ setup_after(const char *old, uint64_t left)
 		keep_old(&conf, old, left);
 		passwords_keep(&conf, parent.state);
 	}
-	passwords_start(&read);
+	passwords_start(&read, parent_passwords_changed);
 	keyring = passwords_keyring(PASSWORD_COMMON);
 	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
 	parent.procs[PROC_ENGINE] = residue_child();

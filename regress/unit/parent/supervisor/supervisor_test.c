@@ -12,7 +12,7 @@
 
 #include "common/clock.h"
 #include "regress/unit/process_fixture.h"
-#include "weaved/parent/descriptors.h"
+#include "weaved/parent/core/descriptors.h"
 #include "weaved/parent/supervisor/supervisor.h"
 
 #define RUNS 256 /* the result of run() if the supervisor does not exit */

@@ -3,7 +3,7 @@
  * dial, and when.
  *
  * The mesh tells the dialer the targets
- * (weaved/parent/targets.h), the existing connections and the addresses that
+ * (weaved/parent/core/targets.h), the existing connections and the addresses that
  * the topology suggests. The mesh dials when the dialer asks it to.
  * All times are in ms of one monotonic clock.
  */

@@ -1,8 +1,8 @@
 /* What the files descriptors*.c share. */
-#ifndef PARENT_DESCRIPTORS_INTERNAL_H
-#define PARENT_DESCRIPTORS_INTERNAL_H
+#ifndef PARENT_CORE_DESCRIPTORS_INTERNAL_H
+#define PARENT_CORE_DESCRIPTORS_INTERNAL_H
 
-#include "weaved/parent/descriptors.h"
+#include "weaved/parent/core/descriptors.h"
 
 #define BUSY_TRIES 200 /* attempts to get a busy socket or device */
 #define LISTEN_BACKLOG 128

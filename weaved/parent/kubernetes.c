@@ -18,10 +18,10 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/privsep/child.h"
-#include "weaved/parent/state/files.h"
+#include "weaved/parent/files.h"
+#include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/runtimes/kubernetes.h"
+#include "weaved/privsep/child.h"
 
 #define ACCOUNT_INTERVAL_MS 1000
 

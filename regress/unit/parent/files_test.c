@@ -1,6 +1,6 @@
 /* How the parent saves the files of its children. The test plays the disk. */
 #include "regress/unit/parent/state/gate_fixture.h"
-#include "weaved/parent/state/files.h"
+#include "weaved/parent/files.h"
 
 static void
 notify(uint32_t type, enum state_file which, const char *data, size_t len)

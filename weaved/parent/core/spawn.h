@@ -2,8 +2,8 @@
  * The parent's side of its children: start, supervise, restart, stop. A child
  * gets work only after it has reported that it is in its sandbox.
  */
-#ifndef PARENT_SPAWN_H
-#define PARENT_SPAWN_H
+#ifndef PARENT_CORE_SPAWN_H
+#define PARENT_CORE_SPAWN_H
 
 #include <event2/event.h>
 

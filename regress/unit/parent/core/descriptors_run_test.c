@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 
 #include "regress/unit/process_fixture.h"
-#include "weaved/parent/descriptors.h"
+#include "weaved/parent/core/descriptors.h"
 
 FAKE(int, chmod, const char *path, mode_t mode)
 {

@@ -7,7 +7,7 @@
 #include <signal.h>
 
 #include "regress/unit/process_fixture.h"
-#include "weaved/parent/spawn.h"
+#include "weaved/parent/core/spawn.h"
 
 #define PID 5000000 /* above the kernel's limit */
 #define NEVER UINT64_MAX

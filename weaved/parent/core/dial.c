@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "common/sockaddr.h"
-#include "weaved/parent/descriptors.h"
-#include "weaved/parent/dial.h"
+#include "weaved/parent/core/descriptors.h"
+#include "weaved/parent/core/dial.h"
 
 #define WINDOW_MS 1000 /* the time to which DIAL_PER_S applies */
 

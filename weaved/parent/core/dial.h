@@ -3,8 +3,8 @@
  * run at the same time, and how many begin in a second. Refuses some addresses,
  * such as 127.0.0.1, unless the operator has named them.
  */
-#ifndef PARENT_DIAL_H
-#define PARENT_DIAL_H
+#ifndef PARENT_CORE_DIAL_H
+#define PARENT_CORE_DIAL_H
 
 #include <event2/event.h>
 #include <stdbool.h>

@@ -8,7 +8,7 @@
 #define PARENT_KUBERNETES_H
 
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/spawn.h"
+#include "weaved/parent/core/spawn.h"
 #include "weaved/weaved.h"
 
 /*

@@ -12,9 +12,9 @@
 
 #include <unistd.h>
 
-#include "weaved/parent/supervisor/supervisor.h"
+#include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/runtimes/kubernetes.h"
+#include "weaved/parent/supervisor/supervisor.h"
 #include "weaved/privsep/child.h"
 
 #define API_MS 60000 /* time for a new daemon to read the API server */

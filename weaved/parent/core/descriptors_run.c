@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/descriptors_internal.h"
+#include "weaved/parent/core/descriptors_internal.h"
 #include "weaved/weaved.h"
 
 /*

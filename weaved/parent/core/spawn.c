@@ -25,8 +25,8 @@
 
 #include "common/vis.h"
 #include "common/log.h"
+#include "weaved/parent/core/spawn.h"
 #include "weaved/privsep/child.h"
-#include "weaved/parent/spawn.h"
 
 /* A child that ran at least this long is restarted without delay. */
 #define SPAWN_STEADY_MS 10000

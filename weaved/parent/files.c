@@ -24,7 +24,7 @@
 
 #include "common/array.h"
 #include "common/log.h"
-#include "weaved/parent/state/files.h"
+#include "weaved/parent/files.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/shared/ranges.h"
 

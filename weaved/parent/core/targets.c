@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/parent/targets.h"
+#include "weaved/parent/core/targets.h"
 
 struct target *
 targets_add(struct targets *targets, const char *text)

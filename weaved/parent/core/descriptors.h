@@ -3,8 +3,8 @@
  * sends them to the children that use them, because the sandboxes of these
  * children forbid them to open paths and to set options of sockets or devices.
  */
-#ifndef PARENT_DESCRIPTORS_H
-#define PARENT_DESCRIPTORS_H
+#ifndef PARENT_CORE_DESCRIPTORS_H
+#define PARENT_CORE_DESCRIPTORS_H
 
 #include <stdint.h>
 

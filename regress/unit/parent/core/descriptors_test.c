@@ -9,7 +9,7 @@
 #include <time.h>
 
 #include "regress/unit/process_fixture.h"
-#include "weaved/parent/descriptors_internal.h"
+#include "weaved/parent/core/descriptors_internal.h"
 
 #define FIRST_FD 1000
 #define SOCKETS 64

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/parent/descriptors_internal.h"
+#include "weaved/parent/core/descriptors_internal.h"
 #include "weaved/shared/health.h"
 #include "weaved/shared/offload.h"
 

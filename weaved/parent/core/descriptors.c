@@ -32,8 +32,8 @@
 #include "common/files/membership.h"
 #include "common/log.h"
 #include "common/sockaddr.h"
+#include "weaved/parent/core/descriptors_internal.h"
 #include "weaved/shared/offload.h"
-#include "weaved/parent/descriptors_internal.h"
 #include "weaved/weaved.h"
 
 /* The headers of the C library may be too old for these. */

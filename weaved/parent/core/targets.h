@@ -5,8 +5,8 @@
  * to which their names resolve. The parent may dial all of these addresses, but
  * any other address only if ipaddr_is_dialable() accepts it.
  */
-#ifndef PARENT_TARGETS_H
-#define PARENT_TARGETS_H
+#ifndef PARENT_CORE_TARGETS_H
+#define PARENT_CORE_TARGETS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,11 +2,11 @@
  * Loads and saves files for children (enum state_file). The parent never parses
  * these files.
  */
-#ifndef PARENT_STATE_FILES_H
-#define PARENT_STATE_FILES_H
+#ifndef PARENT_FILES_H
+#define PARENT_FILES_H
 
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/spawn.h"
+#include "weaved/parent/core/spawn.h"
 
 /* The entries in the dispatch table of a child that saves files. */
 #define FILES_DISPATCH                                           \

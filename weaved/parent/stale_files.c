@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/state/files.h"
+#include "weaved/parent/files.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
 

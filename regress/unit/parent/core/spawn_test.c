@@ -13,10 +13,10 @@
 
 #include "common/log.h"
 #include "regress/lib/test.h"
-#include "weaved/privsep/child.h"
-#include "weaved/parent/state/files.h"
-#include "weaved/parent/runtimes/kubernetes.h"
+#include "weaved/parent/files.h"
+#include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/privsep/child.h"
 
 #define FLOOD 1000
 

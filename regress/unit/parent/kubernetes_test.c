@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "regress/unit/parent/parent_fixture.h"
-#include "weaved/parent/runtimes/kubernetes.h"
+#include "weaved/parent/kubernetes.h"
 
 static bool
 starts_with(const char *service)
