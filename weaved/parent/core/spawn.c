@@ -1,12 +1,6 @@
 /*
  * Starts, watches and restarts the children (spawn.h). A struct spawn outlives
- * the child's processes ("instances"), and cycles through these states:
- *
- *    state      pid   ready   entered by
- *    down       0     false   spawn_new(), or spawn_reap() after an exit
- *    starting   > 0   false   spawn_start(), which forks and sends IMSG_START
- *    ready      > 0   true    spawn_handle_ready(), on the child's IMSG_READY
- *    stopping   > 0   false   spawn_stop(), which closes the pipe
+ * the child's processes ("instances"), and cycles through enum spawn_state.
  *
  * spawn_reap() schedules the next start, unless "no_restart" is set. The delay
  * grows while instances exit early. spawn_fault() reports two faults: a child
@@ -52,6 +46,17 @@
 #define SPAWN_LOG_RATE 5
 #define SPAWN_LOG_RATE_DEBUG 200
 
+enum spawn_state {
+	SPAWN_DOWN, /* no instance runs, and "pid" is 0 */
+	SPAWN_STARTING, /* spawn_start() has forked, and sent IMSG_START */
+	SPAWN_READY, /* the instance has sent IMSG_READY */
+	/*
+	 * spawn_stop() has closed the pipe. The exit of such an instance is no
+	 * error, even if spawn_start() has asked for a successor by then.
+	 */
+	SPAWN_STOPPING
+};
+
 struct spawn {
 	enum proc_id proc;
 	struct event_base *base;
@@ -61,17 +66,11 @@ struct spawn {
 	const struct spawn_ops *ops;
 	struct pipe *pipe;
 	pid_t pid;
-	bool ready;
+	enum spawn_state state;
 	/* the child has been ready at least once since the parent started */
 	bool was_ready;
 	bool failed_at_start; /* the child exited before it was ever ready */
 	bool no_restart; /* set by spawn_stop(), cleared by spawn_start() */
-	/*
-	 * Set by spawn_stop(), and cleared when the next instance starts. The
-	 * exit of such an instance is no error, even if spawn_start() has asked
-	 * for a successor by then.
-	 */
-	bool dismissed;
 	/* this instance was killed because it sent an invalid message */
 	bool protocol_error;
 	uint32_t restarts;
@@ -174,7 +173,7 @@ spawn_start(struct spawn *spawn)
 	pid_t pid;
 
 	spawn->no_restart = false;
-	if (spawn->pid > 0)
+	if (spawn->state != SPAWN_DOWN)
 		return 0; /* spawn_reap() will soon start a new child. */
 	spawn->started_at = proc_now();
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == -1)
@@ -187,7 +186,8 @@ spawn_start(struct spawn *spawn)
 		return -1;
 	}
 	spawn->pid = pid;
-	spawn->ready = spawn->protocol_error = spawn->dismissed = false;
+	spawn->state = SPAWN_STARTING;
+	spawn->protocol_error = false;
 	spawn->unanswered_ticks = 0;
 	event_after(spawn->ping, SPAWN_PING_MS);
 	spawn->pipe = pipe_new(spawn->base, pair[0], spawn->ops->table,
@@ -236,7 +236,7 @@ spawn_renew(struct spawn *spawn)
 void
 spawn_protocol_error(struct spawn *spawn)
 {
-	if (spawn->pid == 0 || spawn->protocol_error)
+	if (spawn->state == SPAWN_DOWN || spawn->protocol_error)
 		return;
 	spawn->protocol_error = true;
 	log_error("the %s process sent an invalid message; restarting it",
@@ -248,17 +248,19 @@ bool
 spawn_reap(struct spawn *spawn, pid_t pid, int status)
 {
 	const char *name = proc_name(spawn->proc);
+	const bool was_stopping = spawn->state == SPAWN_STOPPING;
 
 	if (pid != spawn->pid)
 		return false;
 	spawn->pid = 0;
-	spawn->ready = spawn->silent = false;
+	spawn->state = SPAWN_DOWN;
+	spawn->silent = false;
 	event_del(spawn->ping);
 	pipe_free(spawn->pipe);
 	spawn->pipe = NULL;
 	if (spawn->no_restart)
 		return true;
-	if (spawn->dismissed)
+	if (was_stopping)
 		spawn->deaths = 0;
 	else if (WIFSIGNALED(status))
 		log_error("the %s process was killed by signal %d (%s)", name,
@@ -315,8 +317,9 @@ spawn_start_or_retry(struct spawn *spawn)
 void
 spawn_stop(struct spawn *spawn)
 {
-	spawn->no_restart = spawn->dismissed = true;
-	spawn->ready = false;
+	spawn->no_restart = true;
+	if (spawn->state != SPAWN_DOWN)
+		spawn->state = SPAWN_STOPPING;
 	evtimer_del(spawn->restart);
 	pipe_free(spawn->pipe);
 	spawn->pipe = NULL;
@@ -325,7 +328,7 @@ spawn_stop(struct spawn *spawn)
 bool
 spawn_running(const struct spawn *spawn)
 {
-	return spawn->pid > 0;
+	return spawn->state != SPAWN_DOWN;
 }
 
 bool
@@ -343,14 +346,14 @@ spawn_was_ready(const struct spawn *spawn)
 struct pipe *
 spawn_pipe(struct spawn *spawn)
 {
-	return spawn->ready ? spawn->pipe : NULL;
+	return spawn->state == SPAWN_READY ? spawn->pipe : NULL;
 }
 
 void
 spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len)
 {
-	if (spawn->ready)
+	if (spawn->state == SPAWN_READY)
 		pipe_send(spawn->pipe, type, id, fd, data, len);
 	else if (fd != -1)
 		close(fd);
@@ -364,7 +367,8 @@ spawn_describe(const struct spawn *spawn, struct ctl_process *row)
 	row->pid = (uint32_t)spawn->pid;
 	row->uid = spawn->conf.uid;
 	row->restarts = spawn->restarts;
-	strlcpy(row->sandbox, spawn->ready ? spawn->sandbox : CTL_STARTING,
+	strlcpy(row->sandbox,
+	    spawn->state == SPAWN_READY ? spawn->sandbox : CTL_STARTING,
 	    sizeof(row->sandbox));
 }
 
@@ -423,7 +427,8 @@ spawn_in_crash_loop(const struct spawn *spawn)
 
 	if (spawn->deaths < SPAWN_DEATHS)
 		return false;
-	return spawn->pid == 0 || proc_now() - spawn->started_at < long_enough;
+	return spawn->state == SPAWN_DOWN ||
+	    proc_now() - spawn->started_at < long_enough;
 }
 
 enum cause
@@ -492,11 +497,12 @@ spawn_handle_ready(void *arg, struct imsg *imsg)
 	struct imsg_ready *ready = imsg->data;
 
 	ready->sandbox[sizeof(ready->sandbox) - 1] = '\0';
-	if (spawn->ready) {
+	if (spawn->state == SPAWN_READY) {
 		spawn_protocol_error(spawn);
 		return;
 	}
-	spawn->ready = spawn->was_ready = true;
+	spawn->state = SPAWN_READY;
+	spawn->was_ready = true;
 	/* This message counts as an answer to a ping. */
 	spawn_handle_pong(spawn, NULL);
 	encode_text(spawn->sandbox, sizeof(spawn->sandbox), ready->sandbox,
