@@ -34,6 +34,7 @@ static struct {
 	int ns;
 	uint16_t
 	    refused; /* changes and dumps of this RTM_ type fail, unless 0 */
+	unsigned spared; /* so many of them succeed first */
 } own;
 
 int __real_netlink_request(struct netlink *, struct nl_msg *);
@@ -47,6 +48,10 @@ kernel_refuses(struct nl_msg *msg)
 {
 	if (nlmsg_hdr(msg)->nlmsg_type != own.refused)
 		return false;
+	if (own.spared > 0) {
+		own.spared--;
+		return false;
+	}
 	nlmsg_free(msg);
 	errno = EPERM;
 	return true;
@@ -116,7 +121,7 @@ static inline void
 own_host(void)
 {
 	own.ns = enter_new_namespace();
-	own.refused = 0;
+	own.spared = own.refused = 0;
 	SH("ip link set lo up");
 }
 

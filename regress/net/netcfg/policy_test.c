@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "regress/net/netcfg/netcfg_fixture.h"
+#include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/policy/domains.h"
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
@@ -263,4 +264,149 @@ TEST(block_ends_only_with_the_port_whose_label_has_the_address)
 	SH("ip link del %s", port.name);
 	ruleset_sync_ports_changed();
 	CHECK_LACKS(rules(), "10.32.0.7");
+}
+
+TEST(change_of_what_does_not_exist_closes_the_pipe)
+{
+	static const uint32_t types[] = {
+	    POLICY_SET_GONE, POLICY_CHAIN_GONE, POLICY_MEMBERS};
+
+	for (size_t i = 0; i < NROWS(types); i++) {
+		synchronise();
+		begin(false);
+		if (types[i] == POLICY_MEMBERS)
+			play(types[i],
+			    &(struct policy_members){
+				9, 1, .members = {{POD(7), POD(7)}}},
+			    policy_members_len(1));
+		else
+			play(types[i], &(struct policy_number){9},
+			    sizeof(struct policy_number));
+		commit(SERIAL);
+		ATF_CHECK_MSG(sender_is_blamed(), "row %zu", i);
+	}
+}
+
+TEST(change_after_a_refused_repair_reaches_the_kernel)
+{
+	synchronise();
+	refusals = ALL;
+	ruleset_sync_external_change(true);
+	AWAIT((settle(), !ruleset_sync_busy()));
+	refusals = 0;
+	begin(false);
+	add_members(POD(7), 1);
+	commit(SERIAL);
+	ATF_CHECK_EQ(0, result());
+	CHECK_HAS(rules(), "10.32.0.7");
+}
+
+TEST(external_change_does_not_block_open_pods)
+{
+	connect_kube();
+	play(POLICY_FORBIDDEN, NULL, 0);
+	ruleset_sync_external_change(true);
+	AWAIT((settle(), !ruleset_sync_busy()));
+	CHECK_LACKS(rules(), "network-policy");
+}
+
+TEST(pod_stays_blocked_if_the_ports_cannot_be_listed)
+{
+	synchronise();
+	ATF_REQUIRE(ruleset_sync_block_pod(POD(7), &why));
+	add_pod(7, (struct pod){.namespace = "shop"});
+	ruleset_sync_ports_changed();
+	link_cache_forget();
+	own.refused = RTM_GETLINK;
+	ruleset_sync_ports_changed();
+	CHECK_HAS(rules(), "10.32.0.7");
+}
+
+TEST(first_pattern_brings_rules_that_follow_the_name_servers)
+{
+	synchronise();
+	begin(false);
+	play(POLICY_SET, &(struct policy_set){2, POLICY_DOMAIN, {{{1}}}},
+	    sizeof(struct policy_set));
+	commit(SERIAL);
+	ATF_CHECK_EQ(0, result());
+	CHECK_HAS(rules(), "chain answers");
+	ATF_REQUIRE(ipnet_parse(
+	    "192.0.2.53/32", &settings.policy_dns[settings.npolicy_dns++]));
+	ruleset_sync_servers_changed();
+	AWAIT((settle(), !ruleset_sync_busy()));
+	CHECK_HAS(rules(), "192.0.2.53");
+}
+
+/* Older releases also blocked the addresses of pods that had gone. */
+TEST(blocks_of_an_older_table_are_inherited_unless_they_have_a_comment)
+{
+	begin_bridge();
+	SH("nft 'table inet weaved-weave-network-policy-1 { chain enforce { }; "
+	   "set waiting { type ipv4_addr; elements = { 10.32.0.7, 10.32.0.8 comment gone }; }; }'");
+	ATF_REQUIRE(requests_init(child_base(), ignore_change));
+	ruleset_sync_start(
+	    &(struct ruleset_conf){.bridge = "weave", .owned = nft_can_own()},
+	    links_netlink());
+	add_pod(2, (struct pod){0});
+	ruleset_sync_ports_changed();
+	CHECK_LACKS(output_of("nft list tables"), "network-ports");
+	synchronise();
+	CHECK_HAS(rules(), "10.32.0.7");
+	CHECK_LACKS(rules(), "10.32.0.8");
+}
+
+TEST(node_that_is_listed_twice_closes_the_pipe)
+{
+	static const struct policy_nodes part = {1, 0, {IPADDR4(0xc0000201)}, 2,
+	    {{IPADDR4(0xc0000202), POD(2)}, {IPADDR4(0xc0000202), POD(2)}}};
+
+	connect_kube();
+	play(POLICY_NODES, &part, sizeof(part));
+	ATF_CHECK(sender_is_blamed());
+}
+
+/* Takes over a table that has no table of ports beside it. */
+static void
+inherit(unsigned refused)
+{
+	struct ruleset_conf conf = {.bridge = "weave"};
+
+	begin_bridge();
+	conf.owned = nft_can_own();
+	SH("nft 'table inet weaved-weave-network-policy-1 { chain enforce { }; chain strays { }; }'");
+	ATF_REQUIRE(requests_init(child_base(), ignore_change));
+	refusals = refused;
+	ruleset_sync_start(&conf, links_netlink());
+}
+
+TEST(older_table_is_protected_from_a_flush)
+{
+	inherit(0);
+	SH("nft flush ruleset");
+	CHECK_HAS_IF(nft_can_own(), rules(), "chain strays");
+}
+
+TEST(older_table_stays_if_it_cannot_be_copied)
+{
+	inherit(ALL);
+	CHECK_HAS(rules(), "chain strays");
+}
+
+TEST(address_on_two_interfaces_of_a_pod_is_no_problem)
+{
+	int ns;
+
+	synchronise();
+	ns = pod_namespace();
+	for (int i = 0; i < 2; i++) {
+		SH("ip link add vethwepl%d up master weave type veth peer name eth%d netns %s",
+		    i, i, path_of(ns));
+		ATF_REQUIRE(succeeds_in(
+		    ns, "ip address add 10.32.0.7/12 dev eth%d", i));
+	}
+	ruleset_sync_ports_changed();
+	ruleset_sync_problem(&why);
+	ATF_CHECK_EQ(CAUSE_NONE, why.cause);
+	CHECK_HAS(output_of("nft list ruleset bridge"), "10.32.0.7");
 }

@@ -23,6 +23,18 @@ FAKE(int, usleep, useconds_t us)
 	return 0;
 }
 
+/* Docker's only container is this process, so it has the host's network. */
+FAKE(char *, http_ask, const struct sockaddr *to, socklen_t to_len, int seconds,
+    const char *request)
+{
+	char answer[80];
+
+	snprintf(answer, sizeof(answer),
+	    "HTTP/1.0 200 OK\r\n\r\n{\"State\": {\"Pid\": %d}}", getpid());
+	return strstr(request, "/weaved-test-web/") != NULL ? strdup(answer)
+							    : NULL;
+}
+
 static void
 new_pod(void)
 {
@@ -33,7 +45,7 @@ new_pod(void)
 static void
 begin(void)
 {
-	setenv("DOCKER_HOST", "unix://no-socket", 1);
+	setenv("DOCKER_HOST", "unix://played", 1);
 	own_host();
 	new_ipam();
 	SH("ip link add weave up type bridge");
@@ -190,8 +202,6 @@ TEST(detach_removes_only_the_given_addresses)
 	CHECK_TEXT("10.64.0.6/24\n", printed.out);
 	ATF_CHECK_EQ(1, DETACH(blue));
 	CHECK_HAS(error, "had no address in the mesh");
-	ATF_CHECK_EQ(-1, DETACH(path_of(own.ns)));
-	CHECK_HAS(error, "is the namespace of the host");
 }
 
 TEST(address_is_released_only_after_it_has_left_the_pod)
@@ -241,4 +251,55 @@ TEST(incomplete_list_is_an_error)
 	own.refused = RTM_GETLINK;
 	ATF_CHECK_EQ(-1, LIST(NULL));
 	CHECK_TEXT("", printed.out);
+}
+
+TEST(pod_has_no_unassigned_address_whenever_the_links_become_unknown)
+{
+	for (int detach = 0; detach < 2; detach++) {
+		unsigned n = 0;
+
+		do {
+			begin();
+			SH("ip link add vethwepl1 master weave type veth peer name ethwe netns %s",
+			    blue);
+			ATF_REQUIRE(succeeds_in(
+			    ns, "ip address add 10.32.0.5/12 dev ethwe"));
+			assign(CTL_PORT_ID "vethwepl1", POD(5), 12);
+			own.refused = RTM_GETLINK;
+			own.spared = n++;
+			if (detach)
+				DETACH("10.32.0.5/12", blue);
+			else
+				ATTACH("10.32.0.7/12", blue);
+			ATF_CHECK(!pod_has(POD(5)) || is_assigned(POD(5)));
+			ATF_CHECK(!pod_has(POD(7)) || is_assigned(POD(7)));
+		} while (own.spared == 0);
+	}
+}
+
+TEST(attached_pod_keeps_its_link_if_the_guard_refuses_an_address)
+{
+	begin();
+	ipam.guard = true;
+	ATF_REQUIRE_EQ(0, ATTACH("10.32.0.7/12", blue));
+	refuse(CTL_GUARD, 0);
+	ATF_CHECK_EQ(-1, ATTACH("10.32.0.8/12", blue));
+	ATF_CHECK(pod_has(POD(7)) && is_assigned(POD(7)));
+	ATF_CHECK(!pod_has(POD(8)) && !is_assigned(POD(8)));
+}
+
+TEST(container_with_the_network_of_the_host_is_refused)
+{
+	begin();
+	ATF_CHECK_EQ(-1, ATTACH("weaved-test-web"));
+	CHECK_HAS(error, "is the namespace of the host");
+}
+
+TEST(detach_also_names_addresses_outside_the_mesh)
+{
+	begin();
+	ATF_REQUIRE_EQ(0, ATTACH(blue));
+	ATF_REQUIRE(succeeds_in(ns, "ip address add 2001:db8::1/64 dev ethwe"));
+	ATF_CHECK_EQ(0, DETACH(blue));
+	CHECK_TEXT("10.32.0.9/12 2001:db8::1/64\n", printed.out);
 }

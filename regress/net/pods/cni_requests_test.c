@@ -477,3 +477,32 @@ TEST(only_addresses_of_weaved_are_mapped_to_ipv6)
 	ATF_CHECK_EQ(0, run(COMMAND_ADD, ""));
 	CHECK_HAS(output, "fd00::a20:9/108");
 }
+
+TEST(missing_namespace_or_that_of_the_host_is_only_good_for_del)
+{
+	begin();
+	host.env.netns = "/proc/self/ns/missing";
+	ATF_CHECK_EQ(CNI_NO_CONTAINER, run(COMMAND_ADD, ""));
+	ATF_CHECK_EQ(CNI_NO_CONTAINER, run(COMMAND_CHECK, PREV(OUR_IP)));
+	host.env.netns = path_of(own.ns);
+	ATF_CHECK_EQ(CNI_HOST_NS, run(COMMAND_ADD, ""));
+	SH("ip link add vethwepl1 type veth peer name eth0");
+	ATF_CHECK(run(COMMAND_DEL, "") == 0 && is_attached());
+}
+
+TEST(lease_is_given_back_if_the_pod_cannot_take_it)
+{
+	begin();
+	own.refused = RTM_NEWADDR;
+	ATF_CHECK_EQ(CNI_SETUP, run(COMMAND_ADD, DHCP));
+	CHECK_TEXT("ADD\nDEL\n", output_of("cat commands"));
+}
+
+TEST(gc_fails_if_a_dead_attachment_stays)
+{
+	begin();
+	host.env.container = "dead";
+	ATF_REQUIRE_EQ(0, run(COMMAND_ADD, ""));
+	own.refused = RTM_DELLINK;
+	ATF_CHECK_EQ(CNI_SETUP, run(COMMAND_GC, VALID));
+}

@@ -210,11 +210,13 @@ TEST(peer_keys_lists_each_host_with_what_is_known_of_it)
 {
 	begin_mesh();
 	ADD(CTL_PEER, ctl_peer, 0, "nameless");
+	ADD(CTL_PEER, ctl_peer, SAMPLE_NAME(10), "unpinned");
 	ADD(CTL_PEER, ctl_peer, SAMPLE_NAME(3), "renamed");
 	for (int terminal = 0; terminal < 2; terminal++) {
 		played.terminal = terminal;
 		ATF_CHECK_EQ(EXIT_DONE, RUN("peer", "keys"));
 		CHECK_LACKS(played.out, "nameless");
+		CHECK_HAS(played.out, "unpinned");
 		check_line("", "host3", " (now calls itself renamed)");
 		check_line("", "host8", terminal ? "-          -" : " ");
 		ATF_CHECK_EQ(terminal, strstr(played.out, "KNOWN FOR") != NULL);

@@ -113,3 +113,10 @@ TEST(address_is_released_only_after_it_is_hidden)
 	}
 	ATF_CHECK(ipam.exposed == 0 && !is_assigned(POD(1)));
 }
+
+TEST(hide_leaves_the_address_of_another_owner)
+{
+	assign("web", POD(2), 12);
+	ATF_CHECK_EQ(0, expose_hide(NULL, POD(2), error));
+	ATF_CHECK(is_assigned(POD(2)));
+}

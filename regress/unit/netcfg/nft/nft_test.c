@@ -236,6 +236,7 @@ TEST(rule_with_a_flaw_is_refused)
 		"update @s { ip saddr timeout"},
 	    {"snat ip to 10.0.0.1 : 1-2", "snat ip to x",
 		"snat ip to 10.0.0.1 : x"},
+	    {"snat ip6 to fd00::1", "snat ip6 to x"},
 	    {"jump c", "jump"},
 	};
 
