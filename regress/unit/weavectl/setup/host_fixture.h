@@ -48,7 +48,7 @@ static struct {
 	enum cause warning;
 	char staged[CTL_PASSWORD_MAX + 1];
 	bool locked, disk_fails;
-	/* what systemctl and the daemon were told to do, each with a semicolon */
+	/* the orders to systemctl and the daemon, each with a semicolon */
 	char orders[1 << 14];
 	const char *refused; /* how the requests that fail begin, or NULL */
 } host;

@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include "regress/unit/weavectl/setup/host_fixture.h"
+#include "weavectl/setup/setup.h"
 
 #define FIRST "192.0.2.1:6783"
 #define SECOND "192.0.2.2:6783"

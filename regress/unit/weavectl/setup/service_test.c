@@ -1,5 +1,6 @@
 /* The files and the unit that "init", "join" and "leave" change. */
 #include "regress/unit/weavectl/setup/host_fixture.h"
+#include "weavectl/setup/setup.h"
 
 #define CAPTURED(call) (capture_begin(), capture_end(call))
 
