@@ -199,7 +199,7 @@ configure(void)
 }
 
 static inline void
-start_child(void (*child_main)(void))
+start_unconfigured(void (*child_main)(void))
 {
 	parent_fd = played_open(&parent);
 	if (setjmp(child_runs) == 0)
@@ -207,6 +207,12 @@ start_child(void (*child_main)(void))
 	log_init(log_keep, NULL);
 	PLAY(&parent, IMSG_START, 0,
 	    (struct imsg_start){.log_level = LOGLEVEL_INFO, .lanes = 1});
+}
+
+static inline void
+start_child(void (*child_main)(void))
+{
+	start_unconfigured(child_main);
 	configure();
 }
 

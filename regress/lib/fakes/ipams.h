@@ -16,7 +16,7 @@
 #define IPAMS_MAX 8
 #define IPAMS_MESSAGES_MAX 4096
 #define IPAMS_ANSWERS_MAX 64
-#define IPAMS_PORTS_MAX 8
+#define IPAMS_PORTS_MAX 32
 
 struct ipams;
 

@@ -556,3 +556,56 @@ TEST(announcements_of_groups_are_rate_limited)
 	/* Two a second for five seconds, and a burst. */
 	ATF_CHECK_MSG(n >= 10 && n <= 15, "%u", n);
 }
+
+TEST(truncated_announcement_of_groups_is_ignored)
+{
+	static const struct snoop none = {CTL_SNOOPING_ON};
+	static uint8_t data[LISTENERS_MESSAGE_MAX];
+	const struct envelope env = {WIRE_GOSSIP_BROADCAST,
+	    .channel = "weaved-multicast", .source = PEER};
+	const size_t len = listeners_encode(data, &none, 5, 1, now);
+
+	start_snooping();
+	neighbour_gossips(env, data, len - 1);
+	show(1, CTL_SHOW_MULTICAST);
+	ATF_CHECK_EQ_MSG(1, rows[CTL_MULTICAST].count, "it gets all groups");
+	neighbour_gossips(env, data, len);
+	show(1, CTL_SHOW_MULTICAST);
+	ATF_CHECK_EQ(0, rows[CTL_MULTICAST].count);
+}
+
+TEST(requests_before_the_configuration_are_refused)
+{
+	start_unconfigured(engine_main);
+	connect_as(&control, IMSG_PIPE, PROC_CONTROL);
+	PLAY(&control, IMSG_IP_ALLOCATE, 1, (struct ctl_ip){"id"});
+	ATF_CHECK_EQ(CAUSE_STARTING, answer_to(&control));
+	show(2, CTL_SHOW_TEST);
+	ATF_CHECK_EQ(CAUSE_STARTING, answer_to(&control));
+}
+
+/* Confirms IPAM's saves and scans, and returns the address for the bridge. */
+static uint32_t
+address_of_host(void)
+{
+	for (int i = 0; take(&parent.got[IMSG_IPAM_HOST]) == 0; i++) {
+		ATF_REQUIRE(i < 100);
+		if (saves_after(1000) > 0)
+			confirm_save(STATE_FILE_IPAM, 0);
+		if (take(&parent.got[IMSG_IPAM_SCAN]) > 0)
+			play(&parent, IMSG_IN_USE_END,
+			    parent.got[IMSG_IPAM_SCAN].id, -1, NULL, 0);
+	}
+	return LAST_GOT(parent, IMSG_IPAM_HOST, ctl_expose)->addr;
+}
+
+TEST(node_with_a_new_range_gets_a_new_address)
+{
+	settings.kubernetes = true;
+	start_with_ranges("kubernetes");
+	ATF_CHECK_EQ(POD(0), address_of_host() & ~0xffu);
+	give_file(
+	    STATE_FILE_RANGES, "10.32.7.0/24 02:00:00:00:00:01 " KEY "\n");
+	ATF_CHECK_EQ(POD(0x700), address_of_host() & ~0xffu);
+	ATF_CHECK_EQ(1, parent.got[IMSG_IPAM_HIDE].count);
+}

@@ -78,3 +78,15 @@ TEST(failed_save_is_logged_once_and_repeated)
 	ATF_CHECK_EQ(BRIDGE, state_load_name(parent.state));
 	ATF_CHECK(!logged("cannot save"));
 }
+
+TEST(copied_machine_does_not_start_beside_the_files_of_the_original)
+{
+	char error[CONF_ERROR_MAX];
+
+	open_state();
+	give_uuid('a');
+	choose(SAVED);
+	give_uuid('b');
+	sync_error = EIO;
+	ATF_CHECK(!parent_choose_name(error));
+}

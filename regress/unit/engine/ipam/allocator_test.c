@@ -1,4 +1,6 @@
 /* IPAM allocators of several nodes: election, donation, claims and restarts. */
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -737,5 +739,83 @@ TEST(release_fails_only_the_unsaved_claim_of_its_owner)
 	ipam_release(node->ipam, 3, IPAM_POD, "a", 0, net.now);
 	ATF_CHECK(ipams_wait(&net, 0, 2));
 	ATF_CHECK_EQ(CAUSE_ADDRESS_RELEASED, node->answers[1].refusal.cause);
+	ipams_free(&net);
+}
+
+TEST(claim_needs_an_owner)
+{
+	ipams_start_seeded(&net, 1);
+	ipams_run(&net, 5000);
+	ATF_CHECK(!ipams_claim(&net, 0, "", 0x0a200001));
+	ATF_CHECK(ipams_claim(&net, 0, "a", 0x0a200001));
+	ipams_free(&net);
+}
+
+TEST(result_without_a_save_changes_nothing)
+{
+	uint32_t addr;
+
+	ipams_start_seeded(&net, 1);
+	addr = ipams_allocate(&net, 0, "a");
+	ipams_converge(&net);
+	ipam_saved(net.nodes[0].ipam, "late", net.now);
+	ATF_CHECK(addr != 0 && ipams_allocate(&net, 0, "a") == addr);
+	ATF_CHECK(ipams_allocate(&net, 0, "b") != 0);
+	ipams_free(&net);
+}
+
+#define CONTESTED 20 /* more than are asked for at one tick */
+
+static uint8_t lost[2 * CONTESTED][256]; /* different unicasts */
+static size_t nlost;
+
+static bool
+lose_unicast(const struct ipams_message *message)
+{
+	const size_t len = MIN(message->len, sizeof(*lost));
+
+	for (size_t i = 0; i < nlost; i++)
+		if (memcmp(lost[i], message->data, len) == 0)
+			return true;
+	ATF_REQUIRE(nlost < NROWS(lost));
+	memcpy(lost[nlost++], message->data, len);
+	return true;
+}
+
+/* Node 0 finds pods with addresses of node 1, which hears no request. */
+static void
+contest(void)
+{
+	struct ipam_node *node = &net.nodes[0];
+	char id[16];
+
+	net.drop = lose_unicast;
+	for (uint32_t i = 0; i < CONTESTED; i++) {
+		snprintf(id, sizeof(id), "pod%u", i);
+		ipams_plug(&net, 0, id, 0x0a2000c8 + i);
+	}
+	ipam_set_in_use(node->ipam, node->ports, node->nports, net.now);
+	ipams_run(&net, 1000);
+	nlost = 0;
+	ipams_run(&net, 2 * IPAM_TICK_MS);
+}
+
+TEST(every_contested_address_gets_its_turn)
+{
+	ipams_start_seeded(&net, 2);
+	ipams_run(&net, 5000);
+	contest();
+	ATF_CHECK_EQ(CONTESTED, nlost);
+	ipams_free(&net);
+}
+
+TEST(host_that_has_left_the_ring_wants_no_address_back)
+{
+	ipams_start_seeded(&net, 2);
+	ipams_run(&net, 5000);
+	ipam_reset(net.nodes[0].ipam, 1, net.now);
+	ATF_REQUIRE(ipams_wait(&net, 0, 1));
+	contest();
+	ATF_CHECK_EQ(0, nlost);
 	ipams_free(&net);
 }

@@ -96,7 +96,7 @@ TEST(nothing_passes_before_the_connection_is_confirmed)
 	const uint8_t mtu[] = {5, 0};
 
 	setup();
-	for (int confirmed = 0; confirmed < 2; confirmed++) {
+	for (unsigned confirmed = 0; confirmed < 2; confirmed++) {
 		ATF_CHECK_EQ(confirmed, send_frame());
 		ATF_CHECK_EQ(confirmed, receive_frame(false, 0));
 		ATF_CHECK_EQ(confirmed, receive_frame(true, 0));

@@ -546,3 +546,63 @@ TEST(neighbour_that_loses_udp_on_either_side_is_no_relay)
 		meshes_free(&net);
 	}
 }
+
+/* Node 2 reports a round of docs/protocol.md 14, without addresses. */
+static void
+report_round(uint8_t round)
+{
+	const uint8_t body[] = {round, 0};
+
+	connection_send(shortcut(2)->conn, WIRE_PUNCH, body, sizeof(body));
+	meshes_run(&net, 100);
+}
+
+static void
+begin_idle(void)
+{
+	begin();
+	shortcuts_reach_all(&net.nodes[1].mesh->paths, net.now);
+	meshes_run(&net, 30000);
+	ATF_REQUIRE(is_up(1) && is_up(2));
+}
+
+TEST(peer_that_declines_to_punch_is_blamed)
+{
+	begin_idle();
+	report_round(0);
+	ATF_CHECK_EQ(CAUSE_PATH_OFF_THERE, end_of(1)->punch.missed);
+	meshes_free(&net);
+}
+
+TEST(evaluation_that_the_peer_has_ended_is_not_joined)
+{
+	uint8_t evaluate[2 + ENDPOINT_LEN] = {254, 1};
+
+	begin_idle();
+	net.nodes[1].punches = 0;
+	endpoint_put((struct endpoint){IPADDR4(MESHES_NET + 3), MESHES_PORT},
+	    evaluate + 2);
+	connection_send(
+	    shortcut(2)->conn, WIRE_PUNCH, evaluate, sizeof(evaluate));
+	report_round(253);
+	meshes_run(&net, 20000);
+	ATF_CHECK_EQ(0, net.nodes[1].punches);
+	meshes_free(&net);
+}
+
+TEST(failure_of_the_peer_breaks_a_direct_path)
+{
+	const struct endpoint from = {IPADDR4(0xcb007107), MESHES_PORT};
+
+	begin();
+	talk(1);
+	/* Node 2 gets a check, and node 1 its answer. */
+	for (uint8_t i = 2; i > 0; i--)
+		punch_checked(&net.nodes[i].mesh->paths, shortcut(i)->conn->id,
+		    ipaddr_from_ipv4(net.nodes[i].addr), from, i == 1, net.now);
+	meshes_run(&net, 100);
+	ATF_REQUIRE_EQ(1, net.nodes[1].uses);
+	report_round(255);
+	ATF_CHECK_EQ(CAUSE_PATH_BROKEN, end_of(1)->punch.missed);
+	meshes_free(&net);
+}
