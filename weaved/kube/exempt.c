@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "common/ctl_policy.h"
-#include "weaved/kube/exempt.h"
 #include "weaved/kube/api/watch_loop.h"
-#include "weaved/kube/netcfgpipe.h"
+#include "weaved/kube/core/netcfgpipe.h"
+#include "weaved/kube/exempt.h"
 #include "weaved/kube/policy/cluster.h"
 
 static struct {

@@ -7,7 +7,7 @@
 #ifndef KUBE_HOST_RANGES_H
 #define KUBE_HOST_RANGES_H
 
-#include "weaved/kube/nodes.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/weaved.h"
 
 /* reconcile() is called after each answer of the parent. */

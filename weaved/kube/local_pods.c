@@ -15,9 +15,9 @@
 
 #include "common/array.h"
 #include "common/ipnet.h"
-#include "weaved/kube/nodes.h"
-#include "weaved/kube/policy/cluster.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/local_pods.h"
+#include "weaved/kube/policy/cluster.h"
 
 #define NAME_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
 #define PORT_NAME_LEN 99 /* a port label keeps this much of a pod's name */

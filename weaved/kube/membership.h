@@ -28,7 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/kube/nodes.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/peers.h"
 
 struct membership_ops {

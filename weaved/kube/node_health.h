@@ -5,7 +5,7 @@
 #ifndef KUBE_NODE_HEALTH_H
 #define KUBE_NODE_HEALTH_H
 
-#include "weaved/kube/nodes.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/local_pods.h"
 #include "weaved/weaved.h"
 

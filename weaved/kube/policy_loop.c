@@ -19,18 +19,18 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/privsep/child.h"
 #include "weaved/kube/api/watch_loop.h"
+#include "weaved/kube/core/netcfgpipe.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/encryption_scope.h"
-#include "weaved/kube/netcfgpipe.h"
-#include "weaved/kube/nodes.h"
-#include "weaved/kube/policy_loop.h"
-#include "weaved/kube/saved_answers.h"
+#include "weaved/kube/flows/recorder.h"
+#include "weaved/kube/policy/compile/enforce.h"
 #include "weaved/kube/policy/dns/aliases.h"
 #include "weaved/kube/policy/dns/answers.h"
-#include "weaved/kube/policy/enforce.h"
 #include "weaved/kube/policy/refusals.h"
-#include "weaved/kube/flows/recorder.h"
+#include "weaved/kube/policy_loop.h"
+#include "weaved/kube/saved_answers.h"
+#include "weaved/privsep/child.h"
 
 /*
  * While this many messages wait in the pipe to the netcfg process, the enforcer

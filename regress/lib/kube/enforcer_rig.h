@@ -3,7 +3,7 @@
 #define LIB_KUBE_ENFORCER_RIG_H
 
 #include "regress/lib/kube/fake_netcfg.h"
-#include "weaved/kube/policy/enforce.h"
+#include "weaved/kube/policy/compile/enforce.h"
 
 #define LIST(items) \
 	"{\"metadata\":{\"resourceVersion\":\"1\"},\"items\":[" items "]}"

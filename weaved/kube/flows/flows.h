@@ -13,8 +13,8 @@
 
 #include <stdio.h>
 
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/flows/addr_range.h"
-#include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/shared/policy.h"
 

@@ -24,12 +24,12 @@
 #include <time.h>
 
 #include "common/log.h"
-#include "weaved/kube/flows/replicas.h"
-#include "weaved/privsep/child.h"
-#include "weaved/kube/netcfgpipe.h"
-#include "weaved/kube/policy/scope.h"
+#include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/flows/flow_query.h"
 #include "weaved/kube/flows/recorder.h"
+#include "weaved/kube/flows/replicas.h"
+#include "weaved/kube/policy/scope.h"
+#include "weaved/privsep/child.h"
 
 #define READ_MS 10000 /* interval for reading the kernel's table */
 #define STARTUP_MS 200 /* replaces READ_MS until the pods are known */

@@ -7,9 +7,9 @@
 #define KUBE_FLOWS_RECORDER_H
 
 #include "common/ctl_flows.h"
+#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/policy/compile/enforce.h"
 #include "weaved/privsep/dispatch.h"
-#include "weaved/kube/nodes.h"
-#include "weaved/kube/policy/enforce.h"
 
 /*
  * "control" points to the pipe on which requests come, which may be NULL.

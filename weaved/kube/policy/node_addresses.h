@@ -5,7 +5,7 @@
 #ifndef KUBE_POLICY_NODE_ADDRESSES_H
 #define KUBE_POLICY_NODE_ADDRESSES_H
 
-#include "weaved/kube/nodes.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 
 /*

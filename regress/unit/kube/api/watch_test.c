@@ -11,8 +11,8 @@
 #include "common/log.h"
 #include "regress/lib/causes.h"
 #include "regress/lib/test.h"
-#include "weaved/kube/nodes.h"
 #include "weaved/kube/api/json_filter.h"
+#include "weaved/kube/core/nodes.h"
 
 #define ITEM(name) "{\"metadata\":{\"name\":\"" name "\"}}"
 #define LIST(version, next, items)                      \

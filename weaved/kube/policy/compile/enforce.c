@@ -27,10 +27,10 @@
 
 #include "common/log.h"
 #include "weaved/kube/policy/announced.h"
-#include "weaved/kube/policy/pod_ports.h"
-#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/compile/compile.h"
-#include "weaved/kube/policy/enforce.h"
+#include "weaved/kube/policy/compile/enforce.h"
+#include "weaved/kube/policy/node_addresses.h"
+#include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/scope.h"
 #include "weaved/kube/policy/tiers.h"
 

@@ -2,8 +2,8 @@
  * The pipe to the netcfg process, which installs the kernel's rules for network
  * policies and the guard. The messages are described in weaved/shared/policy.h.
  */
-#ifndef KUBE_NETCFGPIPE_H
-#define KUBE_NETCFGPIPE_H
+#ifndef KUBE_CORE_NETCFGPIPE_H
+#define KUBE_CORE_NETCFGPIPE_H
 
 #include <stddef.h>
 #include <stdint.h>

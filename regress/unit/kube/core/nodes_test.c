@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/sync_targets.h"
-#include "weaved/kube/nodes.h"
 
 #define ADDR(a, b, c, d) \
 	((uint32_t)(a) << 24 | (uint32_t)(b) << 16 | (c) << 8 | (d))

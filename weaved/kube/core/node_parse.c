@@ -7,7 +7,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
-#include "weaved/kube/nodes.h"
+#include "weaved/kube/core/nodes.h"
 
 #define ADDRESSES_MAX 64 /* maximum number of addresses read per node */
 #define CONDITIONS_MAX 64

@@ -43,7 +43,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
-#include "weaved/kube/nodes.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/shared/address_rank.h"
 
 #define DIAL_FIRST 1u /* values of "dialled" in struct node */

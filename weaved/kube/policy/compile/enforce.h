@@ -7,8 +7,8 @@
  * This code does no I/O: the caller runs the watchers and passes in the time
  * (milliseconds), and messages go through enforcer_ops.
  */
-#ifndef KUBE_POLICY_ENFORCE_H
-#define KUBE_POLICY_ENFORCE_H
+#ifndef KUBE_POLICY_COMPILE_ENFORCE_H
+#define KUBE_POLICY_COMPILE_ENFORCE_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,10 +16,10 @@
 
 #include "common/ctl.h"
 #include "common/ctl_policy.h"
-#include "weaved/kube/nodes.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/shared/policy.h"
 #include "weaved/shared/pod_address.h"
+#include "weaved/shared/policy.h"
 
 /*
  * Delay before a change is sent, ms. Changes that follow within this time are

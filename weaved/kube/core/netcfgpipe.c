@@ -1,6 +1,6 @@
 #include "common/log.h"
+#include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/privsep/child.h"
-#include "weaved/kube/netcfgpipe.h"
 
 static struct {
 	const struct netcfgpipe_ops *ops;

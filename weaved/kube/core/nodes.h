@@ -3,8 +3,8 @@
  * for the API server's Node objects (node_parse.c). Also chooses the addresses
  * at which each node is dialled; nodes.c has the rules. This code does no I/O.
  */
-#ifndef KUBE_NODES_H
-#define KUBE_NODES_H
+#ifndef KUBE_CORE_NODES_H
+#define KUBE_CORE_NODES_H
 
 #include <stdbool.h>
 #include <stddef.h>
