@@ -8,10 +8,10 @@
 #include "common/log.h"
 #include "common/net/pod.h"
 #include "common/ratelimit.h"
-#include "weaved/privsep/child.h"
 #include "weaved/netcfg/dns_subnets.h"
 #include "weaved/netcfg/health/health.h"
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links/links.h"
+#include "weaved/privsep/child.h"
 
 /*
  * A query from outside the mesh makes us search all namespaces without result.

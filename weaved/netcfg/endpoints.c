@@ -15,8 +15,8 @@
 #include "common/net/pod.h"
 #include "weaved/netcfg/endpoints.h"
 #include "weaved/netcfg/guard/guard.h"
-#include "weaved/netcfg/link_cache.h"
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links/link_cache.h"
+#include "weaved/netcfg/links/links.h"
 
 struct search {
 	const char *owner;

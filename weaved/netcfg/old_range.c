@@ -30,8 +30,8 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/old_range.h"
-#include "weaved/netcfg/links.h"
 
 struct old_ip6 {
 	const struct ctl_expose *ipv4;

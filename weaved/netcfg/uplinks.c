@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "common/net/netlink_lookup.h"
+#include "weaved/netcfg/links/link_cache.h"
 #include "weaved/privsep/child.h"
-#include "weaved/netcfg/link_cache.h"
 
 struct search {
 	struct netlink *netlink;

@@ -19,11 +19,11 @@
 #include "regress/lib/hosts/takeover.h"
 #include "regress/lib/traffic/traffic.h"
 #include "weaved/netcfg/guard/table.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/link_cache.h"
 #include "weaved/netcfg/nft/nft.h"
-#include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/ruleset.h"
+#include "weaved/netcfg/policy/ruleset_sync.h"
 
 #define BRIDGE "weave"
 #define STATIONS_MAX 256

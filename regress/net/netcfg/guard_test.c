@@ -1,7 +1,7 @@
 /* Which pods the guard admits if the kernel fails, or MAC addresses collide. */
 #include "regress/net/netcfg/netcfg_fixture.h"
 #include "weaved/netcfg/guard/guard.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/link_cache.h"
 
 static struct netlink_link first;
 static struct reason why;

@@ -2,9 +2,9 @@
 #include "regress/net/netcfg/netcfg_fixture.h"
 #include "weaved/netcfg/dns_subnets.h"
 #include "weaved/netcfg/endpoints.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/link_cache.h"
+#include "weaved/netcfg/links/underlay.h"
 #include "weaved/netcfg/old_range.h"
-#include "weaved/netcfg/underlay.h"
 
 #define OVERHEAD 62
 

@@ -13,7 +13,7 @@
 #include "common/net/pod.h"
 #include "regress/lib/hosts/own_host.h"
 #include "regress/unit/child_fixture.h"
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/nft/nft.h"
 
 #define MTU 1376

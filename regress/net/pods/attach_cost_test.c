@@ -15,8 +15,8 @@
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/received.h"
 #include "regress/lib/test.h"
-#include "weaved/netcfg/in_use.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/in_use.h"
+#include "weaved/netcfg/links/link_cache.h"
 
 /* Makes more reports about the link "noise" than netcfg's sockets can hold. */
 #define NOISE                                                             \

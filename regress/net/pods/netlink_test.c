@@ -18,7 +18,7 @@
 
 #include "common/net/netlink.h"
 #include "regress/lib/test.h"
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links/links.h"
 
 #define LINKS 3 /* number of links: lo and both ends of a veth pair */
 #define FDS_MAX 64

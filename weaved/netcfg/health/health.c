@@ -26,10 +26,10 @@
 #include "common/finding.h"
 #include "common/log.h"
 #include "common/net/pod.h"
-#include "weaved/netcfg/bridge.h"
 #include "weaved/netcfg/health/health.h"
 #include "weaved/netcfg/health/routes.h"
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links/bridge.h"
+#include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/policy/flow_log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/shared/health.h"
@@ -79,7 +79,6 @@ static struct {
 	uint64_t dns_outage_until; /* ms */
 } health;
 
-static const char *port_name(char[IF_NAMESIZE]);
 static struct subnet pod_subnet(void);
 static bool is_enabled(void);
 static void pin_engine(const char *);
@@ -103,13 +102,6 @@ static void try_round(void);
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_HEALTH_RESULT, struct imsg_health_result, handle_result),
 };
-
-static const char *
-port_name(char name[IF_NAMESIZE])
-{
-	snprintf(name, IF_NAMESIZE, HEALTH_PORT_NAME, child_settings()->bridge);
-	return name;
-}
 
 static struct subnet
 pod_subnet(void)
@@ -191,7 +183,8 @@ health_handle_port(void *arg, struct imsg *imsg)
 	health.port_error = (int)*error;
 	health.port_failures = *error != 0 ? health.port_failures + 1 : 0;
 	if (*error != 0 ||
-	    netlink_get_link(links_netlink(), port_name(name), &link) == -1)
+	    netlink_get_link(links_netlink(), links_health_port(name), &link) ==
+		-1)
 		return;
 	health.port = link.index;
 	reconcile_port();
@@ -458,7 +451,7 @@ report_failure(void)
 		memset(health.failures, 0, sizeof(health.failures));
 	was_explained = explained;
 	if (health.port_failures >= WARN_AFTER)
-		reason_set(&why, CAUSE_HEALTH_PORT, port_name(name),
+		reason_set(&why, CAUSE_HEALTH_PORT, links_health_port(name),
 		    strerror(health.port_error));
 	else if (!explained)
 		describe_probe_failure(&why);
@@ -564,12 +557,4 @@ void
 health_record_dns_outage(void)
 {
 	health.dns_outage_until = proc_now() + DNS_SILENT_MS;
-}
-
-bool
-health_is_port(const struct netlink_link *link)
-{
-	char name[IF_NAMESIZE];
-
-	return strcmp(link->name, port_name(name)) == 0;
 }

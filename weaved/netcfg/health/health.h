@@ -27,7 +27,5 @@ void health_describe(struct foreign_needs *needs);
 void health_overrule(struct reason found[FOREIGN_KINDS]);
 /* Warns for DNS_SILENT_MS that no upstream name server answers. */
 void health_record_dns_outage(void);
-/* Returns true if the link is the port of the health check. */
-bool health_is_port(const struct netlink_link *link);
 
 #endif

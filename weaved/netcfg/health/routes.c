@@ -10,8 +10,8 @@
 #include "common/net/netlink_message.h"
 #include "common/net/pod.h"
 #include "common/net/route_lookup.h"
-#include "weaved/netcfg/link_cache.h"
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links/link_cache.h"
+#include "weaved/netcfg/links/links.h"
 
 /*
  * The searches for diverted parts and for overlaps read all routes. They skip

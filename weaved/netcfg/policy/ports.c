@@ -30,7 +30,7 @@
 #include "common/log.h"
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/link_cache.h"
 #include "weaved/netcfg/policy/ports.h"
 
 /* before br_netfilter passes the frame to the rules of ruleset.c */

@@ -42,7 +42,7 @@
 #include "common/array.h"
 #include "common/log.h"
 #include "common/net/route_lookup.h"
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 #include "weaved/privsep/child.h"
 

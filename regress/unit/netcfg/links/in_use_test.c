@@ -5,8 +5,8 @@
 #include "common/log.h"
 #include "common/net/pod.h"
 #include "regress/unit/child_fixture.h"
-#include "weaved/netcfg/in_use.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/in_use.h"
+#include "weaved/netcfg/links/link_cache.h"
 
 #define BRIDGE 9
 

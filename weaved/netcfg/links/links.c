@@ -33,11 +33,12 @@
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
 #include "common/net/shaper.h"
-#include "weaved/netcfg/bridge.h"
-#include "weaved/netcfg/health/health.h"
-#include "weaved/netcfg/link_cache.h"
-#include "weaved/netcfg/links_internal.h"
-#include "weaved/netcfg/underlay.h"
+#include "weaved/netcfg/links/bridge.h"
+#include "weaved/netcfg/links/link_cache.h"
+#include "weaved/netcfg/links/links_internal.h"
+#include "weaved/netcfg/links/underlay.h"
+#include "weaved/privsep/child.h"
+#include "weaved/shared/health.h"
 
 #define WEAVE_NET_LINKS_MAX 4
 
@@ -546,7 +547,7 @@ scan_port(void *arg, const struct netlink_link *link)
 		return;
 	if (!ports_append(current, link))
 		return;
-	if (is_port && !health_is_port(link) &&
+	if (is_port && !links_is_health_port(link) &&
 	    strcmp(link->name, links.conf.tap) != 0) {
 		current->has_pods = true;
 		current->mtu = MAX(current->mtu, MIN(link->mtu, MTU_MAX));
@@ -751,4 +752,19 @@ links_repair(void)
 		exposed_restore();
 	else
 		log_error("%s", error);
+}
+
+const char *
+links_health_port(char name[IF_NAMESIZE])
+{
+	snprintf(name, IF_NAMESIZE, HEALTH_PORT_NAME, child_settings()->bridge);
+	return name;
+}
+
+bool
+links_is_health_port(const struct netlink_link *link)
+{
+	char name[IF_NAMESIZE];
+
+	return strcmp(link->name, links_health_port(name)) == 0;
 }

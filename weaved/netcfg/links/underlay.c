@@ -1,4 +1,4 @@
-#include "weaved/netcfg/underlay.h"
+#include "weaved/netcfg/links/underlay.h"
 
 #include <sys/param.h>
 #include <sys/socket.h>
@@ -9,7 +9,7 @@
 #include "common/array.h"
 #include "common/net/netlink_lookup.h"
 #include "common/sort.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/link_cache.h"
 #include "weaved/weaved.h"
 
 /* Encapsulation overhead, bytes (docs/protocol-weave.md 7.1). */

@@ -17,7 +17,7 @@
 #include <string.h>
 
 #include "common/array.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/link_cache.h"
 
 /*
  * socket buffer for the notifications of some hundred pods that start together,

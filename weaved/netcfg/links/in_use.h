@@ -4,8 +4,8 @@
  * of a port cannot be read, as with a virtual machine, the host's neighbour
  * table is used instead. A port without addresses is listed with address 0.
  */
-#ifndef NETCFG_IN_USE_H
-#define NETCFG_IN_USE_H
+#ifndef NETCFG_LINKS_IN_USE_H
+#define NETCFG_LINKS_IN_USE_H
 
 #include "common/addr.h"
 #include "common/net/netlink.h"

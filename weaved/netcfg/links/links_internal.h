@@ -1,8 +1,8 @@
 /* What links.c, which keeps the bridge, shares with exposed.c. */
-#ifndef NETCFG_LINKS_INTERNAL_H
-#define NETCFG_LINKS_INTERNAL_H
+#ifndef NETCFG_LINKS_LINKS_INTERNAL_H
+#define NETCFG_LINKS_LINKS_INTERNAL_H
 
-#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/links/links.h"
 
 struct bridge_port {
 	int index;

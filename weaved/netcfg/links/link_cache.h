@@ -3,8 +3,8 @@
  * pod takes no longer on a host with a thousand pods. Only links whose change
  * the kernel has reported are read again.
  */
-#ifndef NETCFG_LINK_CACHE_H
-#define NETCFG_LINK_CACHE_H
+#ifndef NETCFG_LINKS_LINK_CACHE_H
+#define NETCFG_LINKS_LINK_CACHE_H
 
 #include <stdbool.h>
 

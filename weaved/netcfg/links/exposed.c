@@ -14,8 +14,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/netcfg/bridge.h"
-#include "weaved/netcfg/links_internal.h"
+#include "weaved/netcfg/links/bridge.h"
+#include "weaved/netcfg/links/links_internal.h"
 
 /* 169.254/16: automatic addresses, which no operator chose */
 #define LINK_LOCAL_HIGH16 0xa9fe

@@ -19,9 +19,9 @@
 #include "common/ctl.h"
 #include "common/log.h"
 #include "common/net/pod.h"
-#include "weaved/netcfg/health/health.h"
-#include "weaved/netcfg/in_use.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/in_use.h"
+#include "weaved/netcfg/links/link_cache.h"
+#include "weaved/netcfg/links/links.h"
 
 /*
  * Maximum number of addresses that we report for one port. It is limited,
@@ -95,7 +95,8 @@ has_pod_alias(const struct netlink_link *link)
 static bool
 is_own_port(const struct in_use *in_use, const struct netlink_link *link)
 {
-	return strcmp(link->name, in_use->tap) == 0 || health_is_port(link);
+	return strcmp(link->name, in_use->tap) == 0 ||
+	    links_is_health_port(link);
 }
 
 /*

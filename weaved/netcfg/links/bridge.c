@@ -1,4 +1,4 @@
-#include "weaved/netcfg/bridge.h"
+#include "weaved/netcfg/links/bridge.h"
 
 #include <netinet/in.h>
 

@@ -1,6 +1,6 @@
 /* The host's own links and addresses, over which the mesh runs. */
-#ifndef NETCFG_UNDERLAY_H
-#define NETCFG_UNDERLAY_H
+#ifndef NETCFG_LINKS_UNDERLAY_H
+#define NETCFG_LINKS_UNDERLAY_H
 
 #include <stdbool.h>
 #include <stdint.h>

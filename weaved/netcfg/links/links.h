@@ -2,8 +2,8 @@
  * The links of the host: the bridge, the TAP and the other ports. Missing links
  * are made; existing ones are adopted, whoever made them.
  */
-#ifndef NETCFG_LINKS_H
-#define NETCFG_LINKS_H
+#ifndef NETCFG_LINKS_LINKS_H
+#define NETCFG_LINKS_LINKS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 #include "common/addr.h"
 #include "common/ctl.h"
 #include "common/net/netlink.h"
-#include "weaved/netcfg/in_use.h"
+#include "weaved/netcfg/links/in_use.h"
 #include "weaved/weaved.h"
 
 struct links_conf {
@@ -117,5 +117,9 @@ void links_repair(void);
  * because a host's other routes can change too often to follow their events.
  */
 void links_restore_routes(void);
+/* Returns the name of the health check's port. */
+const char *links_health_port(char name[IF_NAMESIZE]);
+/* Returns true if the link is the port of the health check. */
+bool links_is_health_port(const struct netlink_link *link);
 
 #endif

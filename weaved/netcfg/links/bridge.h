@@ -2,8 +2,8 @@
  * Settings of the bridge that only netcfg changes. All functions return 0, or
  * -1 with errno.
  */
-#ifndef NETCFG_BRIDGE_H
-#define NETCFG_BRIDGE_H
+#ifndef NETCFG_LINKS_BRIDGE_H
+#define NETCFG_LINKS_BRIDGE_H
 
 #include "common/ctl.h"
 #include "common/net/netlink.h"
