@@ -15,7 +15,7 @@
 #include "common/addr.h"
 #include "common/ipnet.h"
 #include "weaved/kube/api/watch.h"
-#include "weaved/kube/tcp_probe.h"
+#include "weaved/kube/core/tcp_probe.h"
 
 #define NODES_MAX 5000 /* maximum number of nodes that Kubernetes supports */
 #define NODE_NAME_MAX 254 /* size of a node's name with NUL, bytes */

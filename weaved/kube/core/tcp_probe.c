@@ -5,7 +5,7 @@
  * finds the result. A connection that is still pending then is
  * TCP_PROBE_SILENT.
  */
-#include "weaved/kube/tcp_probe.h"
+#include "weaved/kube/core/tcp_probe.h"
 
 #include <sys/socket.h>
 

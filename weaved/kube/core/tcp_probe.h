@@ -2,8 +2,8 @@
  * Tests whether an address accepts TCP connections. Unlike a target of the
  * daemon, an address that fails here causes no warning.
  */
-#ifndef KUBE_TCP_PROBE_H
-#define KUBE_TCP_PROBE_H
+#ifndef KUBE_CORE_TCP_PROBE_H
+#define KUBE_CORE_TCP_PROBE_H
 
 #include "common/addr.h"
 
