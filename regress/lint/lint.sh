@@ -70,6 +70,7 @@ check_links() {
 
 if [ -n "$build" ]; then
 	check_links
+	regress/lint/layers.sh "$build" || failed=1
 	regress/manual/metrics_page.sh "$build" | diff docs/metrics.md - ||
 	    wrong 'docs/metrics.md is not current; run "make manual"'
 	exit $failed
