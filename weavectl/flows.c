@@ -38,30 +38,6 @@
 #define EXIT_WOULD_REFUSE 1
 #define EXIT_UNCERTAIN 2
 
-static const char *take_text(void *, uint32_t, const void *, size_t);
-static json_t *parse_answer(char *);
-static json_t *fetch_answer(struct call *, const struct ctl_flows *, char *);
-static json_t *query_flows(struct call *, const struct ctl_flows *);
-static json_int_t member_int(const json_t *, const char *);
-static const char *member_text(
-    const json_t *, const char *, char[TEXT_CLEAN_MAX]);
-static bool is_in_namespace(const json_t *, const char *);
-static bool concerns_namespace(const json_t *, const char *);
-static void keep_namespace(json_t *, const char *, const char *);
-static const char *port_of(const json_t *, char[PORT_TEXT_MAX]);
-static void print_flow(const json_t *, FILE *);
-static void print_deciding_rules(const json_t *, const char *);
-static const char *verdict_of(const json_t *);
-static void print_table(const json_t *);
-static void print_culprits(const json_t *, FILE *);
-static bool print_losses(const json_t *, const char *, FILE *);
-static json_t *send_file(struct call *, const char *);
-static void print_refusal(const json_t *);
-static bool print_selects(json_t *, bool, FILE *);
-static bool print_unrecorded(json_t *, FILE *);
-static bool print_unsure(const json_t *, FILE *);
-static int conclude(json_t *, FILE *);
-
 static const char *
 take_text(void *file, uint32_t type, const void *row, size_t len)
 {

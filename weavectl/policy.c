@@ -7,9 +7,6 @@
 #include "common/ctl_policy.h"
 #include "weavectl/command.h"
 
-static char *cut_port(char *);
-static bool parse_port(const char *, struct ctl_explain *);
-
 /*
  * Removes ":PORT" from the text, and the brackets around an IPv6 address.
  * Returns the port, or NULL if there is none.

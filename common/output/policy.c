@@ -27,34 +27,7 @@
 #define NO_ADDRESS "0.0.0.0"
 #define ENDS 2 /* positions for each connection: the client, then the server */
 
-static bool is_allowed(const struct report *);
-static const char *address_of(
-    const struct report *, uint32_t, uint32_t, char[IPADDR_STRLEN]);
-static void describe_end(
-    const struct report *, const struct ctl_end_verdict *, char *, size_t);
-static void print_selecting(
-    const struct report *, const struct ctl_end_verdict *, FILE *);
-static void print_decider(const struct ctl_decider *, FILE *);
-static json_t *json_deciders(const struct report *, uint32_t);
-static void print_domain_rule(
-    const struct report *, uint32_t, const char *, const char *, FILE *);
-static json_t *json_domain_rule(const struct report *, uint32_t);
-static const char *note_of(
-    const struct report *, uint32_t, enum ctl_note, char[TEXT_CLEAN_MAX]);
-static void print_notes(
-    const struct report *, uint32_t, enum ctl_note, const char *, FILE *);
-static json_t *json_note(const struct report *, uint32_t, enum ctl_note);
-static json_t *json_isolating(const struct report *, uint32_t);
-static json_t *json_names(const char *);
 static json_t *json_clean(const char *);
-static const char *protocol_name(uint8_t);
-static const char *refusing_side_text(const struct ctl_denial *);
-static json_t *json_verdict(
-    const struct report *, const struct ctl_end_verdict *);
-static void print_verdict(
-    const struct report *, const struct ctl_end_verdict *, FILE *);
-static const char *action_name(uint32_t);
-static bool is_refusal(uint32_t);
 
 static const struct {
 	const char *word; /* the verdict in JSON */

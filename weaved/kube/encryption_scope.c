@@ -80,25 +80,6 @@ static struct {
 	char names[CTL_TEXT_MAX];
 } scope;
 
-static uint32_t own_scope(void);
-static uint32_t pair_scope(const struct node_info *);
-static bool pair_covers_first(const struct node_info *);
-static size_t last_index(const struct node_info *, size_t);
-static void add_candidates(const struct node_info *, const char *, void *);
-static int compare_candidates(const void *, const void *);
-static int compare_listed(const void *, const void *);
-static bool is_listed(const struct node_info *);
-static bool pair_uses_last_address(const struct node_info *);
-static void count_node(const struct node_info *, const char *, void *);
-static void count_nodes(void);
-static uint32_t disputed_ports(const struct node_info *);
-static size_t make_list(struct policy_node *);
-static void send_list(void);
-static bool covers_ipv6(const struct settings *);
-static bool is_pod_address(const struct settings *, struct ipaddr);
-static void update_own_addresses(void);
-static void update_list(void);
-
 /*
  * Returns the scope in force: the lower of our annotation and our setting. Our
  * own Node may be missing while it registers again.

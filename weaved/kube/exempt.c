@@ -21,10 +21,8 @@ static struct {
 
 static void list_begin(void *);
 static void list_end(void *);
-static const char *namespace_name(const json_t *);
 static enum watch_result list_put(void *, const json_t *);
 static bool list_remove(void *, const json_t *);
-static void exempt_reconcile(void);
 
 static const struct watch_kind kind = {
     .path = "/api/v1/namespaces",

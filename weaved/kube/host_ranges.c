@@ -29,11 +29,6 @@ static struct {
 	struct reason unsaved; /* why the last save failed, or CAUSE_NONE */
 } table;
 
-static void on_file_loaded(struct evbuffer *);
-static void on_file_saved(const char *);
-static const char *host_key_text(const struct node_info *);
-static bool parse_identity(const struct node_info *, uint64_t *);
-static void write_node(const struct node_info *, const char *, void *);
 static void save_if_changed(evutil_socket_t, short, void *);
 
 /* Ignores the saved table; only the engine needs it. */

@@ -9,8 +9,6 @@
 #define LEGACY_JSON_MAX 4096
 #define UNUSED_MAX 400 /* size of the list of unused settings, bytes */
 
-static void list_unused(const json_t *, char[UNUSED_MAX]);
-
 enum conf_fast_path
 legacy_config_fast_path(int fd)
 {

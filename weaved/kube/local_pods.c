@@ -40,15 +40,10 @@ struct local_pods {
 	uint64_t scan_began; /* when the last scan began, or 0 */
 };
 
-static bool pod_name(const json_t *, char[NAME_LEN]);
-static bool pod_needs_port(const json_t *, const char *);
-static struct local_pod *find(const struct local_pods *, const char *);
 static void store_begin(void *);
 static void store_end(void *);
 static enum watch_result store_put(void *, const json_t *);
 static bool store_remove(void *, const json_t *);
-static bool is_at_port(const struct local_pod *, const struct ctl_port *);
-static bool is_undecided(const struct local_pod *);
 
 const struct watch_kind local_pods_watch = {
     .path = "/api/v1/pods",

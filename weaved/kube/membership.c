@@ -111,30 +111,9 @@ struct membership {
 	struct log_limit limit;
 };
 
-static void wait_until(struct membership *, uint64_t);
-static void retry_later(struct membership *, const char *, uint64_t);
 static void read_map(struct membership *);
-static void request_snapshot(struct membership *);
-static void put_map(struct membership *, enum membership_state, bool, uint64_t);
-static void handle_map(struct membership *, uint64_t);
-static bool is_gone(const struct membership *, const struct peers_entry *);
-static bool lists_all_nodes(const struct membership *);
-static void wait_not_ready(struct membership *, uint64_t);
-static json_t *annotations(const struct membership *);
-static bool is_outsider(const struct membership *, uint64_t);
-static bool update_outsiders(struct membership *);
-static uint64_t find_orphan(const struct membership *);
-static void add_orphan_to_list(struct membership *, uint64_t, uint64_t);
-static void review_owners(struct membership *, uint64_t);
 static void next_peer(struct membership *, uint64_t);
 static void take_peer(struct membership *, uint64_t);
-static bool is_annotated(const struct peers *, uint64_t, uint64_t);
-static bool is_left_to_other(const struct membership *, uint64_t);
-static void ask_node(struct membership *);
-static void handle_node_answer(
-    struct membership *, const char *, size_t, uint64_t);
-static void handle_failed_request(
-    struct membership *, unsigned, const char *, uint64_t);
 
 struct membership *
 membership_new(struct nodes *nodes, uint64_t own_peer, const char *own_node,

@@ -15,9 +15,6 @@ static struct {
 	struct finding_slot no_plugin, no_address;
 } node_health = {.no_plugin.expected = true, .no_address.expected = true};
 
-static void check_families(const struct node_info *, struct reason *);
-static void check_pod_cidr(const struct node_info *, struct reason *);
-
 struct local_pods *
 node_health_start(const char *node, void (*reconcile)(void))
 {

@@ -46,16 +46,9 @@ static struct {
 	uint32_t bridge_in_patch; /* that of the PATCH in progress */
 } own_node;
 
-static bool bridge_is_needed(void);
-static bool bridge_is_due(void);
-static bool identity_is_due(void);
-static bool scope_is_due(void);
-static void add_annotation(char[ANNOTATIONS_MAX], const char *, const char *);
-static void add_scope(char[ANNOTATIONS_MAX]);
 static bool write_is_due(void);
 static void patch_data(void *, const void *, size_t);
 static void patch_done(void *, unsigned, unsigned, const char *);
-static void add_due_annotations(char[ANNOTATIONS_MAX]);
 
 static const struct api_ops patch_ops = {patch_data, patch_done};
 

@@ -17,9 +17,6 @@ static struct {
 	struct names owners;
 } peer_snapshot;
 
-static void names_add(struct names *, uint64_t);
-static bool names_have(const struct names *, uint64_t);
-
 void
 peer_snapshot_begin(void)
 {

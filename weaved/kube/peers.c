@@ -8,14 +8,6 @@
 #define LIST_KEY PREFIX "peers"
 #define KEY_SIZE (sizeof(PREFIX) + PEERNAME_STRLEN)
 
-static json_t *annotations(const struct peers *);
-static void new_owner_key(uint64_t, char[KEY_SIZE]);
-static bool entry_is(const json_t *, uint64_t);
-static void remove_entries(struct peers *, uint64_t);
-static bool store(struct peers *);
-static json_t *parse_list(const char *);
-static bool names_new_owner(const char *, const json_t *, const char *);
-
 static json_t *
 annotations(const struct peers *peers)
 {

@@ -97,25 +97,17 @@ static struct watcher *list_watch(
 static bool netcfg_send(void *, uint32_t, const void *, size_t);
 static void pod_bind_done(void *, uint32_t, bool);
 static void pod_announce(void *, const struct pod_address *);
-static bool node_may_have_address(const struct pod_address *);
 static void no_memory(void *);
 static void service_ended(void *, enum pipe_end);
-static void service_row(void *, uint32_t, const void *, size_t);
 static explain_row service_row_if_room;
-static void service_end(uint32_t, const struct reason *);
 static void denied_ask(void);
 static void denied_row(const struct policy_denied *);
 static void denied_end(const struct reason *);
-static void send_aliases(void);
 static void learner_ended(void *, enum pipe_end);
 static void update_names_problem(void);
-static void warn_of_limits(struct finding_slot *);
 static void netcfg_gone(enum pipe_end);
-static void handle_netcfg_state(const struct policy_state *);
 static void netcfg_recv(uint32_t, const void *);
 static void netcfg_drained(void);
-static bool service_has_room(void);
-static bool is_filtering(uint32_t);
 
 static const struct enforcer_ops enforcer_ops = {
     .watch = list_watch,

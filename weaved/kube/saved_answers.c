@@ -26,12 +26,6 @@ static struct {
 	struct log_problem unsaved;
 } file;
 
-static struct answers_time current_time(void);
-static void schedule_save(void);
-static void save(evutil_socket_t, short, void *);
-static void on_file_loaded(struct evbuffer *);
-static void on_save_done(const char *);
-
 static struct answers_time
 current_time(void)
 {

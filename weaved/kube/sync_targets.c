@@ -12,11 +12,6 @@
 
 #define STUCK_S 3 /* seconds of dialling until an address counts as stuck */
 
-static size_t lower_bound(const struct ipaddr *, size_t, struct ipaddr);
-static bool *find_stuck(struct sync_targets *, struct ipaddr);
-static bool is_stuck(void *, struct ipaddr);
-static bool contains(const struct ipaddr *, size_t, struct ipaddr);
-
 /*
  * Returns the index of addr in a sorted array, or the index where it belongs.
  */

@@ -31,7 +31,6 @@ static void list_begin(void *);
 static void list_end(void *);
 static enum watch_result begin_leaving(void *, const json_t *);
 static bool ignore_removal(void *, const json_t *);
-static void restore_scope(evutil_socket_t, short, void *);
 
 static const struct watch_kind kind = {
     .path = "/api/v1/namespaces/kube-system/configmaps",

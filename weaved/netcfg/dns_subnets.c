@@ -44,13 +44,7 @@ static struct {
 	uint64_t ratelimit;
 } clients;
 
-static void keep_address(void *, const struct ipnet *);
-static void read_namespace(int, struct addresses *);
-static void keep_port(void *, const struct netlink_link *);
-static bool scan_namespaces(void);
-static bool find_networks(uint32_t, struct imsg_dns_networks *);
 static dispatch_handler handle_client, handle_silent;
-static void ended(void *, enum pipe_end);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_DNS_CLIENT, uint32_t, handle_client),

@@ -28,15 +28,6 @@ struct requester {
 	uint32_t id; /* id of the request */
 };
 
-static void match_owner(void *, const struct netlink_link *);
-static bool remove_unused(const char *);
-static void report_ended(void *, const struct netlink_link *);
-static int remove_pair(const char *);
-static int make_pair(
-    const struct ctl_endpoint *, const char *, const char *, struct reason *);
-static void replace_pair(
-    const struct ctl_endpoint *, const char *, struct reason *);
-
 /* A missing pair is no error: it disappears with the container's namespace. */
 static int
 remove_pair(const char *name)

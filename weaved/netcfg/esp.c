@@ -6,9 +6,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/netcfg/esp.h"
 
-static struct xfrm_peer xfrm_peer_of(const struct imsg_esp_peer *, bool);
 static void remove_keys(const struct xfrm_peer *, const uint32_t *, size_t);
-static void remove_policy(const struct xfrm_peer *);
 
 static struct xfrm_peer
 xfrm_peer_of(const struct imsg_esp_peer *peer, bool inbound)

@@ -16,10 +16,6 @@
 
 static struct mnl_socket *route, *netfilter;
 
-static void query(struct mnl_socket *, uint16_t, uint16_t, struct usage *);
-static uint32_t number_of(const struct nlmsghdr *, uint16_t, size_t);
-static int read_usage(const struct nlmsghdr *, void *);
-
 void
 limits_open(void)
 {

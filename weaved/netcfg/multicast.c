@@ -77,24 +77,6 @@ static struct {
 	struct log_problem refused, firewall;
 } multicast;
 
-static void request_probe(void);
-static const struct link *find_link(const struct links *, int);
-static void collect_link(void *, const struct netlink_link *);
-static bool may_have_missed_reports(const struct link *);
-static void write_multicast_hook(struct nft_batch *, const char *, uint32_t);
-static void count_queries(struct nft_batch *, const char *, const char *);
-static void count_reports(struct nft_batch *, const char *, const char *);
-static void write_rules(struct nft_batch *);
-static void write_hairpin_changes(
-    struct nft_batch *, const struct links *, const struct links *, bool);
-static void write_host_hooks(struct nft_batch *, const char *, int);
-static bool commit_host_table(struct reason *);
-static bool tables_exist(void);
-static void write_tables(const struct links *);
-static bool record_new_drops(uint8_t, int64_t *);
-static bool poll_firewall_drops(void);
-static void poll_counters(evutil_socket_t, short, void *);
-
 /* Asks the engine to query the listeners, because a report may be lost. */
 static void
 request_probe(void)

@@ -44,14 +44,6 @@ static struct {
 	bool found;
 } search;
 
-static void match_old_pod(const struct imsg_in_use *);
-static bool may_have_pods(struct in_use, struct subnet);
-static struct ip6map ip6map_around(const struct ipnet *, uint8_t);
-static bool same_host_bits(uint32_t, uint32_t, unsigned);
-static void match_old_ip6(void *, const struct ipnet *);
-static void retire_ip6(
-    struct in_use, const struct ctl_expose *, struct reason *);
-
 /*
  * Looks for a pod of the previous range. That range may overlap the current
  * one, but then their prefix lengths differ.

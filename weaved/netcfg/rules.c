@@ -34,21 +34,6 @@
  */
 #define VXLAN "udp dport %u @th,64,32 0x08000000"
 
-static void write_exempt(struct nft_batch *, const struct rules *, const char *,
-    const char *, const char *);
-static void write_input(struct nft_batch *, const struct rules *);
-static void write_forward(struct nft_batch *, const struct rules *);
-static void write_sources(struct nft_batch *, const struct rules *);
-static void write_untracked(struct nft_batch *, const struct rules *);
-static struct nft_key address_key(const struct rules *, uint32_t, bool);
-static void write_local(struct nft_batch *, const struct rules *, bool);
-static void masquerade_own(struct nft_batch *, const struct ipnet *);
-static void masquerade_subnet(
-    struct nft_batch *, const char *, const struct ipnet *);
-static void write_bridged(struct nft_batch *, const char *);
-static size_t list_subnets(
-    const struct rules *, struct ipnet[2 * CTL_EXPOSE_MAX]);
-static void write_masquerading(struct nft_batch *, const struct rules *);
 static bool masquerades(const struct rules *);
 
 bool

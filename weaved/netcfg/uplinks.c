@@ -20,10 +20,6 @@ struct search {
 	struct imsg_uplinks found;
 };
 
-static void add_address(void *, struct ipaddr);
-static void add_link(void *, const struct netlink_link *);
-static void add_links(struct search *);
-
 static void
 add_address(void *arg, struct ipaddr addr)
 {

@@ -79,20 +79,12 @@ struct api_call {
 
 static int socket_cb(CURL *, curl_socket_t, int, void *, void *);
 static int timer_cb(CURLM *, long, void *);
-static curl_socket_t open_cb(void *, curlsocktype, struct curl_sockaddr *);
-static CURLcode trust_cb(CURL *, void *, void *);
-static size_t write_cb(char *, size_t, size_t, void *);
-static size_t header_cb(char *, size_t, size_t, void *);
 static void api_event(evutil_socket_t, short, void *);
 static void api_timeout(evutil_socket_t, short, void *);
 static void api_action(struct api *, curl_socket_t, int);
 static void api_collect(struct api *);
 static void call_finish(struct api_call *, CURLcode);
 static void call_free(struct api_call *);
-static bool call_set_options(
-    struct api_call *, const char *, const char *, const char *, unsigned);
-static bool call_set_headers(struct api_call *, const char *);
-static char *file_read(int, size_t, size_t *);
 
 struct api *
 api_new(struct event_base *base, void (*stale)(void), char error[API_ERROR_MAX])

@@ -54,22 +54,6 @@ static const char *const envelope[] = {
 static const char *const identity[] = {"metadata.name", "metadata.namespace",
     "metadata.resourceVersion", "code", NULL};
 
-static enum match match(const char *const *, const char *);
-static enum match json_filter_match(const struct json_filter *);
-static size_t field_depth(const struct json_filter *);
-static bool json_filter_drop(struct json_filter *, size_t, size_t);
-static bool json_filter_put(struct json_filter *, char);
-static bool json_filter_quoted(struct json_filter *, char);
-static bool json_filter_member(struct json_filter *);
-static const char *json_filter_skip(
-    struct json_filter *, const char *, const char *);
-static enum json_filter_result json_filter_after_bracket(
-    struct json_filter *, json_t **);
-static enum json_filter_result json_filter_byte(
-    struct json_filter *, char, json_t **);
-static void sanitize_escape(char *);
-static bool follows_dropped(const char *, size_t);
-
 void
 json_filter_begin(
     struct json_filter *filter, const char *const *fields, bool list)

@@ -127,32 +127,11 @@ struct watcher {
 	char error[WATCH_ERROR_MAX];
 };
 
-static void watcher_notify(struct watcher *, enum watch_event, uint64_t);
 static void watcher_get(struct watcher *, uint64_t);
-static void watcher_fail(struct watcher *, const char *, uint64_t, uint64_t);
-static void watcher_reject(struct watcher *, const char *, uint64_t);
-static void watcher_expire(struct watcher *, const char *, uint64_t);
-static void watcher_note_rx(struct watcher *, uint64_t);
-static void object_name(const json_t *, char[OBJECT_NAME_SIZE]);
-static void watcher_update_omitted(struct watcher *, const json_t *);
-static bool watcher_put(struct watcher *, const json_t *);
-static bool version_take(struct watcher *, const json_t *);
-static const char *version_check(struct watcher *, const json_t *);
-static bool continue_take(struct watcher *, const json_t *);
-static const char *list_take(
-    struct watcher *, enum json_filter_result, const json_t *);
-static void list_done(struct watcher *, uint64_t);
 static bool watcher_handle_absent(struct watcher *, unsigned, uint64_t);
-static const char *event_take(struct watcher *, const json_t *, uint64_t);
-static void watcher_forget_position(struct watcher *);
 static void request_version(struct watcher *);
 static void request_watch(struct watcher *, uint64_t);
 static void request_page(struct watcher *);
-static bool is_ascii_alnum(char);
-static const char *objects_take(
-    struct watcher *, const char *, size_t, uint64_t);
-static void watch_done(struct watcher *, bool, uint64_t);
-static void request_failed(struct watcher *, unsigned, const char *, uint64_t);
 
 static const char err_no_list[] = "the API server's answer is not a list";
 /* Only compared by address; users never see this text. */

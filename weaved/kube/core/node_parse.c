@@ -18,20 +18,6 @@ struct first_last {
 	struct ipaddr first, last;
 };
 
-static bool address_parse(const json_t *, struct ipaddr *);
-static bool entry_parse(const json_t *, const char *, struct ipaddr *);
-static struct first_last node_first_last(const json_t *, const char *, bool);
-static struct first_last node_preferred(const json_t *, bool);
-static void read_addresses(const json_t *, struct node_info *);
-static const char *node_annotation(const json_t *, const char *);
-static void add_other_addresses(
-    const json_t *, const char *, struct node_info *);
-static void read_families(const json_t *, struct node_info *);
-static bool node_is_foreign(const json_t *);
-static bool blames_network_plugin(const char *);
-static void read_conditions(const json_t *, struct node_info *);
-static bool is_name_char(unsigned char);
-
 static bool
 is_name_char(unsigned char c)
 {

@@ -78,24 +78,11 @@ struct nodes {
 	char own[NODE_NAME_MAX]; /* name of our node */
 };
 
-static void node_choose(
-    struct node *, const struct node_info *, const struct nodes_view *);
 static int node_compare(const struct node *, const struct node *);
-static void node_forget(struct nodes *, struct node *);
-static struct node *nodes_find(const struct nodes *, const char *);
-static int compare_addrs(const void *, const void *);
-static enum tcp_probe node_tcp_probe(struct node *, const struct nodes_view *);
-static bool should_dial_all(const struct node *, enum tcp_probe,
-    const struct node_info *, const struct nodes_view *);
 static void store_begin(void *);
 static void store_end(void *);
 static enum watch_result store_put(void *, const json_t *);
 static bool store_remove(void *, const json_t *);
-static bool same_dial_addrs(const struct node_info *, const struct node_info *);
-static bool same_properties(const struct node_info *, const struct node_info *);
-static bool is_dialled(const struct node *, size_t);
-static size_t append_dialled(
-    const struct nodes *, size_t, size_t, struct ipaddr *, size_t, size_t);
 
 const struct watch_kind nodes_watch = {
     .path = "/api/v1/nodes",

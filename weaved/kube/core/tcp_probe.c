@@ -27,8 +27,6 @@ static struct round {
 	} probes[TCP_PROBES_MAX];
 } running, ended;
 
-static void finish(struct probe *, int);
-
 /* Closes the probe. "error" is the errno of connect(2), or 0. */
 static void
 finish(struct probe *probe, int error)

@@ -6,9 +6,6 @@
 
 #define IPV4_MAPPED_BITS (ADDR_RANGE_BITS - 32)
 
-static struct addr_range addr_range_around(struct ipaddr, int);
-static struct addr_range addr_range_of(struct ipnet);
-
 /* Returns the prefix of this length that contains the address. */
 static struct addr_range
 addr_range_around(struct ipaddr addr, int length)

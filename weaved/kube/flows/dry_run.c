@@ -19,13 +19,7 @@
 
 #define NO_MEMORY "no memory"
 
-static bool has_text(const json_t *, const char *, const char *);
-static const char *take_object(struct dry_run *, json_t *, const json_t *);
 static const char *add_policy(struct dry_run *, const json_t *);
-static bool add_present(struct dry_run *, struct namespace *);
-static const char *add_tiers(struct dry_run *);
-static bool is_network_policy(const json_t *, bool);
-static bool is_cluster_policy(const json_t *, bool);
 
 struct namespace dry_run_real_namespace(
     struct cluster *real, struct intern *name)

@@ -78,40 +78,6 @@ struct tally {
 	json_t *reasons; /* why the first broken sample is refused */
 };
 
-static int compare_pointers(const void *, const void *);
-static int compare_ports(const void *, const void *);
-static int compare_addrs(const void *, const void *);
-static void sort_marks(
-    void *, size_t *, size_t, int (*)(const void *, const void *));
-static void mark_addr_range(struct evaluator *, struct addr_range);
-static void mark_intern(struct evaluator *, const struct intern *);
-static void mark_namespace(struct evaluator *, struct namespace *);
-static void mark_tiers(struct evaluator *, const struct cluster *);
-static bool is_marked(const struct evaluator *, const struct intern *);
-static struct intern *pod_signature(
-    const struct evaluator *, const struct pod *);
-static void collect_pods(const struct evaluator *, struct stand_in *);
-static json_t *name_decider(const struct side *);
-static void add_deciders(const struct connection *, bool, json_t *);
-static void add_reasons(const struct connection *, json_t *);
-static bool admin_egress_changes(
-    const struct evaluator *, const struct sample *);
-static void try_sample(
-    const struct evaluator *, const struct sample *, struct tally *);
-static uint32_t next_port(const struct evaluator *, const struct sample *);
-static bool next_addr(const struct evaluator *, struct sample *);
-static bool observed_breaks(const struct evaluator *, struct sample);
-static enum outcome try_pods(
-    const struct evaluator *, struct sample, struct tally *);
-static bool choose_pods(struct sample *, size_t);
-static struct sample last_sample(const struct flow *);
-static bool mark_recorded_namespaces(struct evaluator *);
-static void add_isolating(const struct pod *, enum direction, json_t *);
-static struct conn_end sample_conn_end(const struct cluster *,
-    const struct sample *, enum direction, enum policy_version, struct pod *);
-static enum sample_verdict evaluate_sample(const struct evaluator *,
-    const struct sample *, enum policy_version, json_t *);
-
 /*
  * Appends a "mark" to an array of the evaluator. A mark is a value at which a
  * verdict may change.

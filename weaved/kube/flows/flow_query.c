@@ -53,35 +53,7 @@ struct selection {
 	json_t *names; /* its keys are the selected workloads */
 };
 
-static void print_line(json_t *, FILE *);
-static bool past_deadline(const struct query *);
-static bool affects_namespace(const struct query *, const char *);
-static bool is_other_zone_inside(
-    const struct zones *, struct addr_range, const struct flow *);
-static json_t *show_addresses(const struct query *, const struct flow *);
-static json_t *show_end(const struct query *, const struct flow *, int);
-static json_t *show_flow(const struct query *, const struct flow *, bool);
-static void list_flow(struct query *, const struct flow *);
-static void count_passing(struct query *, const char *);
-static enum outcome dry_run_outcome(
-    const struct query *, const struct flow *, json_t *);
-static void try_flow(struct query *, const struct flow *);
-static bool should_name(const struct selection *, const struct pod *);
-static void add_running_workloads(struct selection *, struct namespace *);
-static bool has_running_pod(const struct stand_in *);
-static json_t *workloads_of_policy(
-    struct query *, const char *, const json_t *);
-static json_t *workloads_of_policies(struct query *);
-static void add_losses(const struct query *, json_t *);
-static json_t *dry_run_summary(struct query *);
-static json_t *list_summary(const struct query *);
 static json_t *summary(struct query *);
-static void visit_flow(struct query *, const struct flow *);
-static void answer(struct flows *, struct dry_run *, int64_t, FILE *);
-static const char *protocol_name(unsigned);
-static void add_ended_workloads(const struct query *, struct selection *);
-static bool is_exhausted(const struct query *);
-static bool make_stand_ins(struct query *, const struct flow *);
 
 /* Prints the object as one line, and frees it. */
 static void

@@ -25,32 +25,8 @@
 #define PORT_DISTANCE_MAX 256 /* the most that ports add to distance() */
 
 static int end_compare(const struct end *, const struct end *);
-static int group_compare(const struct flow *, const struct flow *);
 static int flow_compare(const struct flow *, const struct flow *);
-static char *dump_limited(const json_t *);
-static char *end_key(const json_t *);
-static size_t end_size(const struct end *);
-static void end_clear(struct end *);
-static void keep_shared_labels(struct end *, json_t *, const struct end *);
-static const char *quota_namespace(const struct flow *);
-static bool charge_quota(struct flows *, const struct flow *, int, json_int_t);
-static void lose_flow(struct flows *, const struct flow *);
-static struct flow *in_group(struct flow *, const struct flow *);
-static struct flow *group_first(struct flows *, const struct flow *);
 static void flow_free(struct flows *, struct flow *);
-static void renew(struct flow *, const struct flow *);
-static void widen(struct flows *, struct flow *, const struct flow *);
-static int distance(const struct flow *, const struct flow *);
-static struct flow *closest(struct flow *, size_t);
-static struct flow *fold_candidate(struct flows *, const struct flow *);
-static bool merge_opposite_verdict(struct flows *, struct flow *);
-static struct flow *find_covering(struct flows *, const struct flow *);
-static enum end_kind end_kind_of(const json_t *);
-static bool end_fits(const struct flows *, const struct end *);
-static void end_update(struct flows *, struct end *, const struct end *);
-static struct end *end_add(struct flows *, struct end *);
-static bool flow_add(struct flows *, const struct flow *);
-static void fold_group(struct flows *, const struct flow *);
 
 RB_GENERATE(end_tree, end, entry, end_compare)
 RB_GENERATE(flow_tree, flow, entry, flow_compare)

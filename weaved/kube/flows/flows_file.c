@@ -62,22 +62,7 @@ struct reader {
 	json_t *losses; /* for each key, the loss in the latest record */
 };
 
-static void save_flow(const struct flow *, FILE *);
-static bool has_delta(const struct flow *, enum flow_delta);
-static void save_record(struct flows *, enum flow_delta, json_t *, FILE *);
 static json_t *next_line(struct reader *);
-static bool is_adopting(const struct reader *);
-static bool clamp_and_check_time(const struct reader *, json_int_t *);
-static bool load_losses(struct reader *, json_t *);
-static bool load_header(struct reader *, json_t *, json_int_t *);
-static bool load_end(struct reader *, json_t *);
-static bool load_addr_range(
-    const struct reader *, struct flow *, bool, const char *const *);
-static bool load_flow(struct reader *, json_t *);
-static bool load_record(struct reader *);
-static bool load_records(struct reader *);
-static bool load(struct reader *);
-static size_t number_ends(struct flows *, enum flow_delta);
 
 static void
 save_flow(const struct flow *flow, FILE *file)

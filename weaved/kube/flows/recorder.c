@@ -78,22 +78,11 @@ static struct {
 
 static void on_file_loaded(struct evbuffer *);
 static void on_save_done(const char *);
-static void save(int64_t);
 static replicas_send send_to_node;
-static void start_record(struct cluster *);
-static void pod_unclaimed(const struct pod *);
-static void node_ends(const struct node_addresses *);
-static void apply_setting(void);
-static bool knows_all_pods(void);
-static void poll_netcfg(void);
 static void tick(evutil_socket_t, short, void *);
 static void answer(struct query *, const char *);
 static void answer_all(const char *);
-static const char *take_part(const struct ctl_flows *);
-static void take_log(const struct policy_flow_log *, int64_t);
-static void take_log_end(const struct policy_flow_log_end *, int64_t);
 static void answer_polled(void);
-static void send_text(struct pipe *, uint32_t, const char *, size_t);
 
 void
 recorder_init(struct pipe *const *control, void (*reconcile)(void))

@@ -121,35 +121,8 @@ struct choice {
 	const char *node;
 };
 
-static bool is_awaited_ack(
-    const struct replicas *, const struct replica_node *, struct header);
-static uint32_t fnv1a(uint32_t, const void *, size_t);
-static size_t snapshot_size(const char *, size_t);
-static void send_message(
-    struct replicas *, const char *, struct header, const char *, size_t);
-static void text_clear(struct replicas *, struct text *);
 static void copy_forget(struct replicas *, struct copy *);
-static struct copy *copy_find_or_add(struct replicas *, const char *);
-static bool make_space(struct replicas *, const char *, size_t, int64_t);
-static void adopt_copy(struct replicas *, struct copy *, int64_t);
-static void take_part(struct replicas *, const char *, struct header,
-    const uint8_t *, size_t, int64_t);
-static void rank_candidate(const struct node_info *, const char *, void *);
-static void choose_replica_node(struct replicas *, struct replica_node *);
-static void send_part(struct replicas *, struct replica_node *, int64_t);
-static bool must_compact(const struct replicas *, int64_t);
-static bool write_ours(struct replicas *, enum flow_delta);
-static void update_ours(struct replicas *, int64_t);
-static void save_text(const char *, int64_t, struct text *, FILE *);
-static bool load_piece(struct replicas *, const struct flows_piece *);
-static bool is_part_of(const struct text *, struct header);
-static bool transfer_begin(struct replicas *, struct copy *, struct header);
-static void transfer_finish(struct replicas *, struct copy *, int64_t);
 static void compact_ours(struct replicas *, int64_t);
-static void replica_node_tick(
-    struct replicas *, struct replica_node *, int64_t);
-static void take_ack(
-    struct replicas *, const char *, struct header, size_t, int64_t);
 
 /* Continues the FNV-1a hash "hash" with the data. */
 static uint32_t

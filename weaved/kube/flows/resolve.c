@@ -42,22 +42,6 @@ struct holder {
 	bool may_be_listed;
 };
 
-static size_t find_ended(const struct flows *, uint32_t, int64_t);
-static const struct node_addresses *find_node(
-    const struct flows *, struct ipaddr, int64_t);
-static struct holder find_holder(const struct flows *, struct ipaddr, int64_t);
-static const char *namespace_of(const struct holder *);
-static struct end *holder_end(
-    struct flows *, const struct holder *, struct ipaddr, enum direction);
-static bool is_for_ended_pod(
-    const struct waiting *, enum direction, const struct holder *);
-static bool try_record(struct flows *, const struct waiting *, bool);
-static void note_unlisted(struct flows *, struct ipaddr);
-static void flow_set_end(
-    struct flows *, struct flow *, enum direction, const struct holder *);
-static bool is_vain_wait(
-    const struct flows *, const struct holder *, struct ipaddr);
-
 void
 flows_pod_unclaimed(struct flows *flows, const struct pod *pod, int64_t now)
 {

@@ -20,13 +20,6 @@ static const char *const volatile_labels[] = {"pod-template-hash",
 static const char *const name_labels[] = {
     "app.kubernetes.io/name", "app", "k8s-app", "name", "run", NULL};
 
-static bool is_volatile(const char *);
-static json_t *name_by_labels(const struct pod *, json_t *, const char *);
-static json_t *named_ports(const struct pod *);
-static const char *label_key(const struct pod *, uint32_t);
-static const char *label_value(const struct pod *, uint32_t);
-static bool has_owner(const struct pod *, const char *, const char *);
-
 static bool
 is_volatile(const char *key)
 {

@@ -16,12 +16,6 @@ struct early_address {
 	struct pod_address announcement;
 };
 
-static bool is_about(const struct pod_address *, const struct pod *);
-static void early_forget(struct cluster *, struct early_address *);
-static bool early_add(struct cluster *, const struct pod_address *);
-static bool assign(struct cluster *, struct pod *, uint32_t);
-static bool withdraw(struct cluster *, uint32_t);
-
 /* A pod with several addresses keeps the one that our own rules use. */
 bool
 announced_describe(const struct cluster *cluster, const struct ctl_pod *bound,

@@ -34,24 +34,6 @@ static int pod_compare(const struct pod *, const struct pod *);
 static int policy_compare(const struct policy *, const struct policy *);
 static int namespace_compare(
     const struct namespace *, const struct namespace *);
-static void namespace_mark_dirty(struct cluster *, struct namespace *);
-static struct namespace *namespace_find_or_add(struct cluster *, const char *);
-static void namespace_free_if_unused(struct cluster *, struct namespace *);
-static void namespace_set_labels(
-    struct cluster *, struct namespace *, struct intern *);
-static void pod_forget(struct cluster *, struct pod *);
-static struct policy *policy_find(struct namespace *, const char *);
-static struct policy *policy_new(
-    struct cluster *, struct namespace *, const char *);
-static void policy_forget(struct cluster *, struct policy *);
-static struct pod *pod_new(struct cluster *, struct namespace *, const char *);
-static bool pod_is_replaced(const struct pod *, const struct pod *);
-static struct pod *pod_find_or_add(
-    struct cluster *, struct namespace *, const char *, const struct pod *);
-static bool pod_ended_unseen(
-    const struct cluster *, const struct pod *, const struct pod *);
-static void pod_take_fields(struct cluster *, struct pod *, const struct pod *);
-static bool pod_store(struct cluster *, struct pod *, const struct pod *);
 static void pods_begin(void *);
 static void pods_end(void *);
 static enum watch_result pods_put(void *, const json_t *);
@@ -66,8 +48,6 @@ static void policies_end(void *);
 static enum watch_result policies_put(void *, const json_t *);
 static bool policies_remove(void *, const json_t *);
 static void policies_skipped(void *, const json_t *);
-static struct policy *policy_find_or_add(
-    struct cluster *, struct namespace *, const char *);
 
 const struct watch_kind pods_watch = {
     .path = "/api/v1/pods",

@@ -35,45 +35,6 @@
 #define AT_CLIENT 0
 #define AT_SERVER 1
 
-static const struct pod *pod_of_node(
-    const struct cluster *, uint32_t, const struct intern *);
-static bool conn_end_find(const struct cluster *, const char *, bool,
-    struct conn_end *, struct reason *);
-static bool conn_end_from_domain(const char *, bool, struct conn_end *);
-static void send_domain_rule(const struct connection *, const struct side *,
-    uint32_t, explain_row *, void *);
-static void send_address(
-    const struct conn_end *, uint32_t, explain_row *, void *);
-static void send_deciders(const struct side *, uint32_t, explain_row *, void *);
-static bool is_tiered(const struct cluster *, const struct pod *,
-    enum direction, const struct side *);
-static void describe_end(const struct conn_end *, char[CTL_OBJECT_MAX]);
-static void describe_policy(const struct policy *, char[CTL_OBJECT_MAX]);
-static struct side enforced_verdict(
-    const struct cluster *, const struct connection *, enum direction);
-static void explain_side(const struct cluster *, const struct connection *,
-    enum direction, const char *, explain_row *, void *);
-static void send_note(uint32_t, enum ctl_note, explain_row *, void *,
-    const char *, ...) __attribute__((format(printf, 5, 6)));
-static void explain_dns(
-    const struct cluster *, const struct connection *, explain_row *, void *);
-static void send_isolating(
-    const struct connection *, enum direction, explain_row *, void *);
-static uint32_t position_of(enum direction);
-static bool conn_end_from_address(const struct cluster *, const char *, bool,
-    struct conn_end *, struct reason *);
-static uint8_t action_for_ctl(enum policy_action);
-static void send_selecting(
-    const struct pod *, enum direction, explain_row *, void *);
-static bool egress_refuses(const struct connection *);
-static const char *dns_cause(const struct cluster *, struct connection,
-    const struct dns_answer *, uint64_t);
-static bool name_matches(const char *, const struct domain_id *);
-static uint8_t refusing_sides(
-    const struct policy_denied *, const struct side *, const struct side *);
-static void send_refusers(const struct connection *, enum direction,
-    const struct side *, explain_row *, void *);
-
 static const enum ctl_verdict verdicts[] = {
     [VERDICT_NO_POD] = CTL_VERDICT_NO_POD,
     [VERDICT_HOST_NETWORK] = CTL_VERDICT_HOST_NETWORK,
@@ -421,7 +382,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 		send_selecting(conn_end->pod, direction, row, arg);
 }
 
-static void
+__attribute__((format(printf, 5, 6))) static void
 send_note(uint32_t position, enum ctl_note kind, explain_row *row, void *arg,
     const char *format, ...)
 {

@@ -15,13 +15,6 @@ struct interns {
 	uint8_t key[crypto_shorthash_KEYBYTES];
 };
 
-static size_t content_len(const struct intern *);
-static uint32_t content_hash(const struct interns *, const struct intern *);
-static void interns_grow(struct interns *);
-static struct intern *interns_enter(struct interns *, struct intern *);
-static int compare_parts(const void *, const void *);
-static bool is_equal(const struct intern *, const struct intern *);
-
 struct interns *
 interns_new(void)
 {

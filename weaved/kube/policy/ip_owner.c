@@ -22,11 +22,6 @@
 #include "weaved/kube/policy/ip_owner.h"
 
 static int address_compare(const struct address *, const struct address *);
-static bool slot_take(struct cluster *, struct address *);
-static struct binding *binding_find(
-    struct cluster *, const char *, const char *);
-static uint32_t choose_claim(struct cluster *, struct pod *);
-static bool claim_is_better(const struct pod *, const struct pod *);
 
 #define LOCAL static __attribute__((unused))
 RB_GENERATE_INTERNAL(address_tree, address, entry, address_compare, LOCAL)

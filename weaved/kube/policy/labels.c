@@ -35,15 +35,6 @@ enum relation {
 static const char *const relations[RELATIONS] = {
     "In", "NotIn", "Exists", "DoesNotExist"};
 
-static bool is_or_absent(const json_t *, json_type);
-static struct intern *text_new(struct interns *, const char *);
-static struct intern *unknown_new(struct builder *);
-static struct intern *requirement_new(
-    struct interns *, const char *, uint8_t, struct intern *);
-static struct intern *expression_parse(
-    struct interns *, const json_t *, bool *);
-static bool requirement_holds(const struct intern *, const struct intern *);
-
 /*
  * Returns true if the value has this type or is missing. In the objects of
  * Kubernetes, null means the same as a missing value.

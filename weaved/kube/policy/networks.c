@@ -11,15 +11,6 @@
 #define BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
 #define IPV4_PREFIX_BITS (BITS - 32) /* bits before an IPv4 address */
 
-static struct ipaddr addr_step(struct ipaddr, int);
-static int compare_ranges(const void *, const void *);
-static int compare_address(const void *, const void *);
-static const struct policy_range *merge(struct builder *, size_t *);
-static void widen(struct policy_range *, int);
-static void subtract(struct builder *, struct policy_range, struct builder *);
-static bool cidr_parse(const json_t *, struct policy_range *);
-static bool has_gap(const struct policy_range *, const struct policy_range *);
-
 /* Returns the next address if "by" is 1, or the previous one if it is -1. */
 static struct ipaddr
 addr_step(struct ipaddr addr, int by)

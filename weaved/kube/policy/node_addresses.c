@@ -25,15 +25,6 @@ struct node_table {
 	bool failed;
 };
 
-static void add_node(const struct node_info *, const char *, void *);
-static int compare_by_addr(const void *, const void *);
-static void free_list(struct cluster *, struct node_addresses *, size_t);
-static bool set_for_pods(struct cluster *, struct builder *, bool, bool);
-static bool is_missing(const struct node_addresses *, const struct intern *);
-static void add_taken(struct builder *, const struct node_addresses *);
-static void add_entry(
-    struct node_table *, struct node_addresses *, const char *);
-
 static void
 add_taken(struct builder *taken, const struct node_addresses *entry)
 {

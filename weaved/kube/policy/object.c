@@ -8,14 +8,6 @@
 #define PORTS_MAX 256 /* maximum number of named ports of a pod */
 #define CRON_DIGITS 8 /* a CronJob appends the minutes since 1970 */
 
-static uint32_t time_parse(const char *);
-static uint32_t ip_parse(const struct ip6map *, const json_t *);
-static uint32_t addr_parse(const struct ip6map *, const json_t *);
-static void add_named_ports(
-    struct interns *, const json_t *, bool, struct builder *);
-static int length_without_hash(const char *, const json_t *, const char *);
-static struct intern *owner_parse(struct interns *, const json_t *);
-
 const char *const namespace_fields[] = {"metadata.labels", NULL};
 const char *const policy_fields[] = {"spec.podSelector", "spec.policyTypes",
     "spec.ingress", "spec.egress", NULL};

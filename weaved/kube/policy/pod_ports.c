@@ -42,29 +42,6 @@
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/ip_owner.h"
 
-static bool label_has_name(const struct attached_port *);
-static bool label_matches_pod(const struct attached_port *, const struct pod *);
-static bool label_has_address(const struct attached_port *, uint32_t);
-static bool sandbox_has_address(
-    const struct cluster *, const struct attached_port *, uint32_t);
-static uint32_t key_at(const struct attached_port *, size_t);
-static void mark_dirty(struct cluster *, const struct attached_port *, bool);
-static void port_set_pod(
-    struct cluster *, struct attached_port *, struct pod *);
-static void port_release_keys(struct cluster *, const struct attached_port *);
-static void port_free(struct cluster *, struct attached_port *);
-static struct pod *pod_by_address(
-    const struct cluster *, const struct attached_port *);
-static struct pod *pod_by_fallback(
-    const struct cluster *, const struct attached_port *);
-static bool label_admits_pod(const struct attached_port *, const struct pod *);
-static struct pod *pod_by_sandbox(
-    const struct cluster *, const struct attached_port *);
-static bool port_keeps_pod(const struct attached_port *);
-static struct pod *pod_by_name(
-    const struct cluster *, const struct attached_port *);
-static bool port_take_keys(struct cluster *, struct attached_port *);
-
 static bool
 label_has_name(const struct attached_port *port)
 {

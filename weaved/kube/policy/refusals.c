@@ -61,27 +61,6 @@ static struct ctl_refused counters[CTL_REFUSED_MAX];
 static uint64_t counter_updated[CTL_REFUSED_MAX]; /* 0 for an unused row */
 
 static explain_row keep_row;
-static struct record *record_find(const struct policy_denied *);
-static struct record *record_alloc(struct ipaddr, uint64_t);
-static void count_namespace(const char *, bool, uint64_t, uint64_t);
-static bool is_listed(const struct record *);
-static void append(char[LOG_LINE_MAX], const char *, ...)
-    __attribute__((format(printf, 2, 3)));
-static void log_record(const struct record *);
-static int newest_first(const void *, const void *);
-static void end_period(uint64_t);
-static bool charge_log_line(struct ipaddr, uint64_t);
-static uint64_t new_packets(
-    const struct record *, const struct policy_denied *);
-static bool has_same_ends(const struct record *, const struct ctl_denial *);
-static struct evaluation *copy_evaluation(const struct evaluation *);
-static void set_evaluation(struct record *, struct evaluation *);
-static void add_packets(struct record *, uint64_t, bool, uint64_t);
-static bool is_same_connection(
-    const struct policy_denied *, const struct policy_denied *);
-static struct record *record_reset(struct record *);
-static void append_refuser(char[LOG_LINE_MAX], const struct row *);
-static const char *protocol_name(unsigned);
 
 /* Stores a row of explain_denial() in a struct evaluation. */
 static void
@@ -187,7 +166,7 @@ count_namespace(const char *pod, bool ingress, uint64_t packets, uint64_t now)
 	counter_updated[at] = now;
 }
 
-static void
+__attribute__((format(printf, 2, 3))) static void
 append(char line[LOG_LINE_MAX], const char *format, ...)
 {
 	const size_t len = strlen(line);

@@ -18,15 +18,6 @@
  */
 #define ROWS_MAX (4 * POLICY_TOTAL_RULES_MAX)
 
-static void list_peers(const struct cluster *, const struct intern *,
-    enum direction, struct builder *);
-static void add_row(const struct intern *, struct intern *, struct intern *,
-    struct intern *, struct builder *);
-static void add_unknown_pods(const struct cluster *, const struct intern *,
-    const struct intern *, struct intern *, struct builder *);
-static void add_domains(const struct cluster *, const struct intern *,
-    const struct intern *, struct intern *, struct builder *);
-
 bool
 intern_is_networks(const struct intern *intern)
 {

@@ -4,11 +4,6 @@
 
 #include "common/log.h"
 
-static bool needs_all(const struct cluster *);
-static bool may_isolate_our_pods(struct cluster *);
-static const char *describe_change(
-    const struct scope *, const struct cluster *);
-
 /* Returns true if rules can depend on the pods of other nodes. */
 static bool
 needs_all(const struct cluster *cluster)

@@ -33,21 +33,6 @@ static const char *const directions[] = {"Ingress", "Egress"};
 static const char *const fields[] = {"ingress", "egress"};
 static const char *const peer_fields[] = {"from", "to"};
 
-static int compare_ranges(const void *, const void *);
-static void builder_add_range(struct builder *, uint32_t, uint32_t);
-static void builder_merge_ranges(struct builder *);
-static struct intern *namespaces_parse(
-    struct interns *, struct intern *, json_t *);
-static void peer_parse(
-    struct interns *, struct intern *, const json_t *, struct builder *);
-static void group_peers(struct builder *, struct builder *);
-static struct intern *intern_empty(struct interns *, enum intern_kind);
-static bool is_given(const json_t *, const char *);
-static void port_parse(const json_t *, struct builder *, struct builder *);
-static bool has_policy_type(const json_t *, enum direction);
-static struct intern *rules_parse(
-    struct interns *, struct intern *, const json_t *, enum direction);
-
 static int
 compare_ranges(const void *a, const void *b)
 {

@@ -37,34 +37,6 @@ struct node_list {
 	struct builder builder;
 };
 
-static bool has_only(const json_t *, const char *const *);
-static bool is_word(const json_t *, const char *, const char *);
-static struct intern *strict_selector(struct interns *, json_t *);
-static bool pods_parse(const json_t *, struct peers *);
-static struct intern *pods_finish(struct peers *);
-static struct intern *unknown_pods_new(struct interns *);
-static void add_node(const struct node_info *, const char *, void *);
-static bool nodes_parse(struct cluster *, json_t *, struct peers *);
-static bool networks_list_parse(json_t *, struct peers *);
-static struct intern *outside_new(struct cluster *, bool);
-static bool domains_parse(struct cluster *, const json_t *, struct builder *);
-static struct intern *peer_list_parse(struct cluster *, const json_t *,
-    enum direction, enum policy_action, struct tier_spec *, bool *);
-static bool protocol_translate(json_t *, json_t *);
-static struct intern *protocols_parse(struct interns *, json_t *, bool *);
-static struct intern *rule_new(struct interns *, struct intern *,
-    struct intern *, const json_t *, struct tier_rule);
-static void rule_parse(struct cluster *, json_t *, enum direction, uint32_t,
-    struct tier_spec *, struct builder *);
-static void subject_parse(
-    struct interns *, const json_t *, bool, struct tier_spec *);
-static struct intern *select_all(struct interns *);
-static bool node_matches(const struct intern *, const struct intern *, bool);
-static json_t *address_peer(const json_t *, const char *, enum direction);
-static bool port_range_parse(
-    json_t *, const char *, json_int_t *, json_int_t *);
-static bool has_domains(const struct intern *);
-
 /* Returns true for an object with no other keys than these. */
 static bool
 has_only(const json_t *object, const char *const *keys)

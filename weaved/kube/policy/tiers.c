@@ -13,10 +13,6 @@
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
-static struct tiered *find(const struct cluster *, const char *);
-static void forget(struct cluster *, struct tiered *);
-static bool is_before(const struct tiered *, const struct tiered *);
-static void insert(struct cluster *, struct tiered *);
 static void tiers_begin(void *);
 static void tiers_end(void *);
 static enum watch_result tiers_put(void *, const json_t *);

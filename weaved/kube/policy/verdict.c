@@ -27,30 +27,6 @@
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
-static bool may_match(const struct intern *, const struct intern *, bool);
-static bool peer_selects(const struct intern *, const struct namespace *, bool);
-static bool peer_has_pod(const struct intern *, const struct pod *, bool);
-static bool peer_list_has(
-    const struct intern *, const struct conn_end *, enum direction);
-static bool domains_have(const struct intern *, const char *);
-static bool may_match_by_dns(const struct intern *, const struct connection *);
-static bool has_unknown_pod(
-    const struct intern *, const struct connection *, enum direction);
-static bool port_matches(
-    const struct intern *, const struct connection *, bool);
-static bool rule_matches(
-    const struct intern *, const struct connection *, enum direction);
-static enum policy_action evaluate_tier(
-    const struct connection *, enum direction, bool, struct side *);
-static void evaluate_namespace(
-    const struct connection *, enum direction, struct side *);
-static bool covers_all_ports(const struct intern *);
-static bool matches_unknown_labels(const struct intern *);
-static bool peer_item_has(
-    const struct intern *, const struct conn_end *, enum direction);
-static const struct conn_end *other_end(
-    const struct connection *, enum direction);
-
 /*
  * A policy whose selector is not understood isolates all pods of its namespace.
  */

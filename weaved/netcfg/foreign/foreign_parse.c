@@ -39,24 +39,6 @@ struct bytes {
 	size_t len;
 };
 
-static struct bytes attributes(const struct nlmsghdr *);
-static bool next_attribute(struct bytes *, uint16_t *, struct bytes *);
-static struct bytes get_attribute(struct bytes, uint16_t);
-static uint32_t as_number(struct bytes);
-static const char *as_text(struct bytes);
-static enum foreign_link read_link(struct bytes, const char *);
-static bool tests_origin(const char *, struct bytes, struct bytes);
-static bool compares_with_ipv4(struct bytes);
-static void read_verdict(struct bytes, struct foreign_rule *);
-static void read_states(const char *, struct bytes, struct foreign_rule *);
-static void read_expression(const char *, struct bytes, struct foreign_rule *);
-static bool tests_destination(const char *, struct bytes);
-static bool tests_ports(const char *, struct bytes);
-static bool tests_port_53(const char *, struct bytes, struct bytes);
-static void note_tests(
-    const char *, struct bytes, struct bytes, struct foreign_rule *);
-static void read_expressions(struct bytes, const char *, struct foreign_rule *);
-
 static struct bytes
 attributes(const struct nlmsghdr *hdr)
 {

@@ -68,41 +68,7 @@ struct removal {
 	void (*each_chain)(struct nft_batch *, const char *);
 };
 
-static bool is_shell_safe(const char *);
-static bool starts_with(const char *, const char *);
-static bool sees_pods(
-    const struct foreign_chain *, const struct foreign_needs *);
-static bool lost_probes(const struct foreign_needs *, uint32_t);
-static bool has_safe_names(const struct foreign_chain *);
-static bool drops_others(const struct foreign_chain *, unsigned);
-static void collect_hook(const struct nlmsghdr *, void *);
-static bool selects_zone(const struct foreign_rule *);
-static void scan_rule(const struct nlmsghdr *, void *);
-static bool scan_chain(
-    struct scan *, const char *, uint8_t, const char *, const char *);
-static void add_accept_rules(const struct foreign_needs *, uint8_t);
-static const char *program_for(const struct foreign_chain *);
-static bool needs_input(
-    const struct foreign_needs *, const struct foreign_chain *, unsigned);
-static bool detect_firewalld(
-    const struct foreign_needs *, struct reason[FOREIGN_KINDS]);
-static void detect_weave(const char *, struct reason[FOREIGN_KINDS]);
-static void find_hooks(struct hooks *);
-static bool may_pass_origin(
-    const struct listing *, const struct foreign_rule *);
-static bool may_match_between_pods(
-    const struct listing *, const struct foreign_rule *);
-static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
-static bool drops_dns_from(const struct foreign_chain *, const char *);
-static void check_docker_dns(const struct foreign_needs *,
-    const struct foreign_chain *, struct reason *);
-static void note_if_uncertain(const struct foreign_needs *,
-    const struct foreign_chain *, struct reason *);
-static bool must_remove(const struct foreign_rule *, bool);
-static void remove_rule(const struct nlmsghdr *, void *);
-static void visit_weave_chain(const struct nlmsghdr *, void *);
-static bool remove_from_table(uint8_t, const char *, const char *, bool);
 
 /* Returns true if the name has no character that a shell or nft interprets. */
 static bool

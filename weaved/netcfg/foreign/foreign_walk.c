@@ -34,10 +34,6 @@ struct foreign_walk {
 	size_t njumps;
 };
 
-static unsigned accepted(const struct foreign_rule *, bool);
-static unsigned follow(
-    foreign_lister *, const void *, const char *, bool, size_t *);
-
 /*
  * Returns the PASSES_ bits that an accepting rule gives. A rule for packets
  * from the bridge counts even if it has further conditions, because its author

@@ -75,30 +75,6 @@ static struct {
 	bool has[sizeof(tables) / sizeof(tables[0])];
 } legacy = {.socket = -1};
 
-static struct ipt_entry *entry_at(const struct table *, unsigned);
-static struct xt_entry_target *target_of(struct ipt_entry *);
-static int *verdict_of(struct ipt_entry *);
-static const char *chain_begun_by(struct ipt_entry *);
-static struct rule *find_rule(const struct table *, unsigned);
-static bool is_in_hook(const struct table *, const struct rule *, unsigned);
-static bool is_jump(const struct table *, struct ipt_entry *, unsigned);
-static bool drops_by_default(const struct table *, unsigned);
-static bool names_bridge(const struct table *, const struct ipt_entry *);
-static bool is_only_to_bridge(const struct table *, const struct ipt_entry *);
-static bool must_remove(const struct table *, const struct rule *);
-static bool is_final_drop(const struct table *, const struct rule *);
-static void mark_rule(const struct table *, struct rule *);
-static bool read_table(struct table *, const char *);
-static bool list_rules(struct table *);
-static bool mark_rules(struct table *);
-static unsigned new_offset_of(const struct table *, unsigned);
-static unsigned compact_rules(struct table *);
-static void restore_counters(const struct table *, struct xt_counters_info *);
-static bool write_table(struct table *);
-static enum removal remove_from(const char *, const char *, bool);
-static enum foreign_link link_of(const char *, bool, const char *);
-static void describe_rule(
-    const struct table *, unsigned, struct foreign_rule *);
 static foreign_lister list_chain;
 
 void

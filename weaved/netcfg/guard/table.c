@@ -79,30 +79,6 @@ struct budget {
 	} frames, bytes;
 };
 
-static void add_refusal(
-    struct nft_batch *, const char *, const char *, enum ctl_refusal);
-static void add_claim_rule(
-    struct nft_batch *, const char *, const char *, const char *, const char *);
-static void add_ipv4(struct nft_batch *);
-static void add_arp(struct nft_batch *);
-static void add_discovery(struct nft_batch *);
-static void add_ipv6(struct nft_batch *);
-static void add_limits(struct nft_batch *, const struct budget *, const char *,
-    const char *, uint32_t, const char *);
-static void add_fragments(struct nft_batch *, const struct budget *);
-static void add_budget(struct nft_batch *, const struct budget *);
-static struct budget frame_budget(const char *, uint32_t);
-static void add_budgets(struct nft_batch *, const struct settings *);
-static void add_refuse_chain(struct nft_batch *);
-static void add_guarded_chain(struct nft_batch *);
-static void add_hook(struct nft_batch *);
-static void write_element(
-    struct nft_batch *, const char *, const struct nft_element *, bool);
-static void write_address(
-    struct nft_batch *, struct nft_element, const struct ipnet *, bool);
-static void read_refused(const struct nft_element *, void *);
-static void read_claimed(const struct nft_element *, void *);
-
 struct set {
 	const char *name;
 	const char *type;

@@ -79,25 +79,7 @@ static struct {
 	uint64_t dns_outage_until; /* ms */
 } health;
 
-static struct subnet pod_subnet(void);
-static bool is_enabled(void);
-static void pin_engine(const char *);
-static bool reconcile_port(void);
-static uint32_t find_gateway(void);
-static void check_routes(void);
-static unsigned choose_probes(uint32_t);
-static bool begin_round(void);
-static void count_failures(void);
-static unsigned find_blocked(void);
-static bool forwarding_is_proven(void);
-static bool keeps_failing(unsigned);
-static bool firewall_explains_loss(void);
-static void describe_probe_failure(struct reason *);
-static void report_failure(void);
-static void report_unused_target(void);
 static dispatch_handler handle_result;
-static void pipe_ended(void *, enum pipe_end);
-static void try_round(void);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_HEALTH_RESULT, struct imsg_health_result, handle_result),

@@ -43,18 +43,6 @@ struct servers {
 	size_t n;
 };
 
-static void record_gateways(struct search *);
-static void record_pod(void *, const struct netlink_link *);
-static bool find_unreachable_pod(const struct search *, struct reason *);
-static void find_diverted_part(const struct search *, struct reason *);
-static struct ipaddr neighbour_of(const struct ipnet *);
-static struct ipaddr choose_client(const struct search *);
-static void read_forwarding(struct nlmsghdr *, void *);
-static bool host_forwards(void);
-static void record_server(void *, const struct ipnet *);
-static void check_answer(int, struct ipaddr, struct ipaddr, struct reason *);
-static void find_lost_answers(const struct search *, struct reason *);
-
 /*
  * Takes the addresses that the bridge should have. It may lack some, as when
  * IPv6 has been switched off.

@@ -7,8 +7,6 @@
 
 #include "common/net/netlink_message.h"
 
-static struct nl_msg *route_message(int, int, const struct ipnet *);
-
 int
 bridge_stop_snooping(struct netlink *netlink, int bridge)
 {

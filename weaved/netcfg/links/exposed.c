@@ -35,15 +35,6 @@ struct stale_routes {
 	size_t n;
 };
 
-static void set_route_mtu(void);
-static struct ctl_expose *find_exposed(const struct ctl_expose *);
-static bool put_address(const struct ctl_expose *, struct reason *);
-static bool drop_address(const struct ctl_expose *, struct reason *);
-static bool hide_all(struct reason *);
-static void adopt_address(void *, const struct ipnet *);
-static void count_present(void *, const struct ipnet *);
-static bool restore_route(const struct ipnet *);
-
 /*
  * Sets or removes the MTU on the routes of the exposed addresses. While older
  * pods keep the bridge's MTU large, these routes must keep the host's packets

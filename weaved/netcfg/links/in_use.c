@@ -68,21 +68,7 @@ struct digest {
 	uint64_t value;
 };
 
-static void digest_port(void *, const struct netlink_link *);
-static bool has_pod_alias(const struct netlink_link *);
-static bool is_own_port(const struct in_use *, const struct netlink_link *);
-static void collect_port(void *, const struct netlink_link *);
-static bool charge_address(struct port_addresses *, bool);
-static void report_if_allowed(struct scan *, uint32_t, uint8_t);
 static void add_row(struct scan *, uint32_t, uint8_t);
-static void report_address(void *, const struct ipnet *);
-static int report_peer_addresses(struct scan *, const struct netlink_link *);
-static void report_pod_addresses(struct scan *, struct port_addresses *);
-static void keep_learned(void *, const uint8_t[6], int);
-static void match_neighbour(void *, uint32_t, const uint8_t[6]);
-static void report_learned_addresses(struct scan *);
-static void report_empty_ports(struct scan *);
-static void report_bridge_addresses(struct scan *);
 
 static bool
 has_pod_alias(const struct netlink_link *link)

@@ -40,15 +40,6 @@ static struct {
 	size_t n, capacity;
 } cache;
 
-static size_t position_of(int);
-static struct entry *find_or_add(int);
-static struct entry *find(int);
-static void keep(void *, const struct netlink_link *);
-static void read_notifications(void);
-static bool needs_reading(const struct entry *);
-static int read_stale(void);
-static int read_all(void);
-
 bool
 link_cache_open(struct netlink *netlink)
 {

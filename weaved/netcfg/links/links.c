@@ -49,38 +49,16 @@ struct weave_net_links {
 
 struct links links;
 
-static bool fail(char *, const char *, ...)
-    __attribute__((format(printf, 2, 3)));
-static bool get_link(const char *, struct netlink_link *, char *);
-static bool require_bridge(const struct netlink_link *, char *);
-static bool get_or_make_bridge(struct netlink_link *, char *);
-static struct ports take_ports_to_attach(bool);
-static bool configure_bridge(struct netlink_link *, bool, char *);
-static bool ensure_bridge(char *);
-static void warn_if_down(const struct netlink_link *);
-static bool is_still_up(const struct netlink_link *);
-static bool is_orphan(const struct netlink_link *);
-static void collect_orphan(void *, const struct netlink_link *);
-static void collect_detached(void *, const struct netlink_link *);
-static void attach_ports(const struct ports *);
 static bool mac_is_peer_id(const struct netlink_link *);
 static bool set_mac(const struct netlink_link *, char *);
 static bool set_mtu_and_up(const struct netlink_link *, uint32_t, char *);
-static bool attach_tap(char *);
-static bool set_bridge_mtu(struct netlink_link *, char *);
 static bool ports_append(struct ports *, const struct netlink_link *);
-static void scan_port(void *, const struct netlink_link *);
 static void scan_ports(void);
-static void collect_weave_net_link(void *, const struct netlink_link *);
-static void remove_weave_net_links(void);
-static void collect_own_veth(void *, const struct netlink_link *);
 static bool ports_have(const struct ports *, int);
 static const struct bridge_port *find_port(const struct ports *, int);
-static bool is_address_change(
-    const struct nlmsghdr *, const struct ifaddrmsg *);
 
 /* Writes a message to "error", and returns false. */
-static bool
+__attribute__((format(printf, 2, 3))) static bool
 fail(char *error, const char *fmt, ...)
 {
 	va_list ap;

@@ -76,21 +76,8 @@ static struct {
 	bool same_hooks; /* see nft_hooks_unchanged() */
 } nft;
 
-static void set_buffer(struct mnl_socket *, int, int, int);
-static void ignore_own_changes(void);
-static bool receive(struct mnl_socket *, visitor *, void *);
-static void answer_cb(const struct nlmsghdr *, void *);
-static void transact(const void *, size_t, struct answer *);
-static const char *table_of(const struct nlmsghdr *);
-static void name_features(
-    const struct nft_batch *, const struct answer *, char[FEATURES_TEXT_SIZE]);
-static void change_cb(const struct nlmsghdr *, void *);
 static struct answer query(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
     const char *, visitor *, void *);
-static const char *comment_of(struct nftnl_set_elem *);
-static int report_element(struct nftnl_set_elem *, void *);
-static void time_cb(const struct nft_element *, void *);
-static void report_elements(const struct nlmsghdr *, void *);
 
 /*
  * In a user namespace the FORCE option fails, so fall back to the one that the

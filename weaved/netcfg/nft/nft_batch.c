@@ -61,22 +61,6 @@ static const struct type types[] = {
     {"verdict", NFT_DATA_VERDICT, 0, 0},
 };
 
-static bool check_alloc(struct nft_batch *, bool);
-static struct nlmsghdr *last_message(const struct nft_batch *);
-static bool finish_message(struct nft_batch *);
-static struct nlmsghdr *begin_message(struct nft_batch *, uint16_t, uint16_t);
-static void flush_elements(struct nft_batch *);
-static void put_named(struct nft_batch *, uint16_t, uint16_t, const char *);
-static const struct type *find_type(const char *, size_t);
-static bool read_type(const char **, struct type *);
-static bool describe_set(struct nftnl_set *, const char *, uint32_t);
-static bool has_pending(const struct nft_batch *, uint16_t, const char *);
-static bool begin_elements(struct nft_batch *, uint16_t, const char *);
-static struct nftnl_set_elem *new_element(
-    struct nft_batch *, uint16_t, const char *, const struct nft_key *, bool);
-static void set_comment(
-    struct nft_batch *, struct nftnl_set_elem *, const char *);
-
 void
 nft_fail(struct nft_batch *batch, const char *what, const char *text)
 {

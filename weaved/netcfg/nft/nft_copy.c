@@ -57,12 +57,6 @@ static const uint32_t copied_attributes[NFT_MSG_NEWSETELEM + 1] = {
 };
 
 static const struct nlattr *attribute(const struct nlmsghdr *, uint16_t);
-static void keep_set(struct copy *, const struct nlmsghdr *, struct nlmsghdr *);
-static void copy_object(const struct nlmsghdr *, void *);
-static void keep_bound(const struct nft_element *, void *);
-static void copy_fresh(const struct nft_element *, void *);
-static int compare_keys(const void *, const void *);
-static bool copy_elements(struct copy *, const struct set *);
 
 static const struct nlattr *
 attribute(const struct nlmsghdr *hdr, uint16_t type)

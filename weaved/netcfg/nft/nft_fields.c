@@ -17,8 +17,6 @@
 #define ORIGINAL (1 + IP_CT_DIR_ORIGINAL)
 #define REPLY (1 + IP_CT_DIR_REPLY)
 
-static bool parse_numbers(const struct field *, char *, struct nft_key *);
-
 /* name, source, key, at, len, form, network, transport, type */
 const struct field nft_fields[] = {
     {"iif", META, NFT_META_IIF, 0, 4, NATIVE},

@@ -62,52 +62,7 @@ struct range {
 	struct nft_key first, last;
 };
 
-static bool take(struct rule *, const char *);
-static bool take_word(struct rule *, char[WORD_MAX]);
-static bool take_number(struct rule *, const char *, uint32_t *);
-static bool take_duration(struct rule *, uint64_t *);
-static bool take_raw_field(struct rule *, struct field *);
-static bool take_field(struct rule *, struct field *);
-static bool take_key(struct rule *, struct key *);
-static bool take_range(struct rule *, const struct field *, struct range *);
-static struct nftnl_expr *new_expr(const char *);
-static struct nftnl_expr *add_expr(struct rule *, const char *);
-static void add_compare(struct rule *, uint32_t, const void *, uint32_t);
-static void add_bitwise(struct rule *, const struct nft_key *, const uint8_t *);
-static void add_mask(struct rule *, const struct nft_key *);
-static void load_field(struct rule *, const struct field *, uint32_t);
-static void load_meta(struct rule *, uint32_t);
-static void require_network(struct rule *, uint16_t);
-static void require_transport(struct rule *, uint8_t);
-static void load_key(struct rule *, const struct key *);
-static struct nftnl_expr *add_lookup(struct rule *, const char *, bool);
-static bool lookup_map(struct rule *, uint32_t);
-static bool match_list(struct rule *, const struct field *, bool);
-static bool match_prefix(struct rule *, const struct field *, bool);
-static void note_protocol(struct rule *, const struct field *, const uint8_t *);
-static bool match_value(struct rule *, const struct field *, bool, bool);
-static bool set_bits(struct rule *, const struct field *);
-static bool keep_bits(struct rule *, const struct field *);
-static bool take_transform(struct rule *, const struct field *);
-static bool take_assignment(struct rule *, const struct field *);
-static bool next_word_has_slash(const struct rule *);
-static bool field_statement(struct rule *);
-static bool take_byte_rate(struct rule *, uint32_t *, uint32_t *);
-static bool take_packet_rate(struct rule *, uint32_t *, uint32_t *);
-static struct nftnl_expr *take_stateful(struct rule *);
-static bool dynset_statement(struct rule *, enum nft_dynset_ops);
-static bool match_states(struct rule *, uint16_t);
-static bool add_numbered_expr(struct rule *, const char *, uint16_t);
-static bool xt_queue(struct rule *);
-static struct nftnl_expr *add_verdict_expr(struct rule *, int);
-static bool add_verdict(struct rule *, int);
-static bool add_jump(struct rule *, int);
 static void load_value(struct rule *, const struct nft_key *, uint32_t);
-static bool snat(struct rule *, uint32_t);
-static bool clamp_mss(struct rule *);
-static bool statement(struct rule *);
-static void put_rule(struct nft_batch *, const char *, uint16_t, const char *,
-    va_list) __attribute__((format(printf, 4, 0)));
 
 /* If the text continues with these whole words, skips them and returns true. */
 static bool
@@ -918,7 +873,7 @@ statement(struct rule *rule)
 	return true;
 }
 
-static void
+__attribute__((format(printf, 4, 0))) static void
 put_rule(struct nft_batch *batch, const char *chain, uint16_t flags,
     const char *format, va_list ap)
 {

@@ -48,11 +48,6 @@ struct listener {
 	const struct sum *sum; /* NULL for a set of connections */
 };
 
-static void add_set(
-    struct nft_batch *, const char *, const char *, const char *, uint32_t);
-static void report(const struct nft_element *, void *);
-static void add_packets(const struct nft_element *, void *);
-
 static void
 add_set(struct nft_batch *batch, const char *set, const char *suffix,
     const char *type, uint32_t size)

@@ -114,19 +114,6 @@ static const struct {
 } pattern_sets[DOMAIN_SETS] = {
     {false, false}, {false, true}, {true, false}, {true, true}};
 
-static const char *pattern_object_name(
-    const struct domain_id *, const char *, bool, char[NAME_SIZE]);
-static void write_limited(
-    struct nft_batch *, const char *, const char *, const char *);
-static void write_shared(struct nft_batch *, const char *);
-static void change_fill_chain(
-    struct nft_batch *, const struct domain_id *, bool, bool);
-static struct nft_key address_key(struct ipaddr);
-static void copy_element(const struct nft_element *, void *);
-static void report_pattern(const struct nlmsghdr *, void *);
-static void store_address(const struct nft_element *, void *);
-static bool send_fill(const struct domain_id *, struct ipaddr, uint64_t);
-
 /*
  * Writes the name of a pattern's set or fill chain to "name", and returns it.
  */

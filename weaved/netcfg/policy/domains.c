@@ -57,21 +57,10 @@ static struct {
 static struct domain_pattern *patterns;
 static size_t npatterns;
 
-static void set_socket(int);
-static void notify_parent(void);
-static void add_pattern(const struct domain_id *);
-static void copy_patterns(const struct mirror *);
-static void send_patterns(void);
-static bool is_in_force(const struct domain_id *);
-static struct nlmsghdr *begin_request(uint16_t);
-static void bind_queue(void);
-static void learner_ended(void *, enum pipe_end);
 static void handle_learned(void *, struct imsg *);
 static void handle_held(void *, struct imsg *);
 static void handle_bind_result(void *, struct imsg *);
 static void handle_lost(void *, struct imsg *);
-static void report_and_retry_socket(struct finding_slot *, uint64_t);
-static void check_learner(struct finding_slot *, const char *);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_LEARNED, struct learned, handle_learned),

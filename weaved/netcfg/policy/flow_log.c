@@ -65,27 +65,6 @@ static const struct family {
 	const char *suffix, *ip, *type;
 } families[] = {{"", "ip", "ipv4_addr"}, {"_6", "ip6", "ipv6_addr"}};
 
-static const char *table_name(const char *, char[RULESET_NAME_SIZE]);
-static void add_set(struct nft_batch *, const char *, const struct family *,
-    const char *, uint32_t);
-static void write_loser(
-    struct nft_batch *, const struct family *, const char *, enum pod_ends);
-static void write_family(
-    struct nft_batch *, const struct family *, const char *);
-static void write_exempt(struct nft_batch *);
-static void skip_probes(struct nft_batch *);
-static void write_pods(struct nft_batch *);
-static void write_hooks(struct nft_batch *, const struct ruleset_conf *);
-static bool make_table(const struct ruleset_conf *);
-static void send_part(void);
-static bool is_unreported(const struct policy_denied *);
-static void report_if_new(const struct policy_denied *);
-static void count_loser(const struct policy_denied *);
-static void report_loser(const struct policy_denied *);
-static bool read_sets(
-    const char *, const char *, void (*)(const struct policy_denied *));
-static uint64_t report_losses(const char *, uint64_t);
-
 static const char *
 table_name(const char *bridge, char name[RULESET_NAME_SIZE])
 {

@@ -11,32 +11,8 @@
 #include "common/array.h"
 #include "weaved/netcfg/policy/mirror.h"
 
-static bool find_by_number(const void *, size_t, size_t, uint32_t, size_t *);
-static void *reserve(void *, size_t *, size_t, size_t, size_t);
-static uint64_t member_key(uint32_t, const struct policy_member *);
-static uint32_t range_first(uint64_t);
-static uint32_t range_last(uint64_t);
-static size_t key_position(const struct mirror_set *, uint64_t);
-static bool may_insert(const struct mirror_set *, uint64_t);
-static int add_set(struct mirror *, const struct policy_set *);
-static int remove_set(struct mirror *, uint32_t);
-static int add_members(
-    struct mirror *, struct mirror_set *, const struct policy_members *);
 static int remove_members(
     struct mirror *, struct mirror_set *, const struct policy_members *);
-static bool member_fits(uint32_t, const struct policy_member *);
-static int change_members(struct mirror *, const struct policy_members *);
-static int add_ranges(struct mirror *, const struct policy_ranges *);
-static int add_answer(struct mirror *, const struct policy_answer *);
-static bool rule_has_valid_sets(
-    const struct mirror *, const struct policy_rule *);
-static void adjust_refs(struct mirror *, const struct policy_rule *, int);
-static bool rules_are_valid(const struct mirror *, const struct mirror_chain *,
-    const struct policy_rules *);
-static int append_rules(struct mirror *, const struct policy_rules *);
-static int remove_chain(struct mirror *, uint32_t);
-static bool is_none_or_chain_for(const struct mirror *, uint32_t, uint32_t);
-static int change_pod(struct mirror *, const struct policy_pod *);
 
 struct mirror *
 mirror_new(void)

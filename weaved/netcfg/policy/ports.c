@@ -79,28 +79,6 @@ static struct {
 	struct reason problem; /* why the kernel refused the last attempt */
 } table;
 
-static void collect_port(void *, const struct netlink_link *);
-static const struct veth_port *find_port(const struct scan *, int);
-static void collect_address(void *, const struct ipnet *);
-static bool read_port(struct netlink *, struct scan *, struct veth_port *);
-static struct veth_port *last_of_sandbox(struct scan *, size_t, uint32_t);
-static void link_siblings(struct scan *);
-static void write_own(
-    struct nft_batch *, const char *, const char *, const char *);
-static void write_rules(struct nft_batch *, const struct ruleset_conf *);
-static void write_element(
-    struct nft_batch *, const char *, struct nft_element, bool);
-static void write_entry(struct nft_batch *, const struct ruleset_conf *,
-    const struct entry *, bool);
-static void write_differing(struct nft_batch *, const struct ruleset_conf *,
-    const struct entry *, size_t, const struct entry *, size_t, bool);
-static void add_port_address(
-    struct entry *, struct policy_pod, struct policy_pod);
-static void fill_entry(
-    struct entry *, const struct veth_port *, ports_chains *);
-static void report_changes(
-    struct scan *, const struct scan *, ports_listener *);
-
 static void
 collect_port(void *arg, const struct netlink_link *link)
 {

@@ -91,15 +91,8 @@ static struct {
 
 static void close_kube_pipe(void *, enum pipe_end);
 static void forget_change(void);
-static bool accept_or_close(bool, const struct imsg *);
-static bool may_begin(const struct policy_begin *);
-static size_t staged_size(size_t);
-static size_t weight_of(const struct imsg *);
-static int stage(const struct imsg *);
-static int apply_staged(struct nft_batch *);
 static void commit(void);
 static void answer(uint32_t);
-static void report_denied(const struct policy_denied *);
 static void send_denied(void);
 static void sync_retiring(void);
 static void sync_idle(uint32_t);

@@ -57,14 +57,6 @@
 #define IS_TO "meta priority & 0xf8000000 == 0xe0000000" /* see RULESET_FROM */
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
 
-static void write_sets(struct nft_batch *, enum form);
-static void write_refuse(struct nft_batch *, enum form);
-static void write_neighbours(struct nft_batch *, const char *, const char *);
-static void begin_stateless(struct nft_batch *);
-static void write_stateless_drops(struct nft_batch *, enum form);
-static void write_port_chains(struct nft_batch *);
-static void write_routed(struct nft_batch *, const struct ruleset_conf *);
-
 const char *
 ruleset_table_name(
     const char *bridge, unsigned slot, char buf[RULESET_NAME_SIZE])

@@ -26,45 +26,6 @@
 #define MATCH_SIZE 512
 #define VERDICT_SIZE (NAME_SIZE + 8)
 
-static bool encode_key(
-    const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
-static bool encode_pod_key(
-    const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
-static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
-static const char *chain_name(uint32_t, char[NAME_SIZE]);
-static const char *lower_name(uint32_t, char[NAME_SIZE]);
-static bool set_has_form(const struct ruleset_conf *, uint32_t, enum form);
-static void write_set_member(struct nft_batch *, const struct ruleset_conf *,
-    const struct mirror_set *, enum form, struct policy_member, bool);
-static void write_range6(struct nft_batch *, const struct ruleset_conf *,
-    uint32_t, const struct policy_range *);
-static void format_ports(const struct policy_rule *, char[PORTS_SIZE]);
-static void format_match(const struct mirror_chain *,
-    const struct policy_rule *, enum form, char[MATCH_SIZE]);
-static void format_verdict(const struct mirror_chain *,
-    const struct policy_rule *, char[VERDICT_SIZE]);
-static void write_rule(struct nft_batch *, const struct mirror *,
-    const struct mirror_chain *, const struct policy_rule *, enum form);
-static bool uses_set(const struct policy_rule *);
-static bool rule_has_form(const struct ruleset_conf *, const struct mirror *,
-    const struct policy_rule *, enum form);
-static void write_element(
-    struct nft_batch *, const char *, enum form, struct nft_key, bool);
-static void write_map_entry(struct nft_batch *, const char *, enum form,
-    struct nft_key, uint32_t, uint32_t);
-static void append_rules(struct nft_batch *, const struct ruleset_conf *,
-    const struct mirror *, const struct mirror_chain *, size_t, size_t);
-static void insert_rules(struct nft_batch *, const struct ruleset_conf *,
-    const struct mirror *, const struct mirror_chain *, size_t, size_t);
-static void delete_set(
-    struct nft_batch *, const struct ruleset_conf *, const struct mirror_set *);
-static void change_members(struct nft_batch *, const struct ruleset_conf *,
-    const struct mirror_set *, const struct policy_members *);
-static void add_rules(struct nft_batch *, const struct ruleset_conf *,
-    const struct mirror *, const struct policy_rules *);
-static void delete_chain(struct nft_batch *, const struct ruleset_conf *,
-    const struct mirror *, uint32_t);
-
 /*
  * Encodes an address or a port's key in this form. Returns false if the table
  * or the address lacks that form.

@@ -131,40 +131,14 @@ static struct {
 	size_t nwaiting;
 } syncer;
 
-static bool policies_are_on(void);
-static int other_slot(int);
-static const char *table_name(int, char[RULESET_NAME_SIZE]);
-static void begin(struct nft_batch *, int);
-static bool remove_table(int);
-static bool has_chain(int, const char *);
-static void block_all_pods(void);
-static bool copy_tables(bool, struct reason *);
-static void take_over(void);
-static void inherit_key(const struct nft_element *, uint32_t);
-static void inherit_address(const struct nft_element *, void *);
-static void inherit_port(const struct nft_element *, void *);
-static size_t find_waiting(uint32_t);
 static void build_after(uint64_t);
-static void write_set_slice(struct nft_batch *, size_t *);
-static void write_chain_slice(struct nft_batch *, size_t *);
 static void prepare_domains(bool);
-static void update_domains(void);
-static void write_base(struct nft_batch *);
-static void write_hooks(struct nft_batch *);
-static void write_slice(struct nft_batch *);
-static void step_without_policies(void);
 static void step(evutil_socket_t, short, void *);
 static void build_done(int);
 static void build_failed(void);
 static ports_chains chains_of;
 static ports_listener port_changed;
-static void write_ports(bool);
 static void scan_ports(evutil_socket_t, short, void *);
-static bool is_waiting(uint32_t);
-static bool has_or_builds_table(void);
-static bool block_key(uint32_t, struct reason *);
-static bool unblock_key(uint32_t, struct reason *);
-static bool commit_change(struct nft_batch *);
 
 void
 ruleset_sync_init(struct event_base *base, const struct ruleset_sync_ops *ops)

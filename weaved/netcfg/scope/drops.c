@@ -59,12 +59,6 @@ struct sum {
 	size_t most_family;
 };
 
-static void write_dropping_chain(
-    struct nft_batch *, const struct kind *, const char *);
-static void write_firewall_watch(struct nft_batch *, const char *);
-static void add_up(const struct nft_element *, void *);
-static void describe(const struct kind *, const struct sum *, struct reason *);
-
 /* The chain has the name of the first set. "field" has the node's address. */
 static void
 write_dropping_chain(

@@ -52,13 +52,6 @@ struct neighbours {
 	size_t n;
 };
 
-static int configure_bridge(struct netlink *, int);
-static struct nl_msg *filter_message(int, int, int, enum filter);
-static void put_redirect(struct nl_msg *, int);
-static int add_filter(
-    struct netlink *, int, enum filter, const struct tc_u32_key[KEYS], int);
-static void find_reachable(struct nlmsghdr *, void *);
-
 /*
  * With src_valid_mark, rp_filter looks up the source of a marked packet in our
  * table. With arp_announce, ARP requests have the bridge's address as sender

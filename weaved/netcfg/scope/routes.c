@@ -51,15 +51,6 @@ struct sweep {
 	size_t n;
 };
 
-static bool is_ours(const struct rule *, uint32_t);
-static void note_rule(struct nlmsghdr *, void *);
-static struct rules list_rules(struct netlink *, bool);
-static struct nl_msg *rule_message(int, int, bool, const struct rule *);
-static bool has_rule(const struct rule *, size_t, const struct rule *);
-static struct nl_msg *route_message(int, int, struct ipaddr);
-static int compare_with_node(const void *, const void *);
-static void find_stale(void *, const struct netlink_route *);
-
 static bool
 is_ours(const struct rule *rule, uint32_t mask)
 {

@@ -89,34 +89,6 @@ static struct {
 	struct ipaddr unrouted; /* the address that "route_error" is about */
 } scope;
 
-static void set_failure(struct reason *, const char *, const char *);
-static struct reason blocking_error(void);
-static struct reason lesser_error(void);
-static void update_status(bool);
-static void note_if_local(void *, const struct ipnet *);
-static void set_up_links(void);
-static void set_up_rules(void);
-static bool add_route(const struct policy_node *, bool);
-static void add_routes(void);
-static void begin_table(struct nft_batch *);
-static bool commit(struct nft_batch *);
-static bool has_table(void);
-static void wait_for_list(void);
-static void write_all(void);
-static int merge_order(
-    const struct scope_list *, size_t, const struct scope_list *, size_t);
-static void add_node(struct nft_batch *, const struct policy_node *);
-static void remove_node(struct nft_batch *, const struct policy_node *);
-static void write_changes(const struct scope_list *);
-static void trace_route(void);
-static void repair_routes(void);
-static void repair_tick(evutil_socket_t, short, void *);
-static bool is_wanted(void);
-static void remove_all(void);
-static void apply(void);
-static bool append_part(struct scope_list *, const struct policy_nodes *);
-static void use_incoming_list(void);
-
 static void
 set_failure(struct reason *why, const char *what, const char *error)
 {

@@ -112,39 +112,6 @@ struct ports {
 	unsigned first, last;
 };
 
-static const char *name_of(const char *, size_t, char[NAME_SIZE]);
-static struct nft_key key_of(struct ipaddr);
-static void add_element(
-    struct nft_batch *, const char *, const struct policy_node *);
-static struct nft_key port_key_of(struct ipaddr, uint16_t);
-static bool is_disputed(const struct policy_node *, size_t);
-static void add_disputed(
-    struct nft_batch *, const struct settings *, const struct policy_node *);
-static struct ipnet pods_of(const struct settings *, bool);
-static void make_side(
-    struct side *, const struct settings *, const struct scope_list *, size_t);
-static bool is_reserved(const struct settings *, unsigned);
-static struct ports source_ports(const struct settings *, struct ports);
-static void add_exempt_port(struct nft_batch *, uint16_t);
-static void write_exempt_set(struct nft_batch *, const struct settings *);
-static void write_marking(struct nft_batch *);
-static void write_hooks(struct nft_batch *, const struct settings *);
-static void write_common(struct nft_batch *, const struct settings *);
-static void write_sets(struct nft_batch *, const struct side *);
-static void write_replies(struct nft_batch *, const struct side *);
-static void write_exempt_protocols(
-    struct nft_batch *, const struct settings *, const char *);
-static void write_exempt_ports(struct nft_batch *, const struct side *);
-static void write_select(
-    struct nft_batch *, const struct settings *, const struct side *);
-static void write_from_node(
-    struct nft_batch *, const struct settings *, const struct side *);
-static void write_snat(
-    struct nft_batch *, const struct settings *, const struct side *);
-static void write_guard_and_leave(struct nft_batch *, const struct side *);
-static void write_forward(
-    struct nft_batch *, const struct settings *, const struct side *, size_t);
-
 /*
  * Names a set or chain for one of our addresses. "own" is that address's index
  * in struct policy_nodes.

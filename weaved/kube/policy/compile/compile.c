@@ -53,46 +53,12 @@ static const uint32_t capacity[TABLES] = {
 #define CHAIN_LEN_PLAIN 1
 #define CHAIN_LEN_TIERED 2
 
-static void begin_change(struct compiler *);
-static void emit_number(struct compiler *, uint32_t, uint32_t);
-static bool must_stop(const struct compiler *);
-static bool needs_set(const struct intern *);
-static void add_rule(struct compiler *, const struct pod *,
-    const struct intern *, enum direction, struct builder *);
-static void add_default_row(struct builder *, enum policy_action, bool);
-static bool add_tier(struct compiler *, const struct pod *, enum direction,
-    bool, struct builder *);
-static struct intern *chain_finish(
-    struct compiler *, struct builder *, enum direction, bool);
-static struct intern *chain_intern(
-    struct compiler *, const struct pod *, enum direction);
-static void rules_flush(struct compiler *);
-static void rules_add(struct compiler *, const struct policy_rule *);
-static const struct intern *row_domain(const struct intern *);
-static bool has_domains(const struct intern *);
-static void request_replay(const struct intern *);
-static void row_add_rules(struct compiler *, const struct intern *);
-static struct chain *chain_get(
-    struct compiler *, const struct pod *, enum direction);
 static void chain_free(struct compiler *, struct chain *);
-static void pod_update(struct compiler *, struct address *);
 static void pod_send(
     struct compiler *, struct address *, struct chain *const[DIRECTIONS]);
 static void namespace_drop_rules(struct compiler *, struct namespace *);
 static void remove_unused(struct compiler *);
-static void reset_usage(struct compiler *);
-static void apply_tier_changes(struct compiler *);
-static bool tables_fit(const struct compiler *);
 static uint32_t attempt_change(struct compiler *);
-static bool add_policies(
-    struct compiler *, const struct pod *, enum direction, struct builder *);
-static void chain_ref_sets(struct compiler *, const struct intern *);
-static void chain_send(struct compiler *, struct chain *, enum direction);
-static void count_isolated(
-    struct compiler *, struct address *, const struct pod *);
-static void unblock_key(
-    struct compiler *, struct address *, const struct pod *);
-static void update_members(struct compiler *);
 
 struct compiler *
 compiler_new(struct cluster *cluster, compiler_send *send, void *arg)

@@ -23,18 +23,6 @@
 #include "weaved/kube/policy/rule_expand.h"
 #include "weaved/kube/policy/verdict.h"
 
-static void members_add(
-    struct compiler *, struct policy_members *, uint32_t, uint32_t, uint16_t);
-static uint16_t wanted_value(const struct set *, const struct address *);
-static uint16_t recorded_value(const struct set *, uint32_t);
-static void record_value(struct set *, uint32_t, uint16_t);
-static void send_networks(
-    struct compiler *, struct set *, const struct intern *);
-static void set_add_pods(struct compiler *, struct set *);
-static void set_fill(struct compiler *, struct set *);
-static void send_ipv6_ranges(
-    struct compiler *, const struct set *, const struct policy_range *, size_t);
-
 void
 compiler_members_flush(
     struct compiler *compiler, struct policy_members *members)

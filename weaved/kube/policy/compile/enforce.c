@@ -110,26 +110,15 @@ struct enforcer {
 };
 
 static watch_listener enforcer_event, enforcer_tiers_event;
-static void enforcer_schedule_now(struct enforcer *, uint64_t);
 static void report_api_forbidden(struct enforcer *, uint64_t);
 static bool lists_synced(const struct enforcer *);
-static void enforcer_watch_tiers(struct enforcer *);
 static void enforcer_send(void *, uint32_t, const void *, size_t);
 static void enforcer_abandon_change(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
-static void wait_announce(const struct enforcer *, struct wait *);
 static void wait_end(struct enforcer *, struct wait *, bool);
-static void wait_expire(struct enforcer *, struct wait *);
-static void enforcer_send_change(struct enforcer *, uint64_t);
-static void enforcer_note_no_room(struct enforcer *, uint64_t);
 static uint64_t update_pod_scope(struct enforcer *, uint64_t);
-static void update_synced(struct enforcer *);
-static uint64_t enforcer_update_outdated(struct enforcer *, uint64_t);
-static bool watches_tiers(const struct enforcer *);
 static void change_applied(struct enforcer *, uint32_t);
 static void change_refused(struct enforcer *, int, uint64_t);
-static uint64_t waits_tick(struct enforcer *, uint64_t);
-static uint64_t changes_tick(struct enforcer *, uint64_t);
 
 static const struct watch_kind *const kinds[ENFORCER_LISTS] = {
     [ENFORCER_PODS] = &pods_watch,

@@ -20,11 +20,6 @@ _Static_assert(ANSWER_PATTERNS_MAX <= POLICY_ANSWERS_MAX / ANSWERS,
 
 static struct dns_answer answers[ANSWERS];
 
-static struct dns_answer *bucket_of(struct ipaddr, struct ipaddr);
-static struct dns_answer *slot_for(const struct dns_answer *);
-static void add_patterns(struct dns_answer *, const struct domain_id *, size_t);
-static int by_address_and_expiry(const void *, const void *);
-
 static struct dns_answer *
 bucket_of(struct ipaddr client, struct ipaddr addr)
 {

@@ -20,18 +20,6 @@
 
 #define LIFETIME_MAX ((json_int_t)1 << 50) /* ms */
 
-static void print_times(uint64_t, uint64_t, struct answers_time, FILE *);
-static void print_ids(const struct domain_id *, size_t, FILE *);
-static void print_answer(
-    const struct dns_answer *, struct answers_time, FILE *);
-static void print_alias(
-    const struct known_alias *, struct answers_time, FILE *);
-static bool parse_times(
-    json_int_t, json_int_t, struct answers_time, uint64_t *, uint64_t *);
-static int parse_ids(const char *, struct domain_id *, size_t);
-static void parse_answer(json_t *, struct answers_time);
-static void parse_alias(json_t *, struct answers_time);
-
 static void
 print_times(uint64_t at, uint64_t until, struct answers_time moment, FILE *out)
 {
