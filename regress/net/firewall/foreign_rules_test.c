@@ -322,3 +322,23 @@ TEST(only_missing_accept_rules_are_added)
 	net_run(ns,
 	    "test \"$(nft list ruleset | grep -o .ifname | xargs)\" = 'iifname oifname'");
 }
+
+TEST(advice_about_dns_has_only_plain_names)
+{
+	const struct foreign_needs needs = {
+	    "weave", true, .docker_dns = true, .dns = {IPADDR4(0), 53}};
+	struct reason found[FOREIGN_KINDS];
+
+	start();
+	for (int plain = 0; plain < 2; plain++) {
+		atf_utils_create_file("rules",
+		    "{\"nftables\": [{\"chain\": {\"family\": \"ip\", \"table\": \"t\", \"name\": \"%s\", "
+		    "\"type\": \"filter\", \"hook\": \"input\", \"prio\": 0, \"policy\": \"drop\"}}]}",
+		    plain ? "c" : "$c");
+		net_run(
+		    ns, "nft 'flush ruleset; add table ip t' && nft -jf rules");
+		foreign_rules_scan(&needs, found);
+		ATF_CHECK_EQ(plain ? CAUSE_DNS_DROPS : CAUSE_NONE,
+		    found[FOREIGN_DNS].cause);
+	}
+}

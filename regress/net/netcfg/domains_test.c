@@ -122,3 +122,12 @@ TEST(learner_that_cannot_bind_its_queue_is_reported)
 	domains_poll();
 	CHECK_HAS(finding_detail(CAUSE_DOMAINS_KERNEL), "nfqueue");
 }
+
+TEST(answers_that_the_learner_has_lost_are_reported)
+{
+	start();
+	domains_connect(played_pipe());
+	play(IMSG_LEARN_LOST, NULL, 0);
+	domains_poll();
+	CHECK_TEXT("1", finding_detail(CAUSE_DOMAINS_LOST));
+}

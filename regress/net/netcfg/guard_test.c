@@ -5,6 +5,16 @@
 
 static struct netlink_link first;
 static struct reason why;
+static bool labels_unreadable;
+
+int __real_port_read(struct netlink *, int, struct port_label *);
+
+FAKE(int, port_read, struct netlink *netlink, int index,
+    struct port_label *label)
+{
+	errno = EIO;
+	return labels_unreadable ? -1 : __real_port_read(netlink, index, label);
+}
 
 /* All MAC addresses end alike, so that the guard must compare them in full. */
 static struct netlink_link
@@ -81,4 +91,13 @@ TEST(pod_is_guarded_although_the_kernel_refuses_a_change)
 		ATF_CHECK(
 		    SUCCEEDS("nft list ruleset | grep -qF 10.32.0.1%d", n));
 	}
+}
+
+TEST(unreadable_label_leaves_pod_in_table)
+{
+	start();
+	link_cache_forget();
+	labels_unreadable = true;
+	ATF_CHECK(!guard_admit(first.index, &why));
+	CHECK_HAS(output_of("nft list ruleset"), "10.32.0.2");
 }

@@ -158,3 +158,13 @@ TEST(mtu_is_that_of_the_default_route_or_else_the_smallest)
 	SH("ip route add default dev u1");
 	AWAIT(automatic_mtu() == 9000 - OVERHEAD);
 }
+
+TEST(failed_endpoint_leaves_no_pair)
+{
+	begin_bridge();
+	own.refused = RTM_NEWLINKPROP;
+	ATF_CHECK_EQ(CAUSE_ENDPOINT_FAILED,
+	    ask_for(
+		(struct ctl_endpoint){.tag = "1", .mac = {2}, .addr = POD(7)}));
+	ATF_CHECK_EQ(0, if_nametoindex(DOCKER_PORT_PREFIX "1"));
+}
