@@ -1,6 +1,7 @@
 /* Which requests and commands of a rotation the parent refuses. */
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/unit/process_fixture.h"
+#include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/rotation/rotation.h"
 
 #define UNANSWERED CAUSE_MAX
@@ -73,4 +74,28 @@ TEST(command_counts_only_from_a_host_that_may_lead)
 	make_key(3, conf.set.leaders[conf.set.nleaders++]);
 	ATF_CHECK(!stages(join(2, 2), "the next password"));
 	ATF_CHECK(stages(join(3, 3), "the next password"));
+}
+
+TEST(leader_of_an_eviction_sends_nothing_to_a_chosen_name_with_another_key)
+{
+	struct ctl_evict evict = {
+	    .count = 1, .names = {NAME(4)}, .chosen = {3}};
+	struct session *impostor, *good;
+	uint64_t to_impostor, to_good;
+
+	setup();
+	impostor = join(2, 2);
+	good = join(3, 3);
+	join(4, 4);
+	evict.serial = known_hosts_at(2)->serial;
+	DELIVER(eviction_handle, IMSG_EVICT, 1, &evict);
+	rotation_driver_handle_peers_end(NULL, NULL);
+	to_impostor = impostor->sent;
+	to_good = good->sent;
+	ATF_REQUIRE(to_good > 0 && to_impostor == to_good);
+	make_key(9, impostor->key);
+	/* The leader repeats its question. */
+	while (good->sent == to_good)
+		event_base_loop(parent.base, EVLOOP_ONCE);
+	ATF_CHECK_EQ(to_impostor, impostor->sent);
 }
