@@ -51,14 +51,6 @@ struct neighbour {
 	bool resolved;
 };
 
-static void
-begin_round(struct series *series)
-{
-	series->id++;
-	series->answers = 0;
-	memset(series->answered, 0, sizeof(series->answered));
-}
-
 /*
  * Sends one ping. Like a TCP segment, a full-size ping fills the path MTU and
  * must not be fragmented.
@@ -142,7 +134,9 @@ run_round(struct series *series, unsigned n)
 {
 	struct doctor_pings *result = series->result;
 
-	begin_round(series);
+	series->id++;
+	series->answers = 0;
+	memset(series->answered, 0, sizeof(series->answered));
 	for (unsigned i = 0; i < n; i++) {
 		send_echo(series, i, i % 2 == 1);
 		receive(series, i + 1, PAUSE_MS);

@@ -482,16 +482,6 @@ bypasses_mesh(const struct trace *client, const struct trace *target)
 	    route.index != client->pod.port.peer;
 }
 
-static void
-report_group_bypass(const struct trace *group, struct doctor_check *check)
-{
-	doctor_set_result(check, DOCTOR_PROBLEM,
-	    "the pod sends to %s by another interface, outside the mesh",
-	    group->address);
-	doctor_advise(check,
-	    "add a route for the group, or let the program name its interface");
-}
-
 /*
  * Probes from the client's namespace, which the caller has entered, and returns
  * to "host_ns". Then adds lines in this order: the client's steps, the server's
@@ -517,8 +507,13 @@ walk_from_client(struct trace *client, struct trace *server, int host_ns,
 	    binds ? client->at.addr : (struct ipaddr){0}, host_ns, server,
 	    &result);
 	netlink_leave(host_ns);
-	if (group && bypasses)
-		report_group_bypass(server, &result);
+	if (group && bypasses) {
+		doctor_set_result(&result, DOCTOR_PROBLEM,
+		    "the pod sends to %s by another interface, outside the mesh",
+		    server->address);
+		doctor_advise(&result,
+		    "add a route for the group, or let the program name its interface");
+	}
 	/* The steps make their own probes, from this host. */
 	server->probe = (struct doctor_probe){0};
 	trace_walk(client, &result, checks);

@@ -47,16 +47,12 @@ names_prepare(struct ctlclient *client, const char *name,
 }
 
 static bool
-looks_like_address(const char *word)
-{
-	return strchr(word, '.') != NULL &&
-	    word[strspn(word, "0123456789./")] == '\0';
-}
-
-static bool
 can_be_name(const char *word)
 {
-	return word[0] != '-' && !looks_like_address(word);
+	const bool is_address = strchr(word, '.') != NULL &&
+	    word[strspn(word, "0123456789./")] == '\0';
+
+	return word[0] != '-' && !is_address;
 }
 
 static bool

@@ -121,16 +121,6 @@ pair_covers_first(const struct node_info *node)
 	    !node->rolled_back;
 }
 
-/*
- * With host-ranges no IPv6 address can be covered, because the only IPv6
- * addresses in that table are those of pods.
- */
-static bool
-covers_ipv6(const struct settings *set)
-{
-	return set->ip6map.prefix.family != 0 && !settings_have_ranges(set);
-}
-
 static bool
 is_pod_address(const struct settings *set, struct ipaddr addr)
 {
@@ -157,7 +147,9 @@ encryption_scope_address(const struct node_info *node, size_t index)
 
 	if (set->scope == SCOPE_POD_TO_POD)
 		return none;
-	if (ipv6 && !covers_ipv6(set))
+	/* The only IPv6 addresses in the table of host-ranges are pods'. */
+	if (ipv6 &&
+	    (set->ip6map.prefix.family == 0 || settings_have_ranges(set)))
 		return none;
 	if (!ipv6 && (set->ip6map.only || !ipaddr_is_ipv4(addr)))
 		return none;

@@ -44,13 +44,6 @@
  */
 #define ATTACH_MS 300000
 
-/* Returns true if the id names a port that another program has made. */
-static bool
-is_port_id(const char *id)
-{
-	return strncmp(id, CTL_PORT_ID, strlen(CTL_PORT_ID)) == 0;
-}
-
 static bool
 port_was_seen(const struct owner *owner)
 {
@@ -197,8 +190,8 @@ record_is_outdated(const struct owner *owner, const char *port_id)
 		return true;
 	if (owner->kept || !podid_is_pod(owner->id))
 		return false;
-	/* Another container's port has the address. */
-	if (!is_port_id(port_id))
+	/* The address is at another container's port, not a foreign one. */
+	if (strncmp(port_id, CTL_PORT_ID, strlen(CTL_PORT_ID)) != 0)
 		return true;
 	/*
 	 * A port of unknown origin may be the owner's, unless we have seen the

@@ -17,6 +17,8 @@
  * several messages. A request asks only about higher IDs. A reply gives the
  * last ID that it covers, or PEERNAME_UNKNOWN (0) if it is complete.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
 #include <sodium.h>
@@ -92,14 +94,6 @@ gossip_delta_self(struct mesh *mesh, struct connection *conn)
 		mesh->topology, &mesh->conf.name, 1, &from, true, &enc))
 		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
 	gob_encode_free(&enc);
-}
-
-static uint64_t
-ask_pause(const struct mesh *mesh)
-{
-	size_t peers = topology_count(mesh->topology);
-
-	return peers / 5 > ASK_PAUSE ? peers / 5 : ASK_PAUSE;
 }
 
 /* Requests deltas for the peers whose names are above "after". */
@@ -293,7 +287,8 @@ recv_reply(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		return false;
 	if (conn->id != mesh->gossip.asked)
 		return true;
-	mesh->gossip.ask_again = mesh->gossip.asked_at + ask_pause(mesh);
+	mesh->gossip.ask_again = mesh->gossip.asked_at +
+	    MAX(topology_count(mesh->topology) / 5, ASK_PAUSE);
 	if (after > mesh->gossip.asked_after && len > ANSWER_PART)
 		send_request(mesh, conn, after, now);
 	return true;

@@ -347,16 +347,6 @@ is_rx_silent(const struct pings *pings, uint64_t now)
 }
 
 /*
- * Returns how many pings in a row are too many to be lost by chance: LOST, and
- * one more for each 4 % of loss.
- */
-static unsigned
-lost_limit(const struct pings *pings)
-{
-	return LOST + estimate_loss(&pings->direct) / LOSS_PER_PING;
-}
-
-/*
  * Probes the peer over TCP, to learn whether it is alive and which direction of
  * UDP fails.
  */
@@ -392,7 +382,9 @@ evaluate(struct sleeve *sleeve, uint64_t now)
 	bool report_may_come =
 	    pings->stale_reports < STALE_REPORTS && !is_rx_silent(pings, now);
 
-	if (pings->unanswered < lost_limit(pings))
+	/* So many can be lost by chance: one more for each 4 % of loss. */
+	if (pings->unanswered <
+	    LOST + estimate_loss(&pings->direct) / LOSS_PER_PING)
 		return;
 	if (report_may_come && pings->unanswered < LOST_UNREPORTED)
 		return;

@@ -303,12 +303,6 @@ compare_addrs(const void *a, const void *b)
 	return memcmp(a, b, sizeof(struct ipaddr));
 }
 
-static bool
-is_dialled(const struct node *node, size_t index)
-{
-	return (node->dialled & (1u << index)) != 0;
-}
-
 /*
  * Appends to the n entries of "addrs" those dialled addresses of each node
  * whose rank, counted from 0 within the node, is at least "from" and below
@@ -330,7 +324,7 @@ append_dialled(const struct nodes *nodes, size_t from, size_t to,
 		for (size_t i = 0; i < NODE_ADDRS_MAX && n < max; i++) {
 			const struct ipaddr addr = node_addr(&node->info, i);
 
-			if (!is_dialled(node, i))
+			if ((node->dialled & (1u << i)) == 0)
 				continue;
 			if (rank >= from && rank < to && ipaddr_is_set(addr))
 				addrs[n++] = addr;

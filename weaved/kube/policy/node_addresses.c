@@ -70,14 +70,6 @@ compare_by_addr(const void *left, const void *right)
 	return ipaddr_compare(a->addr, b->addr);
 }
 
-static void
-free_list(struct cluster *cluster, struct node_addresses *list, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		intern_unref(cluster->interns, list[i].node);
-	free(list);
-}
-
 /*
  * Sets cluster->for_pods for one family, and empties "taken". The value is NULL
  * if the nodes are unknown, or if pods have no range of this family. Returns
@@ -136,7 +128,9 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 	for (size_t i = 0; cluster->on_node_gone != NULL && i < nold; i++)
 		if (node_addresses_find(cluster, old[i].addr) == NULL)
 			cluster->on_node_gone(&old[i]);
-	free_list(cluster, old, nold);
+	for (size_t i = 0; i < nold; i++)
+		intern_unref(cluster->interns, old[i].node);
+	free(old);
 	new.failed |=
 	    !set_for_pods(cluster, &new.taken_ipv4, false, nodes != NULL);
 	new.failed |=

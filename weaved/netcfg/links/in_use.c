@@ -70,13 +70,6 @@ struct digest {
 
 static void add_row(struct scan *, uint32_t, uint8_t);
 
-static bool
-has_pod_alias(const struct netlink_link *link)
-{
-	return strncmp(link->alias, POD_ALIAS_PREFIX,
-		   strlen(POD_ALIAS_PREFIX)) == 0;
-}
-
 /* Returns true for the TAP and for the port of the health check. */
 static bool
 is_own_port(const struct in_use *in_use, const struct netlink_link *link)
@@ -101,7 +94,9 @@ collect_port(void *arg, const struct netlink_link *cached)
 	    pod_is_port(cached) && (cached->flags & IFF_RUNNING) != 0;
 
 	/* List a pod's port even if somebody has taken it out of the bridge. */
-	if (link.master != scan->in_use->bridge && !has_pod_alias(&link))
+	if (link.master != scan->in_use->bridge &&
+	    strncmp(link.alias, POD_ALIAS_PREFIX, strlen(POD_ALIAS_PREFIX)) !=
+		0)
 		return;
 	if (is_own_port(scan->in_use, &link))
 		return;

@@ -177,19 +177,13 @@ add_disputed(struct nft_batch *batch, const struct settings *set,
 				node->addr, set->exempt_ports.list[i])});
 }
 
-static struct ipnet
-pods_of(const struct settings *set, bool ipv6)
-{
-	return ipv6
-	    ? ip6map_subnet(&set->ip6map)
-	    : ipnet_from_ipv4(set->ipalloc_range.addr, set->ipalloc_range.len);
-}
-
 static void
 make_side(struct side *side, const struct settings *set,
     const struct scope_list *list, size_t own)
 {
-	const struct ipnet pods = pods_of(set, POLICY_OWN_IS_IPV6(own));
+	const struct ipnet pods = POLICY_OWN_IS_IPV6(own)
+	    ? ip6map_subnet(&set->ip6map)
+	    : ipnet_from_ipv4(set->ipalloc_range.addr, set->ipalloc_range.len);
 
 	side->ipv6 = POLICY_OWN_IS_IPV6(own);
 	side->ip = side->ipv6 ? "ip6" : "ip";

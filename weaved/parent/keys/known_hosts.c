@@ -1087,14 +1087,6 @@ list_page(struct pipe *pipe, uint32_t id, uint64_t from)
 	}
 }
 
-static void
-list_gone(struct pipe *pipe, uint32_t id)
-{
-	for (size_t i = 0; i < hosts.ngone; i++)
-		pipe_row(
-		    pipe, id, CTL_HOST, &hosts.gone[i], sizeof(hosts.gone[i]));
-}
-
 /*
  * Forgets a key, or lists one page of hosts. The first page begins with this
  * host, and the page at CTL_HOSTS_MAX has the hosts that have gone.
@@ -1112,6 +1104,8 @@ known_hosts_handle(void *control, struct imsg *imsg)
 	}
 	list_page(pipe, imsg->hdr.id, request->from);
 	if (request->from == CTL_HOSTS_MAX)
-		list_gone(pipe, imsg->hdr.id);
+		for (size_t i = 0; i < hosts.ngone; i++)
+			pipe_row(pipe, imsg->hdr.id, CTL_HOST, &hosts.gone[i],
+			    sizeof(hosts.gone[i]));
 	parent_answer_id(imsg->hdr.id, REASON(NONE));
 }

@@ -61,14 +61,6 @@ put_nonce(struct session_body *out, const uint8_t *nonce)
 	out->len = NONCE_LEN;
 }
 
-/* Adds a leader's peer ID after the nonce of a REFUSE. */
-static void
-append_leader(struct session_body *out, uint64_t leader)
-{
-	peername_put(leader, out->password + NONCE_LEN);
-	out->len = REFUSAL_LEN;
-}
-
 /*
  * Returns true if the leader has sent a byte after its nonce. Only then may our
  * answer have a flag in that place.
@@ -77,14 +69,6 @@ static bool
 accepts_flag(const struct session_body *body)
 {
 	return body->kind != ROTATE_MESH_STAGE && body->len == NONCE_LEN + 1;
-}
-
-/* Adds the flag "cannot finish yet" after the nonce of a STATE. */
-static void
-append_cannot_finish(struct session_body *out)
-{
-	out->password[NONCE_LEN] = 1;
-	out->len = NONCE_LEN + 1;
 }
 
 /* Returns true if the message tells a host to take a step, or to undo one. */
@@ -260,8 +244,9 @@ add_leader_to_refusal(const struct rotation *rotation, uint64_t peer,
 	    rotation->leader == rotation->name ? 0 : rotation->leader;
 
 	put_nonce(out, nonce_of(body));
-	append_leader(
-	    out, keeps_lead(rotation, peer) ? rotation->name : leader);
+	peername_put(keeps_lead(rotation, peer) ? rotation->name : leader,
+	    out->password + NONCE_LEN);
+	out->len = REFUSAL_LEN;
 }
 
 /*
@@ -423,8 +408,11 @@ make_answer(struct rotation *rotation, const struct session_body *body,
 	out->kind = ROTATE_MESH_STATE;
 	out->step = (uint8_t)step_of(rotation);
 	if (out->step == CTL_ROTATION_COMMITTED && accepts_flag(body) &&
-	    !rotation->ops->may_finish(rotation->arg))
-		append_cannot_finish(out);
+	    !rotation->ops->may_finish(rotation->arg)) {
+		/* The flag "cannot finish yet" follows the nonce. */
+		out->password[NONCE_LEN] = 1;
+		out->len = NONCE_LEN + 1;
+	}
 	if (out->step != CTL_ROTATION_BEFORE)
 		return;
 	out->generation = record->finished_generation;

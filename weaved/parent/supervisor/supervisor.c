@@ -371,14 +371,6 @@ is_from_root(int fd)
 	    client.uid == 0;
 }
 
-/* Waits for the first byte, and returns true if it is SUPERVISOR_REQUEST. */
-static bool
-recv_request(int fd)
-{
-	return await(fd, -1, ANSWER_MS) != -1 &&
-	    recv_byte(fd) == SUPERVISOR_REQUEST;
-}
-
 /*
  * Accepts a connection. Returns true if it is a hand-over request from root;
  * "successor" is then the connection.
@@ -389,7 +381,8 @@ accept_request(void)
 	supervisor.successor =
 	    accept4(supervisor.listener, NULL, NULL, SOCK_CLOEXEC);
 	if (is_from_root(supervisor.successor) &&
-	    recv_request(supervisor.successor)) {
+	    await(supervisor.successor, -1, ANSWER_MS) != -1 &&
+	    recv_byte(supervisor.successor) == SUPERVISOR_REQUEST) {
 		if (supervisor.backup.pid == 0)
 			fork_backup();
 		prepare_backup();
