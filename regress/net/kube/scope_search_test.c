@@ -456,13 +456,21 @@ boot(struct node *node)
 	start(node);
 }
 
+static bool
+has_new_node(void)
+{
+	for (int machine = 0; machine < NODES; machine++)
+		if (history[machine].left)
+			return true;
+	return false;
+}
+
 /* A new machine gets the node's name and address, and joins at its start. */
 static void
 leave(struct node *node)
 {
-	for (int machine = 0; machine < NODES; machine++)
-		if (history[machine].left)
-			return;
+	if (has_new_node())
+		return;
 	note("leave", node);
 	power_cycle(node);
 	LOCKED(history[machine_of(node)].left = true);
@@ -560,6 +568,20 @@ is_at_rest(struct node *node)
 		strstr(printed, "with 2 of 2 other nodes") != NULL);
 }
 
+/*
+ * A node whose watch was broken still counts a replaced Node as covered, and
+ * reads of its replacement later. It has done so once it counts a newer Node.
+ */
+static void
+await_watches(void)
+{
+	kubeapi_node(cluster.api, "newest", "10.77.0.99");
+	for (struct node *node = nodes; node < nodes + NODES; node++)
+		NET_WAIT_LONG(ARRIVAL_SECONDS,
+		    says(node->host, "status", "with 2 of 3 other nodes"));
+	kubeapi_node(cluster.api, "newest", NULL);
+}
+
 static void
 note_rest(void)
 {
@@ -589,6 +611,8 @@ recover(void)
 	}
 	for (struct node *node = nodes; node < nodes + NODES; node++)
 		NET_WAIT_LONG(ARRIVAL_SECONDS, is_at_rest(node));
+	if (settings.scope != POD_TO_POD && has_new_node())
+		await_watches();
 	for (struct node *node = nodes; node < nodes + NODES; node++) {
 		const struct place bridge = {machine_of(node), BRIDGE};
 
