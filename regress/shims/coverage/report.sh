@@ -5,7 +5,7 @@
 #   report.sh BUILD [kyua filter...]
 set -eu
 
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 build=$1
 shift
 
