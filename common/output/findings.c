@@ -560,7 +560,7 @@ check_lanes(struct list *list)
 {
 	size_t lanes = list->report->rows[CTL_LANE].count, at_limit = 0;
 	const struct ctl_lane *row, *busiest = NULL, *most_shared = NULL;
-	char tally[64] = "", advice[64] = "";
+	char tally[64] = "", advice[64] = "", rps[192] = "";
 
 	REPORT_FOREACH(row, list->report, CTL_LANE) {
 		if (row->load >= LOAD_LIMIT)
@@ -578,10 +578,16 @@ check_lanes(struct list *list)
 		snprintf(advice, sizeof(advice),
 		    "; if cores are idle, set workers above %zu and restart",
 		    lanes);
+	if (at_limit == 1)
+		snprintf(rps, sizeof(rps),
+		    ", but RPS moves some of its work to idle cores, and adds "
+		    "latency: \"tee /sys/class/net/%s/queues/rx-*/rps_cpus "
+		    "</proc/irq/default_smp_affinity\"",
+		    list->report->status.tap);
 	if (at_limit > 0)
 		add_finding(list,
 		    REASON(LANE_BUSY, DETAIL("%u", busiest->number),
-			DETAIL("%u", busiest->load), tally, advice));
+			DETAIL("%u", busiest->load), tally, advice, rps));
 	if (most_shared != NULL)
 		add_finding(list,
 		    REASON(LANES_SHARE, DETAIL("%u", list->report->status.port),

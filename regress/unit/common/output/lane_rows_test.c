@@ -106,7 +106,7 @@ TEST(lanes_appear_in_text_and_json)
 #define QUOTA                                                            \
 	"; if a CPU quota (cgroup) or other programs hold weaved back, " \
 	"give it more cores"
-#define FLOW "; one flow uses only one lane\n"
+#define FLOW "; one flow uses only one lane"
 
 /* A released daemon sends no rows about lanes. */
 TEST(report_without_lanes_is_shown)
@@ -130,7 +130,10 @@ TEST(doctor_reports_saturated_lane)
 	lanes[0].load = 85;
 	check_doctor(1,
 	    "problem  lanes      lane 0 is 85% busy, which limits throughput" QUOTA
-	    "; if cores are idle, set workers above 1 and restart" FLOW);
+	    "; if cores are idle, set workers above 1 and restart" FLOW
+	    ", but RPS moves some of its work to idle cores, and adds latency: "
+	    "\"tee /sys/class/net/tap/queues/rx-*/rps_cpus "
+	    "</proc/irq/default_smp_affinity\"\n");
 	/* "weavectl doctor PEER" says it, too. */
 	doctor_examine_host(&report, &checks);
 	ATF_REQUIRE_EQ(1, checks.count);
@@ -143,7 +146,7 @@ TEST(doctor_reports_saturated_lane)
 	lanes[5].load = 99;
 	check_doctor(1,
 	    "problem  lanes      lane 5 is 99% busy, which limits throughput "
-	    "(lanes at their limit: 3 of 16)" QUOTA FLOW);
+	    "(lanes at their limit: 3 of 16)" QUOTA FLOW "\n");
 }
 
 TEST(shared_port_is_a_note)
