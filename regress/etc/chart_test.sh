@@ -590,6 +590,10 @@ released_8f9ddc1e_body() {
 	check_released 8f9ddc1e
 }
 
+released_d4e3c984_body() {
+	check_released d4e3c984
+}
+
 monitoring_objects_get_labels_body() {
 	find_helm
 	render --set metrics.serviceMonitor=true,metrics.alerts=true \
