@@ -524,6 +524,25 @@ TEST(forgotten_udp_server_behind_a_nodeport_stays_covered)
 	ROW(6, HIDDEN, way_of_datagram(ends[1]));
 }
 
+/* Conntrack takes the pod's datagrams for replies when the new daemon runs. */
+TEST(udp_flow_stays_covered_through_flush_restart_and_flush)
+{
+	int ends[2];
+
+	start_covered("pod-to-node");
+	open_udp(pa->ns, 53, ends);
+	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
+	flush_conntrack(b);
+	ROW(6, HIDDEN, datagram(ends[1], ends[0]));
+	host_stop(b);
+	host_start(b);
+	await_covered();
+	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
+	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
+	flush_conntrack(b);
+	ROW(6, HIDDEN, way_of_datagram(ends[1]));
+}
+
 TEST(doctor_names_the_node_that_is_gone)
 {
 	char command[64];

@@ -440,7 +440,7 @@ write_remember_udp(struct nft_batch *batch, const char *chain,
 	const char *ip = side->ip;
 
 	nft_add_rule(batch, chain,
-	    "%s meta l4proto udp ct direction original %s saddr @%s "
+	    "%s meta l4proto udp %s saddr @%s "
 	    "%s saddr != @%s "
 	    "update @%s { %s saddr . th sport . th dport " UDP_TIMEOUT " }",
 	    by_overlay, ip, side->nodes, ip, side->hosts, side->udp_flows, ip);
