@@ -684,7 +684,10 @@ require_arrival(bool without_daemons)
 	pthread_mutex_lock(&lock);
 	for (struct flow *flow = flows; flow < flows + nflows; flow++)
 		if (flow->urgent) {
-			printf("LOST: ");
+			const struct sock *sock = flow->sock[REQUEST];
+
+			printf(
+			    "LOST, errno %d: ", sock == NULL ? 0 : sock->error);
 			print_flow(flow);
 		}
 	atf_tc_fail("%zu flows do not arrive", late);

@@ -51,6 +51,7 @@ static struct sock {
 	bool used, listens;
 	int fd;
 	struct place place;
+	int error; /* the first one that a call has returned */
 } socks[SOCKETS_MAX];
 
 static struct flow {
@@ -312,19 +313,50 @@ connect_client(const struct path *path, int fd)
 }
 
 /* The flow is closed again if its source port is in use, or it has no route. */
+static void
+connect_flow(struct flow *flow)
+{
+	const struct path *path = &flow->path;
+	struct sock *sock = open_sock(path->client, path->ipv6, path->udp);
+
+	flow->sock[REQUEST] = sock;
+	if (!bind_client(path, sock->fd) || !connect_client(path, sock->fd))
+		flow->closes = tick + 1;
+}
+
+/*
+ * With a fixed source port, a flow can inherit the conntrack entry of an
+ * earlier one, which may be from a time without kube-proxy's rules.
+ */
+static bool
+repeats_ports(const struct flow *flow)
+{
+	const struct path *a = &flow->path;
+
+	while (a->binding == TO_EXEMPT_PORT && flow > flows) {
+		const struct path *b = &(--flow)->path;
+
+		if (b->binding == TO_EXEMPT_PORT && a->udp == b->udp &&
+		    a->ipv6 == b->ipv6 && a->port == b->port &&
+		    a->client.machine == b->client.machine &&
+		    a->server.machine == b->server.machine)
+			return true;
+	}
+	return false;
+}
+
 static struct flow *
 open_flow(const struct path *path)
 {
 	static const unsigned paces[] = {3, 15, 200};
 	struct flow *flow = &flows[nflows];
-	struct sock *sock = open_sock(path->client, path->ipv6, path->udp);
 
 	ATF_REQUIRE(++nflows < FLOWS_MAX);
-	*flow = (struct flow){*path, .sock = {sock}, .opened = tick};
+	*flow = (struct flow){*path, .opened = tick};
 	flow->pace[REQUEST] = paces[below(3)];
 	flow->pace[REPLY] = paces[below(3)];
-	if (!bind_client(path, sock->fd) || !connect_client(path, sock->fd))
-		flow->closes = tick + 1;
+	flow->given_up = repeats_ports(flow);
+	connect_flow(flow);
 	return flow;
 }
 
@@ -354,6 +386,32 @@ parse_message(
 	return &flows[number];
 }
 
+static ssize_t
+note_error(struct sock *sock, ssize_t result)
+{
+	if (result == -1 && errno != EAGAIN && sock->error == 0)
+		sock->error = errno;
+	return result;
+}
+
+/*
+ * A neighbour lookup that began while a node was away can still fail after its
+ * return, and ends the connection attempts that wait for it.
+ */
+static void
+retry_unreachable(struct flow *flow)
+{
+	struct sock *sock = flow->sock[REQUEST];
+
+	if (!flow->urgent || flow->path.udp || sock == NULL ||
+	    flow->past.arrived[REQUEST] != 0 || sock->error != EHOSTUNREACH)
+		return;
+	printf("unreachable, connecting again: ");
+	print_flow(flow);
+	close_sock(sock);
+	connect_flow(flow);
+}
+
 static void
 send_message(struct flow *flow, enum direction direction)
 {
@@ -362,15 +420,17 @@ send_message(struct flow *flow, enum direction direction)
 
 	snprintf(text, sizeof(text), MESSAGE_FORMAT, (unsigned)(flow - flows),
 	    (unsigned)direction, tick);
-	sendto(flow->sock[direction]->fd, text, MESSAGE_SIZE, MSG_NOSIGNAL,
-	    needs_peer ? (struct sockaddr *)&flow->peer : NULL,
-	    needs_peer ? flow->peer_len : 0);
+	note_error(flow->sock[direction],
+	    sendto(flow->sock[direction]->fd, text, MESSAGE_SIZE, MSG_NOSIGNAL,
+		needs_peer ? (struct sockaddr *)&flow->peer : NULL,
+		needs_peer ? flow->peer_len : 0));
 }
 
 /* Each direction begins quickly, and then keeps its own pace. */
 static void
 send_messages(struct flow *flow)
 {
+	retry_unreachable(flow);
 	for (enum direction i = REQUEST; i <= REPLY; i++) {
 		const bool quick = flow->urgent || flow->past.arrived[i] == 0;
 
@@ -389,7 +449,8 @@ receive(struct sock *sock)
 	char text[MESSAGE_SIZE];
 	unsigned direction, sent;
 	struct flow *flow;
-	const ssize_t n = recv(sock->fd, text, sizeof(text), MSG_PEEK);
+	const ssize_t n =
+	    note_error(sock, recv(sock->fd, text, sizeof(text), MSG_PEEK));
 
 	if (n == 0)
 		close_sock(sock);
