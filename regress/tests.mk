@@ -7,7 +7,7 @@ DEPS_RELEASES = git libnftables-dev
 DEPS_CHECK = $(DEPS_DEMO) $(DEPS_RELEASES) atf-sh bind9-dnsutils busybox \
 	  containernetworking-plugins curl ethtool iptables jq kyua libatf-dev \
 	  e2fsprogs libssl-dev mandoc nftables python3-yaml strace
-# What only the cases of regress/slow need.
+# What only the slow cases need.
 DEPS_SLOW = busybox-static crun dbus-daemon lintian mmdebstrap podman \
 	  prometheus python3-dbus python3-firewall python3-gi python3-nftables \
 	  runc systemd systemd-container
@@ -29,7 +29,7 @@ DEPS_LINT = $(DEPS) binutils clang-format-19 clang-tidy jq libatf-dev libssl-dev
 	  libclang-rt-dev mandoc python3-yaml shellcheck
 DEPS_PROVE = gcc libc6-dev spin
 DEPS_FUZZ = $(DEPS) libclang-rt-dev
-DEPS_COVERAGE = $(DEPS_CHECK) libclang-rt-dev llvm
+DEPS_COVERAGE = $(DEPS_CHECK) $(DEPS_SLOW) libclang-rt-dev llvm
 DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
 	  openssl libatf-dev libssl-dev nftables bind9-dnsutils \
@@ -164,15 +164,13 @@ $(OUT)/corpora.needed: $(FUZZ:$(OUT)/%=$(OUT)/obj/%.o) $(LIB)
 
 # The programs of the releases, which the tests of compatibility run beside
 # those of today. A shallow clone lacks their sources and skips these tests.
-# "make check" builds only the last one, so that it does not grow slower with
-# each release.
 RELEASES := $(shell grep -soE '\b[0-9a-f]{7,8}\b' regress/lib/hosts/releases.h)
 $(addprefix $(OUT)/,$(RELEASES)): FORCE
 	@mkdir -p $@
 	$Qif [ -d $@/build ]; then :; \
 	elif git cat-file -e $(@F)^{commit}; then \
 	    mkdir -p $@.new && git archive $(@F) | tar -x -C $@.new && \
-	    $(MAKE) -s -C $@.new OPT=-O0 CFLAGS= WARN=-w SANITIZE= \
+	    $(MAKE) -s -C $@.new OPT=-O0 CFLAGS= WARN=-w SANITIZE= COVERAGE= \
 	    BUILD=build all && mv -T $@.new $@; \
 	else echo "git cannot read $(@F); the tests beside it are skipped"; fi
 
@@ -243,8 +241,9 @@ $(OUT)/tables/weaved: $(OUT)/obj/weaved/main.o \
 	    -o $@ $^ $(LIBS)
 	$Qln -sf ../weavectl $(@D)
 
-# What the cases of regress/slow need beyond "tests".
-tests-slow: $(addprefix $(OUT)/,$(RELEASES) $(if $(SANITIZE),,tsan/weaved))
+# What the slow cases need beyond "tests".
+tests-slow: $(addprefix $(OUT)/,$(RELEASES) \
+	  $(if $(SANITIZE)$(COVERAGE),,tsan/weaved))
 
 # Firewalls to run the daemon beside. They are only unpacked, because installing
 # them would change the firewall of this machine.
@@ -255,7 +254,7 @@ $(OUT)/firewalls:
 	@mv $@.new $@
 
 # Corpora always run with sanitizers, even if the other tests do not.
-tests: all $(TESTS) $(OUT)/$(lastword $(RELEASES))
+tests: all $(TESTS)
 ifeq ($(SANITIZE)$(COVERAGE),)
 tests: $(OUT)/corpora.needed
 	@$(MAKE) --no-print-directory SANITIZE=address,undefined OPT=-O0 \
@@ -271,7 +270,7 @@ endif
 ifeq ($(SANITIZE)$(origin CFLAGS),file)
 check check-slow demo lint: NO_DEBUG = CFLAGS=
 endif
-# Together these two run each test once. regress/slow says which runs which.
+# Together these two run each test once. regress/quick says which runs which.
 # "make check SLOW=yes" runs both parts in one pool, which is quicker.
 check: PART = $(if $(SLOW),,quick)
 check-slow: PART = slow
@@ -293,7 +292,7 @@ check check-slow:
 coverage:
 	@etc/deps.sh $(DEPS_COVERAGE)
 	@+$(BUILDING) CC=clang BUILD=$(BUILD)/coverage \
-	    COVERAGE=yes OPT=-O1 CFLAGS= tests
+	    COVERAGE=yes OPT=-O1 CFLAGS= tests tests-slow
 	@regress/run/alone.sh regress/shims/coverage/report.sh $(BUILD)/coverage $(ONLY)
 
 # Shows which conditions can break without a test failing; see mutants.py.

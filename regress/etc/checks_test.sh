@@ -38,7 +38,7 @@ progress_keeps_errors_and_status_body() {
 # Makes a source tree whose suite has one case of each kind.
 sample_suite() {
 	mkdir regress
-	cp -R "$WEAVED_SRCDIR/regress/run" "$WEAVED_SRCDIR/regress/slow" regress
+	cp -R "$WEAVED_SRCDIR/regress/run" "$WEAVED_SRCDIR/regress/quick" regress
 	echo 'syntax(2) test_suite("s") atf_test_program{name="a_test"}' >regress/Kyuafile
 	printf '%s\n' 'plain_body() { :; }' 'one_body() { atf_skip why; }' 'two_body() { atf_skip why; }' \
 	    'hosts_head() { atf_set require.user root; }' 'hosts_body() { unshare --net true || exit; }' |

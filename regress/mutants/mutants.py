@@ -6,7 +6,7 @@
 SINCE    takes the conditions that have changed since this commit
 FILES    takes all conditions of these files instead
 N, SEED  how many mutants are drawn, and how
-ONLY     kyua filters for the tests; SLOW=yes adds the cases of regress/slow
+ONLY     kyua filters for the tests; SLOW=yes adds the cases beyond regress/quick
 
 A condition is that of an "if", or one operand of && or || there or in a "return".
 A mutant either disables it, as if it were not written, or inverts it.
@@ -157,9 +157,9 @@ def kyua(verb, *arguments):
 
 
 def list_cases():
-    slow = output(top + "/regress/run/slow.sh").splitlines()
+    quick = output("sed", "/^#/d; /^$/d", top + "/regress/quick").splitlines()
     cases = output(*kyua("list", *option("ONLY", "privsep net interop setup fuzz unit").split())).split()
-    return [c for c in cases if option("SLOW") or not re.fullmatch("|".join(slow), c)]
+    return [c for c in cases if option("SLOW") or re.fullmatch("|".join(quick), c)]
 
 
 def passes(case, selector, seconds):

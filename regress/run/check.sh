@@ -10,7 +10,7 @@
 #   check.sh BUILD [kyua filter...]
 #
 # AGAIN_MAX (5) is how many failed tests run again; if more failed, none does.
-# PART=slow runs the cases that regress/slow lists, PART=quick all others.
+# PART=quick runs the cases that regress/quick lists, PART=slow all others.
 # SUITE=unit runs the tests of regress/unit only; the others need not exist.
 # SKIPS names a file of the expected skips; any other skip counts as a failure.
 # V=1 prints each case.
@@ -50,13 +50,13 @@ kyua() {
 }
 
 list() {		# kyua filter...; prints the names of the cases of PART
-	regress/run/slow.sh >"$state/slow"
+	sed '/^#/d; /^$/d' regress/quick >"$state/quick"
 	kyua list --verbose --kyuafile="$suite/Kyuafile" \
 	    --build-root="$WEAVED_BUILDDIR/$suite" "$@" >"$state/list" || return
 	awk '/^[^ ]/ { print $1 }' "$state/list" >"$state/all"
 	case $part in
-	slow) grep -xEf "$state/slow" "$state/all" ;;
-	quick) grep -vxEf "$state/slow" "$state/all" ;;
+	quick) grep -xEf "$state/quick" "$state/all" ;;
+	slow) grep -vxEf "$state/quick" "$state/all" ;;
 	*) cat "$state/all" ;;
 	esac
 }

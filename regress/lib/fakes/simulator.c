@@ -317,7 +317,7 @@ dialled(struct sim_host *host, uint32_t dial, int fd, int error)
 	mesh_dialled(host->mesh, dial, fd, local, error, host->sim->now);
 }
 
-/* Connects one host to another, within the dial limits of parent/core/dial.h. */
+/* Connects one host to another, within the limits of parent/core/dial.h. */
 static void
 do_dial(struct sim_host *host, const struct sim_task *task)
 {

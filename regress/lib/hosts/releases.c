@@ -12,8 +12,8 @@ release_build(const char *commit)
 
 	/* A skip would hide a case that no target runs. */
 	ATF_REQUIRE_MSG(access(source, F_OK) == 0,
-	    "only \"make check-slow\" builds %s; list this case in "
-	    "regress/slow",
+	    "only \"make check-slow\" builds %s; take this case out of "
+	    "regress/quick",
 	    commit);
 	ATF_REQUIRE(asprintf(&build, "%s/build", source) != -1);
 	if (access(build, X_OK) != 0)

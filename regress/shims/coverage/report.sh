@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs the quick tests of a build with counters. Prints for each folder how many
+# Runs the tests of a build with counters. Prints for each folder how many
 # of its lines ran, and writes the others to BUILD/unrun/FOLDER.txt.
 #
 #   report.sh BUILD [kyua filter...]
@@ -13,7 +13,8 @@ shift
 rm -rf "$build/counters" "$build/unrun"
 mkdir "$build/counters" "$build/unrun"
 # Tests of the sandboxes may fail, because the counters need a little more room.
-PART=quick AGAIN_MAX=0 regress/run/check.sh "$build" "$@" || :
+# Those with ThreadSanitizer fail, because this build lacks it.
+AGAIN_MAX=0 regress/run/check.sh "$build" "$@" || :
 
 llvm-profdata merge -sparse -failure-mode=all -o "$build/all.profdata" \
     "$build"/counters/*
