@@ -1,5 +1,5 @@
 # weaved needs GNU make, pkg-config, and gcc or clang. Everything is built in
-# build/. V=1 shows the commands. docs/hacking.md has the other variables.
+# build/. V=1 shows the commands. docs/internals/hacking.md has more variables.
 #
 # Build
 #   all              the programs; the default
@@ -62,6 +62,7 @@ MANDIR	?= $(PREFIX)/share/man
 CNIBINDIR ?= $(if $(filter /usr,$(PREFIX)),/usr/lib/cni,/opt/cni/bin)
 NETAVARKDIR ?= $(PREFIX)/lib/netavark
 DOCDIR	?= $(PREFIX)/share/doc/weaved
+DOCS	= docs/guides docs/reference docs/internals docs
 UNITDIR	?= $(PREFIX)/lib/systemd/system
 SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
 SAMPLEDIR ?= $(PREFIX)/lib/weaved
@@ -264,7 +265,7 @@ push: $(if $(REGISTRY),image)
 	@etc/deps.sh ca-certificates skopeo
 	@etc/image/push.sh $(BUILD) "$(REGISTRY)" $(PUSHFLAGS)
 
-# All files of a release, in build/release; see docs/release.md.
+# All files of a release, in build/release; see docs/internals/release.md.
 TAGGED	= $(shell git tag --points-at HEAD 'v[0-9]*' 2>/dev/null)
 release:
 	@etc/release/check.sh $(VERSION) "$(REGISTRY)"
@@ -295,7 +296,8 @@ install: all
 	for page in $(MANUALS); do install -D -m 644 $$page \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/} || exit; done
 	install -D -m 644 -t $(DESTDIR)$(DOCDIR) README.md CHANGES.md SECURITY.md
-	install -D -m 644 -t $(DESTDIR)$(DOCDIR)/docs docs/*.*
+	for dir in $(DOCS); do install -D -m 644 \
+	    -t $(DESTDIR)$(DOCDIR)/$$dir $$dir/*.* || exit; done
 	install -D -m 644 -t $(DESTDIR)$(DOCDIR)/examples etc/weaved.conf.example
 	install -m 644 LICENSE $(DESTDIR)$(DOCDIR)/copyright
 	install -D -m 644 -t $(DESTDIR)$(SAMPLEDIR) etc/weaved.conf \
@@ -332,9 +334,10 @@ uninstall:
 	for page in $(MANUALS); do rm -f \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
 	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/,README.md CHANGES.md \
-	    SECURITY.md copyright examples/weaved.conf.example $(wildcard docs/*.*))
-	rmdir $(addprefix $(DESTDIR),$(DOCDIR)/docs $(DOCDIR)/examples $(DOCDIR) \
-	    $(SAMPLEDIR)) 2>/dev/null || :
+	    SECURITY.md copyright examples/weaved.conf.example \
+	    $(wildcard $(DOCS:=/*.*)))
+	rmdir $(addprefix $(DESTDIR),$(DOCS:%=$(DOCDIR)/%) $(DOCDIR)/examples \
+	    $(DOCDIR) $(SAMPLEDIR)) 2>/dev/null || :
 	cmp -s etc/weaved.conf $(DESTDIR)$(CONFDIR)/weaved.conf && \
 	    rm $(DESTDIR)$(CONFDIR)/weaved.conf || :
 	rmdir $(DESTDIR)$(CONFDIR) 2>/dev/null || :

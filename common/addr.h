@@ -12,7 +12,7 @@
 #include <string.h>
 
 /*
- * A peer name is a 48 bit number, written like a MAC (docs/protocol-weave.md
+ * A peer name is a 48 bit number, written like a MAC (protocol-weave.md
  * 2.1). On the wire it is six bytes, most significant first.
  */
 #define PEERNAME_UNKNOWN UINT64_C(0)

@@ -8,7 +8,7 @@
  * FINDING(number, name, severity, the only process that may report it,
  *     line of weavectl doctor, what is wrong, advice)
  *
- * A comment before a finding says what docs/findings.md prints for each "%s".
+ * A comment before a finding says what findings.md prints for each "%s".
  *
  * The metric words are permanent, too. Causes 1 to 19 have one each; later
  * causes reuse one of these words. There is a counter of failed handshakes for

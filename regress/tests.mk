@@ -35,7 +35,7 @@ DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  openssl libatf-dev libssl-dev nftables bind9-dnsutils \
 	  containernetworking-plugins nginx redis-server wrk
 
-# The folder with test data of other projects; see docs/hacking.md.
+# The folder with test data of other projects; see docs/internals/hacking.md.
 PUBLIC_DATA ?= ../shared/spec
 override PUBLIC_DATA := $(abspath $(PUBLIC_DATA))
 export PUBLIC_DATA
@@ -148,8 +148,8 @@ $(OUT)/regress/manual/all_metrics: $(OUT)/obj/regress/manual/all_metrics.o $(LIB
 # Writes the tables of metrics, alerts and findings.
 manual: $(OUT)/regress/manual/all_metrics
 	$Qregress/manual/metrics_page.sh $(OUT) >$(OUT)/metrics.md
-	$Qcp $(OUT)/metrics.md docs/
-	$Qregress/manual/findings_page.py >docs/findings.md
+	$Qcp $(OUT)/metrics.md docs/reference/
+	$Qregress/manual/findings_page.py >docs/reference/findings.md
 
 programs: all $(TESTS_C) $(OUT)/regress/manual/all_metrics
 guest: all $(filter $(OUT)/regress/guest/%,$(TESTS_C))
@@ -318,8 +318,8 @@ COMMITTED = $(firstword $(shell git ls-tree HEAD $(INPUTS) | sha256sum))
 check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,conf golden unit vectors)
 check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
-check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/kubernetes.md \
-	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*.md)
+check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/guides/kubernetes.md \
+	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*/*.md)
 check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
 check-guest: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,bench guest net/kube/scope_fixture.h)
@@ -472,7 +472,7 @@ deps-dev:
 check-strict-now:
 	$(if $(WEAVER),,$(error name the router of Weave Net 2.8.1: WEAVER=PATH))
 	$(if $(wildcard $(PUBLIC_DATA)),,$(error name the folder with the public \
-	    test data: PUBLIC_DATA=PATH; see docs/hacking.md))
+	    test data: PUBLIC_DATA=PATH; see docs/internals/hacking.md))
 	@$(MAKE) --no-print-directory lint DEEP=yes
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes \

@@ -1,4 +1,4 @@
-# Needs the secrets COSIGN_KEY and COSIGN_PASSWORD; see docs/release.md.
+# Needs the secrets COSIGN_KEY and COSIGN_PASSWORD; see docs/internals/release.md.
 name: release
 on:
   push:

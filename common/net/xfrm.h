@@ -1,5 +1,5 @@
 /*
- * ESP for the VXLAN packets of encrypted connections (docs/protocol-weave.md
+ * ESP for the VXLAN packets of encrypted connections (protocol-weave.md
  * 8.4), through netlink.
  *
  * The guard consists of two policies that block the VXLAN port for all hosts.

@@ -19,7 +19,7 @@
 #define CONFLICT_AGE_MAX 60 /* older IPAM conflicts count as resolved, s */
 #define RESERVED_ADDRESSES 2 /* no pod gets the first and the last address */
 #define LOAD_LIMIT 85 /* load at which a lane is at its limit, per cent */
-/* a key of this age no longer encrypts frames (docs/protocol.md 6), s */
+/* a key of this age no longer encrypts frames (protocol.md 6), s */
 #define KEY_OLD 180
 #define MTU_MIN 576 /* lowest value of the setting mtu */
 /* MTU of pods that Weave Net has attached without its fast path */

@@ -16,7 +16,7 @@ cat <<'END'
 #   kubectl -n kube-system create secret generic weave-passwd \
 #       --from-literal=weave-passwd="$(head -c 24 /dev/urandom | base64)"
 #   kubectl apply -k etc/kubernetes
-# docs/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
+# docs/guides/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
 END
 printf '%s\n' "$manifest" | grep -v -e '^# Source: ' -e '^ *$' \
     -e 'app.kubernetes.io/managed-by'

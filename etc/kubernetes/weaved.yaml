@@ -6,7 +6,7 @@
 #   kubectl -n kube-system create secret generic weave-passwd \
 #       --from-literal=weave-passwd="$(head -c 24 /dev/urandom | base64)"
 #   kubectl apply -k etc/kubernetes
-# docs/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
+# docs/guides/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
 ---
 apiVersion: v1
 kind: ServiceAccount

@@ -262,7 +262,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, number: "485", subject: lanes}
             exp_annotations:
               summary: "weaved on a has the warning 485 (lanes)"
-              description: "weavectl status shows it, and what to do. docs/findings.md lists all numbers."
+              description: "weavectl status shows it, and what to do. docs/reference/findings.md lists all numbers."
   - name: WeavedAddressesShort
     interval: 1m
     input_series:

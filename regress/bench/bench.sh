@@ -1,6 +1,6 @@
 #!/bin/sh
-# Measures all that docs/performance.md shows, and writes the figures into that
-# page, README.md and docs/cost.svg. The page explains the variables BENCH_*.
+# Measures all that docs/reference/performance.md shows, and writes the figures into that
+# page, README.md and docs/reference/cost.svg. The page explains the variables BENCH_*.
 # Needs root; leaves its results in BUILD/bench.
 #
 #   bench.sh BUILD
@@ -250,7 +250,7 @@ if [ -n "$failed" ]; then
 elif unusual=$(grep '^machine unusual ' "$out/raw.txt"); then
 	echo "The pages stay as they are, because of ${unusual#* * }."
 else
-	$here/page.sh "$out/raw.txt" docs/performance.md README.md &&
-	    $here/cost_chart.sh "$out/raw.txt" docs/cost.svg &&
-	    echo "docs/performance.md and README.md have the new figures."
+	$here/page.sh "$out/raw.txt" docs/reference/performance.md README.md &&
+	    $here/cost_chart.sh "$out/raw.txt" docs/reference/cost.svg &&
+	    echo "docs/reference/performance.md and README.md have the new figures."
 fi

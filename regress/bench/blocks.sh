@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints the blocks of docs/performance.md and README.md that hold figures, each
+# Prints the blocks of docs/reference/performance.md and README.md that hold figures, each
 # after a line "== NAME". figures.awk explains and fills the gaps.
 
 # Prints the cells once for each subject, with the subject in place of "@".
@@ -43,7 +43,7 @@ With both hosts on {machine cores} cores, one encrypted TCP stream gets **{~weav
 That is {%weaved-guard:vxlan-nat ten} of what unencrypted VXLAN gets;
 ?wireguard-go-new wireguard-go of {machine wireguard} gets {%wireguard-go-nat:vxlan-nat ten}.
 !wireguard-go-new wireguard-go of 2022 gets {%wireguard-go-nat:vxlan-nat ten}. Newer versions are much faster, and were not measured.
-In brackets are the quartiles of the rounds; [Performance](docs/performance.md) has the method and more figures.
+In brackets are the quartiles of the rounds; [Performance](docs/reference/performance.md) has the method and more figures.
 == machine
 | condition | value |
 |---|---|
@@ -85,9 +85,9 @@ One stream has {#weaved tcp1} rounds, the other tests {#weaved tcp8}.
 == ratios
 | compared | ratio | rounds |
 |---|---|---|
-| TCP by [IPv6](ipv6.md) between the hosts, to IPv4 | {weaved-ipv6:weaved-ipv4 tcp1} | {#weaved-ipv6 tcp1} |
-| TCP on a [punched path](paths.md), to an ordinary connection | {punched:ordinary tcp1} | {#punched tcp1} |
-| time to look up a [name](containers.md#dns-names) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
+| TCP by [IPv6](../guides/ipv6.md) between the hosts, to IPv4 | {weaved-ipv6:weaved-ipv4 tcp1} | {#weaved-ipv6 tcp1} |
+| TCP on a [punched path](../guides/paths.md), to an ordinary connection | {punched:ordinary tcp1} | {#punched tcp1} |
+| time to look up a [name](../guides/containers.md#dns-names) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
 == links
 | round trip, loss in each direction | bare link, kbit/s | wireguard-go of 2022 | weaved | weaved, to wireguard-go |
 |---|---|---|---|---|

@@ -555,7 +555,7 @@ step_cleartext() {
 	complains 'node1, node2, node3: encryption is off' status
 }
 
-# Removes weaved as docs/kubernetes.md says.
+# Removes weaved as docs/guides/kubernetes.md says.
 remove_weaved() {
 	local n
 	helm uninstall weaved --wait >/dev/null

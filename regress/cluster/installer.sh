@@ -47,7 +47,7 @@ step_chained_bandwidth() {
 # shellcheck disable=SC2016
 step_start_closed() {
 	sed '/^---/,$d' regress/cluster/tiers.yaml | kubectl apply -f - >/dev/null
-	cat docs/*.md | awk -v RS='```(yaml)?' '/name: start-closed/' >"$work/closed.yaml"
+	cat docs/*/*.md | awk -v RS='```(yaml)?' '/name: start-closed/' >"$work/closed.yaml"
 	eventually 60 kubectl apply -f "$work/closed.yaml"
 	system create secret docker-registry login --docker-server registry.test \
 	    --docker-username reader --docker-password none >/dev/null

@@ -1,6 +1,6 @@
 #!/bin/bash
 # shellcheck disable=SC2016,SC2154 # pods expand their own variables
-# The step "names" of check.sh: the policy of docs/egress-names.md, with CoreDNS
+# The step "names" of check.sh: the policy of docs/guides/egress-names.md, with CoreDNS
 # and kube-proxy. The name h-A-B.example.com has the address 198.18.A.B, and the
 # control plane has all these addresses.
 
@@ -23,7 +23,7 @@ s.TCPServer.allow_reuse_address = True
 s.ThreadingTCPServer(("", 443), Echo).serve_forever()' >/dev/null 2>&1 &
 	server=$!
 	sed '/^---/,$d' regress/cluster/tiers.yaml | kubectl apply -f - >/dev/null
-	awk -v RS='```(yaml)?' '/kind: Cluster/' docs/egress-names.md >"$work/names.yaml"
+	awk -v RS='```(yaml)?' '/kind: Cluster/' docs/guides/egress-names.md >"$work/names.yaml"
 	eventually 60 kubectl apply -f "$work/names.yaml"
 	install_chart "${trust[@]}" --set settings.policy-dns-grace=1
 	restart_all

@@ -34,8 +34,8 @@ eventually() {
 	done
 }
 
-# section PAGE TITLE: prints this section of a page in docs/.
-section() { sed -n "/^## $2\$/,/^## /p" "docs/$1.md"; }
+# section PAGE TITLE: prints this section of a guide.
+section() { sed -n "/^## $2\$/,/^## /p" "docs/guides/$1.md"; }
 
 # commands PAGE TITLE: prints its indented lines, with our password.
 commands() {

@@ -3,7 +3,7 @@
 
 prepare() {
 	cp "$WEAVED_SRCDIR/regress/etc/bench_raw.txt" raw
-	cp "$WEAVED_SRCDIR/docs/performance.md" "$WEAVED_SRCDIR/README.md" .
+	cp "$WEAVED_SRCDIR/docs/reference/performance.md" "$WEAVED_SRCDIR/README.md" .
 	cat performance.md README.md >before
 	page=$WEAVED_SRCDIR/regress/bench/page.sh
 }
@@ -124,27 +124,27 @@ unusual_run_does_not_reach_pages_head() {
 }
 unusual_run_does_not_reach_pages_body() {
 	prepare
-	mkdir -p tree/regress tree/docs build
+	mkdir -p tree/regress tree/docs/reference build
 	cp -r "$WEAVED_SRCDIR/regress/bench" tree/regress
 	ln -s "$WEAVED_BUILDDIR/weaved" build
 	# Its one part has all the values.
 	sed -i "s|^failed=\$|&; parts=all; part_all() { cat '$PWD/raw'; }|" \
 	    tree/regress/bench/bench.sh
-	cp performance.md tree/docs
+	cp performance.md tree/docs/reference
 	cp README.md tree
 	for variable in BENCH_WEAVED=-v BENCH_UNDERLAY=wire BENCH_PEERS=weaved \
 	    SANITIZE=address CFLAGS=-O0; do
 		atf_check -o match:"stay as they are, because of $variable" \
 		    -e ignore env -i PATH="$PATH" "$variable" \
 		    tree/regress/bench/bench.sh build
-		atf_check -o file:before cat tree/docs/performance.md tree/README.md
+		atf_check -o file:before cat tree/docs/reference/performance.md tree/README.md
 		refused build/bench/raw.txt 'do not describe such a run'
 	done
 	atf_check -o match:'have the new figures' -e ignore \
 	    env -i PATH="$PATH" tree/regress/bench/bench.sh build
 	atf_check -s exit:1 cmp -s README.md tree/README.md
 	atf_check -o match:'width="168" .*#6fa3d6' -o match:'>56 % \(56–56\)<' \
-	    cat tree/docs/cost.svg
+	    cat tree/docs/reference/cost.svg
 }
 
 medians_and_ratios_are_right_head() {

@@ -1,4 +1,4 @@
-# Runs the commands of docs/containers.md that attach by hand, in their order, on
+# Runs the commands of docs/guides/containers.md that attach by hand, in their order, on
 # a host in a network namespace. podman takes the place of docker. The sections
 # on the drivers are run by regress/engines/check.sh.
 
@@ -67,7 +67,7 @@ fetch() {
 }
 
 container_guide_works_head() {
-	atf_set descr "the commands of docs/containers.md work"
+	atf_set descr "the commands of docs/guides/containers.md work"
 	atf_set require.user root
 	atf_set require.progs "podman runc busybox curl nft"
 	atf_set timeout 300
@@ -93,7 +93,7 @@ container_guide_works_body() {
 	# The page's namespace gets a name that is unique on this machine.
 	echo "shop$$" >>namespaces
 	sed -n "1,/^## Attach/d; s/\<shop\>/&$$/g; s,/etc/sysctl.d/,,; s/^    //p" \
-	    "$WEAVED_SRCDIR/docs/containers.md" >page
+	    "$WEAVED_SRCDIR/docs/guides/containers.md" >page
 	atf_check test -s page
 	atf_check -o save:out -e save:err \
 	    nsenter --net=/run/netns/$here sh -ex page

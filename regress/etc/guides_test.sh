@@ -120,7 +120,7 @@ prints() {		# host command
 # plays the clone, and host5.
 section() {		# page title
 	awk -v title="^## $2\$" '/^## / { inside = $0 ~ title }
-	    inside || title == "^## .*$"' "$WEAVED_SRCDIR/docs/$1.md" |
+	    inside || title == "^## .*$"' "$WEAVED_SRCDIR/docs/guides/$1.md" |
 	    sed -E 's/^    (clone|host5)#/    host2#/; s/10\.0\.1\.15/10.0.1.12/'
 }
 
@@ -166,7 +166,7 @@ requirements() {
 }
 
 hosts_guide_works_head() {
-	atf_set descr "the commands of docs/hosts.md do what it says"
+	atf_set descr "the commands of docs/guides/hosts.md do what it says"
 	requirements
 }
 hosts_guide_works_body() {
@@ -223,7 +223,7 @@ recipes_for_hosts_work_body() {
 recipes_for_hosts_work_cleanup() { end; }
 
 host_ranges_guide_works_head() {
-	atf_set descr "the commands of docs/host-ranges.md do what it says"
+	atf_set descr "the commands of docs/guides/host-ranges.md do what it says"
 	requirements
 }
 host_ranges_guide_works_body() {
@@ -458,7 +458,7 @@ sample_tables_have_real_columns_body() {
 	begin
 	echo 'dns: 10.0.1.11:53' >>host1/etc/weaved/weaved.conf
 	follow hosts 'Connect hosts by files'
-	(cd "$WEAVED_SRCDIR" && cat README.md docs/*.md man/weavectl.8) |
+	(cd "$WEAVED_SRCDIR" && cat README.md docs/*/*.md man/weavectl.8) |
 	    awk '/^ *# weavectl / { sub(/^ *# /, ""); command = $0; next }
 	    /^(\.|#|```|[A-Z][a-z].*[.:]$)/ && !/^(Relayed|Failed)/ { command = "" }
 	    command != "" && /^ *[A-Z][A-Z ]+$/ { $1 = $1; print command ":" $0 }' |
@@ -596,7 +596,7 @@ advice_for_weak_password_works_without_mesh_rotation_body() {
 advice_for_weak_password_works_without_mesh_rotation_cleanup() { end; }
 
 faq_answers_are_true_head() {
-	atf_set descr "the answers of docs/faq.md are true"
+	atf_set descr "the answers of docs/guides/faq.md are true"
 	requirements
 }
 faq_answers_are_true_body() {
@@ -646,7 +646,7 @@ weavectl_has_commands_of_manual_head() {
 	atf_set descr "weavectl has each command that the manual names"
 }
 weavectl_has_commands_of_manual_body() {
-	cat "$WEAVED_SRCDIR/README.md" "$WEAVED_SRCDIR"/docs/*.md | tr -s '\n ' ' ' |
+	cat "$WEAVED_SRCDIR/README.md" "$WEAVED_SRCDIR"/docs/*/*.md | tr -s '\n ' ' ' |
 	    grep -oE '`weavectl (-j )?[a-z][a-z-]*' | sed 's/.* //' | sort -u >names
 	atf_check grep -qx doctor names
 	while read -r name; do
@@ -659,7 +659,7 @@ weaved_accepts_settings_of_guides_head() {
 }
 weaved_accepts_settings_of_guides_body() {
 	for page in ipv6 eviction migrate-docker; do
-		grep -E '^ {4,}[a-z-]+: ' "$WEAVED_SRCDIR/docs/$page.md" |
+		grep -E '^ {4,}[a-z-]+: ' "$WEAVED_SRCDIR/docs/guides/$page.md" |
 		    sed 's/^ *//' >$page.conf
 		atf_check test -s $page.conf
 		atf_check -o ignore "$WEAVED_BUILDDIR/weaved" -nv -f $page.conf

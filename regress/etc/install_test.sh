@@ -29,7 +29,7 @@ install_fills_destdir_body() {
 	    usr/local/lib/weaved/10-weave.conflist \
 	    usr/local/share/doc/weaved/examples/weaved.conf.example \
 	    usr/local/share/doc/weaved/CHANGES.md \
-	    usr/local/share/doc/weaved/docs/password.md \
+	    usr/local/share/doc/weaved/docs/guides/password.md \
 	    usr/local/share/bash-completion/completions/weavectl \
 	    usr/local/share/zsh/site-functions/_weavectl etc/weaved/weaved.conf; do
 		atf_check test -s "root/$file"

@@ -1,5 +1,5 @@
 /*
- * A message of the channel "weaved-removal" (docs/protocol.md 20). Only a
+ * A message of the channel "weaved-removal" (protocol.md 20). Only a
  * notice of 30 bytes has an effect, and only on the absent peer that it names.
  * The mesh has only this host.
  */

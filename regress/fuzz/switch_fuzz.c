@@ -21,7 +21,7 @@ on_control(struct mesh *mesh, uint32_t conn, uint8_t tag, const uint8_t *body,
 	/*
 	 * The engine may only send messages with tag 7 and a valid overlay
 	 * index, because other messages crash Weave Net's router
-	 * (docs/protocol-weave.md 13).
+	 * (protocol-weave.md 13).
 	 */
 	if (tag != 7 || len < 2 || body[0] != 0)
 		abort();

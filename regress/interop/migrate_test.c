@@ -1,5 +1,5 @@
 /*
- * Follows docs/migrate-kubernetes.md, as far as its steps
+ * Follows migrate-kubernetes.md, as far as its steps
  * concern the nodes: a mesh of original Weave routers changes to weaved, host
  * by host, while the pods keep running, and finally drops the old protocol.
  */

@@ -1,12 +1,12 @@
 #!/bin/sh
 # Checks the documentation: links and anchors in README.md and docs/ lead
 # somewhere, files and tests that the pages name exist, and so do the sections of
-# the pages that comments cite, such as "docs/protocol.md 4 and 8".
+# the pages that comments cite, such as "protocol.md 4 and 8".
 set -u
 export LC_ALL=C
 
 cd "$(dirname "$0")/../.." || exit 2
-pages="README.md CHANGES.md SECURITY.md regress/README.md regress/cluster/README.md $(echo docs/*.md)"
+pages="README.md CHANGES.md SECURITY.md regress/README.md regress/cluster/README.md $(echo docs/*.md docs/*/*.md)"
 failed=0
 
 wrong() {
@@ -64,14 +64,14 @@ citations() {
 	find common weaved weavectl weave-net regress -name '*.[ch]' \
 	    -exec cat {} + | sed 's/^[[:space:]]*\*[[:space:]]//' |
 	    tr -s '\n' ' ' |
-	    grep -oE 'docs/[a-z-]+\.md [0-9]+(\.[0-9]+)?((,| and| to) [0-9]+(\.[0-9]+)?)*' |
+	    grep -oE '[a-z-]+\.md [0-9]+(\.[0-9]+)?((,| and| to) [0-9]+(\.[0-9]+)?)*' |
 	    sed 's/,//g; s/ and / /g; s/ to / /g' | sort -u |
 	    awk '{ for (i = 2; i <= NF; i++) print $1, $i }' | sort -u
 }
 
 check_citations() {
 	citations | while read -r page section; do
-		grep -qE "^##+ ${section}[. ]" "$page" ||
+		grep -qE "^##+ ${section}[. ]" docs/*/"$page" ||
 		    echo "comments cite $page $section, which does not exist"
 	done
 }

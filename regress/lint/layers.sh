@@ -30,6 +30,6 @@ calls() {
 }
 
 calls | sort -u | tsort >/dev/null || {
-	echo "these folders call each other in a circle; see docs/architecture.md"
+	echo "these folders call each other in a circle; see docs/internals/architecture.md"
 	exit 1
 }

@@ -71,8 +71,8 @@ check_links() {
 if [ -n "$build" ]; then
 	check_links
 	regress/lint/layers.sh "$build" || failed=1
-	regress/manual/metrics_page.sh "$build" | diff docs/metrics.md - ||
-	    wrong 'docs/metrics.md is not current; run "make manual"'
+	regress/manual/metrics_page.sh "$build" | diff docs/reference/metrics.md - ||
+	    wrong 'docs/reference/metrics.md is not current; run "make manual"'
 	exit $failed
 fi
 
@@ -80,8 +80,8 @@ regress/lint/includes.sh || failed=1
 regress/lint/words.sh || failed=1
 check_comments
 regress/lint/docs.sh || failed=1
-regress/manual/findings_page.py | diff docs/findings.md - ||
-    wrong 'docs/findings.md is not current; run "make manual"'
+regress/manual/findings_page.py | diff docs/reference/findings.md - ||
+    wrong 'docs/reference/findings.md is not current; run "make manual"'
 regress/lint/plugin.sh || failed=1
 
 # shellcheck disable=SC2046 # lists of words

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints docs/findings.md, for "make manual".
+"""Prints docs/reference/findings.md, for "make manual".
 
 The rows come from common/cause_table.h, and the prose from findings_page.txt.
 After @ROWS@, that file has lines "NUMBER: when this finding shows and ends".

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints docs/metrics.md. Its tables come from the daemon's own help texts, and
+# Prints docs/reference/metrics.md. Its tables come from the daemon's own help texts, and
 # from the alerts for Prometheus. "make manual" writes the page, and "make lint"
 # checks that it is current.
 #
@@ -66,7 +66,7 @@ cat <<'END'
 <!-- "make manual" writes this page; see regress/manual/metrics_page.sh. -->
 
 All [metrics](#metrics) that weaved serves at `/metrics`, and all [alerts](#alerts) that come with it.
-[Monitoring](monitoring.md#prometheus-and-grafana) tells how to switch them on. `etc/grafana/weaved.json` is a dashboard for Grafana.
+[Monitoring](../guides/monitoring.md#prometheus-and-grafana) tells how to switch them on. `etc/grafana/weaved.json` is a dashboard for Grafana.
 
 ## Metrics
 

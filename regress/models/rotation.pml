@@ -5,7 +5,7 @@
  * time. Password 0 is the old one; a rotation has the number of its password.
  *
  * Checked: any two hosts always have a password in common; and when the faults
- * end, the commands of docs/password.md bring all hosts to one password.
+ * end, the commands of docs/guides/password.md bring all hosts to one password.
  *
  * FORCE    a leader may go on without a host (--force)
  * UNMET    a leader does not wait for a host that is down, because the two have

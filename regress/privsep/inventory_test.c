@@ -1,7 +1,7 @@
 /*
  * Asks the kernel for the user, capabilities and descriptors of each process,
  * and compares them with the table "What each process holds" of
- * docs/security.md. There, a setting in parentheses marks what exists only with
+ * security.md. There, a setting in parentheses marks what exists only with
  * that feature.
  */
 #include <sys/ioctl.h>
@@ -243,7 +243,7 @@ read_manual(bool all_on)
 	FILE *rows;
 
 	snprintf(command, sizeof(command),
-	    "sed -n '/^### What each process holds/,/^### The/s/^| //p' %s/docs/security.md | "
+	    "sed -n '/^### What each process holds/,/^### The/s/^| //p' %s/docs/reference/security.md | "
 	    "tail -n +2 | tr -d '`'",
 	    getenv("WEAVED_SRCDIR"));
 	ATF_REQUIRE((rows = popen(command, "r")) != NULL);

@@ -24,7 +24,7 @@
 #include "weaved/weaved.h"
 
 #define FLOOD_MS 3000
-/* unfinished key exchanges allowed in a second, docs/protocol.md 8 */
+/* unfinished key exchanges allowed in a second, protocol.md 8 */
 #define UNFINISHED_PER_S 20
 
 /*

@@ -58,7 +58,7 @@ def printed():
             yield from ((path, words, False) for words in in_shell(line[line.index('#') + 1:]))
         for line in re.findall(r'^\.(?:Ic|Cm|Ql) (weavectl .*)', text, re.M):
             yield from ((path, *found) for found in in_sentences(re.sub(r' (Ar|Cm)\b', '', line).replace('Fl ', '-')))
-    for path, text in files('README.md', 'docs/*.md'):
+    for path, text in files('README.md', 'docs/*/*.md'):
         for line in re.findall(r'^ {4,}.*|^[#$] weavectl.*', text, re.M):
             if not re.search('---|──', line):
                 yield from ((path, words, False) for words in in_shell(re.sub(r'^\s*\w*[#$] ', '', line)))

@@ -49,7 +49,7 @@ class Guides:
 
     def follow(self, host, title, text=''):
         """Runs the first commands of this section of containers.md."""
-        section = read(f'{SOURCE}/docs/containers.md').split(f'\n## {title}\n')[1]
+        section = read(f'{SOURCE}/docs/guides/containers.md').split(f'\n## {title}\n')[1]
         commands = re.search(r'(^    .*\n)+', section, re.M)[0]
         host.must(ENGINES + commands.replace('10.0.1.13', host.address), text)
 

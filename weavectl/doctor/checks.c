@@ -24,7 +24,7 @@
 
 /*
  * how many bytes the overlay's headers take from the MTU between hosts
- * (docs/protocol-weave.md 7.1)
+ * (protocol-weave.md 7.1)
  */
 #define OVERHEAD_PLAIN 62
 #define OVERHEAD_ENCRYPTED 86

@@ -1,6 +1,6 @@
 /*
  * "weavectl peer remove" tells all hosts that a dead peer was removed
- * (docs/protocol.md 20). Each host, this one included, drops the peer from its
+ * (protocol.md 20). Each host, this one included, drops the peer from its
  * address book, finds the targets at which it dials the peer, lets its parent
  * drop them and the peer's key, and answers with what it has kept. The parent
  * does so only if it has a notice of its own (weaved/parent/keys/removal.h).

@@ -171,7 +171,7 @@ static const struct sandbox_profile profiles[PROC_MAX] = {
 };
 
 /*
- * The capabilities that the parent keeps (docs/security.md). All others are
+ * The capabilities that the parent keeps (security.md). All others are
  * removed, even from the bounding set.
  */
 static const int parent_caps[] = {

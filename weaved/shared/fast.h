@@ -13,7 +13,7 @@
 
 #include <linux/types.h>
 
-#define FAST_IDS 4096 /* short ids (docs/protocol-weave.md 2.3) */
+#define FAST_IDS 4096 /* short ids (protocol-weave.md 2.3) */
 #define FAST_SLOTS 16384 /* slots for MAC addresses, a power of two */
 #define FAST_WAYS 8 /* number of slots that can hold a given address */
 /* fast_mac.used counts units of 2^20 ns, about a millisecond */

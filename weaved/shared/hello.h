@@ -1,5 +1,5 @@
 /*
- * HELLO, the first frame of protocol version 3 (docs/protocol.md 4). The engine
+ * HELLO, the first frame of protocol version 3 (protocol.md 4). The engine
  * reads it to learn who the peer is. The parent reads it, too, because the
  * session keys depend on the HELLOs of both sides. Offsets are in bytes.
  *
@@ -21,15 +21,15 @@
 
 /* Flags. All other bits are sent as 0, and ignored by the receiver. */
 #define HELLO_AEGIS 0x01u /* this side can encrypt packets with AEGIS-256 */
-/* this side understands topology deltas (docs/protocol.md 10) */
+/* this side understands topology deltas (protocol.md 10) */
 #define HELLO_DELTA 0x02u
-/* this side accepts frames with partial checksums (docs/protocol.md 5) */
+/* this side accepts frames with partial checksums (protocol.md 5) */
 #define HELLO_PARTIAL 0x04u
 #define HELLO_KEY 0x08u /* the tail begins with the public key of this host */
 #define HELLO_KEY_LEN 32
 
 enum hello_role {
-	HELLO_INITIATOR, /* the dialling side, called A in docs/protocol.md */
+	HELLO_INITIATOR, /* the dialling side, called A in protocol.md */
 	HELLO_RESPONDER
 };
 

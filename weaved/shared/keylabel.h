@@ -1,4 +1,4 @@
-/* Derives keys of protocol version 3 from labels (docs/protocol.md 3). */
+/* Derives keys of protocol version 3 from labels (protocol.md 3). */
 #ifndef SHARED_KEYLABEL_H
 #define SHARED_KEYLABEL_H
 

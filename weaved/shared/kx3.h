@@ -1,6 +1,6 @@
 /*
  * Messages between engine and parent for a handshake of protocol version 3
- * (docs/protocol.md 4 and 8). In arrays, index 0 is the side that opened the
+ * (protocol.md 4 and 8). In arrays, index 0 is the side that opened the
  * TCP connection, index 1 the side that accepted it. The field "outbound" is 1
  * if this side opened the connection. Frames come without their length field.
  * All structures have a fixed size and no pointers.
@@ -13,7 +13,7 @@
 #include "common/addr.h"
 #include "common/ctl_hosts.h"
 
-/* Rounds of PBKDF2 that stretch a password (docs/protocol.md 3). */
+/* Rounds of PBKDF2 that stretch a password (protocol.md 3). */
 #define KDF_ROUNDS 600000
 #define KX3_PRS_LEN 32 /* length of a stretched password, bytes */
 
@@ -108,7 +108,7 @@ struct imsg_kx3_cancel {
 };
 
 /*
- * Re-authentication of a session (docs/protocol.md 6). The field "handle" means
+ * Re-authentication of a session (protocol.md 6). The field "handle" means
  * the same as in the handshake above. The finish message is struct
  * imsg_kx3_finish here too.
  */

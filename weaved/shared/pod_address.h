@@ -1,6 +1,6 @@
 /*
  * The announcement that a node broadcasts when one of its pods gets or loses an
- * address (docs/protocol.md, "Pods' addresses"). It passes from kube to the
+ * address (protocol.md, "Pods' addresses"). It passes from kube to the
  * engine, and from the other nodes' engines to their kube.
  */
 #ifndef SHARED_POD_ADDRESS_H

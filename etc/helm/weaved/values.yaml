@@ -1,4 +1,4 @@
-# Settings of the chart. docs/helm.md explains them.
+# Settings of the chart. docs/reference/helm.md explains them.
 #
 # A value that is commented out has the default shown. So the chart can tell that
 # an upgrade has forgotten it, and refuses if it had another value before.
@@ -26,7 +26,7 @@ flows: true
 # Let a pod send only from its own addresses.
 #guard: true
 # Let each node send and receive only for the addresses of its podCIDR, so that
-# root on one node cannot pose as the pods of others. See docs/host-ranges.md.
+# root on one node cannot pose as the pods of others. See docs/guides/host-ranges.md.
 #hostRanges: false
 # With hostRanges: the only labels that static pods may have.
 #staticPodLabels: [component, tier]
@@ -38,7 +38,7 @@ hairpin: true
 #encryption: true
 # Which traffic between nodes is encrypted: pod-to-pod, pod-to-node or
 # node-to-node. Without this value, "helm install" takes pod-to-node, and upgrades
-# keep that; "helm template" takes pod-to-pod. See docs/encryption-scope.md.
+# keep that; "helm template" takes pod-to-pod. See docs/guides/encryption-scope.md.
 #encryptionScope: pod-to-node
 # Ports of nodes that stay outside, so that a node without weaved can be started
 # and repaired. Empty means those of SSH, etcd, API server and kubelet.
@@ -65,7 +65,7 @@ metrics:
   labels: {}
 
 # While nodes still run Weave Net: speak its protocol, too, and replace a node's
-# pod only when it is deleted. See docs/migrate-kubernetes.md.
+# pod only when it is deleted. See docs/guides/migrate-kubernetes.md.
 #fromWeaveNet: false
 
 # Any other setting of weaved.conf(5), such as {connection-limit: 500} or

@@ -109,7 +109,7 @@ member_put(struct member *member, const void *body, size_t len)
 	send(member->fd, body, len, MSG_NOSIGNAL);
 }
 
-/* Derives the password-related string, PRS (docs/protocol.md 3). */
+/* Derives the password-related string, PRS (protocol.md 3). */
 void
 member_stretch(struct member *member, const char *password)
 {
@@ -127,7 +127,7 @@ member_stretch(struct member *member, const char *password)
 
 /*
  * Exchanges headers and hellos, which are the messages R0 and R1 of
- * docs/protocol.md 4, and computes the session id (sid). Returns false if the
+ * protocol.md 4, and computes the session id (sid). Returns false if the
  * daemon refused at once.
  */
 static bool
@@ -285,7 +285,7 @@ member_key(
 
 /*
  * Sends the features, which are the rest of message R4, and reads R5
- * (docs/protocol.md 4).
+ * (protocol.md 4).
  */
 static void
 member_features(struct member *member)

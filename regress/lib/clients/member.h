@@ -1,6 +1,6 @@
 /*
  * A peer for tests that speaks protocol version 3, written from the
- * specification (docs/protocol.md 3 to 6). It dials a daemon and keeps every
+ * specification (protocol.md 3 to 6). It dials a daemon and keeps every
  * secret that the two share, so that a test can search the daemon's memory for
  * them. It offers AEGIS-256 for packets, but sends no packets.
  */

@@ -43,7 +43,8 @@ vectors_load_public(const char *file)
 	if (folder == NULL)
 		folder = vectors_path("../shared/spec");
 	if (access(folder, F_OK) == -1)
-		atf_tc_skip("PUBLIC_DATA names no folder; see docs/hacking.md");
+		atf_tc_skip(
+		    "PUBLIC_DATA names no folder; see docs/internals/hacking.md");
 	snprintf(path, sizeof(path), "%s/%s", folder, file);
 	if ((root = json_load_file(path, 0, &error)) == NULL)
 		errx(1, "%s:%d: %s", path, error.line, error.text);

@@ -24,9 +24,9 @@
 #define DOCKER "172.19.0.1"
 #define CONNECT_MS 900 /* shorter than the pause before a second SYN */
 
-#define PUBLISH                                                           \
-	"sed -n '/^## Publish a port/,$s/^    \\(nft .*\\)/\\1/p' "       \
-	"$WEAVED_SRCDIR/docs/containers.md | sed 's/10[0-9.]*:80$/" POD_Y \
+#define PUBLISH                                                                  \
+	"sed -n '/^## Publish a port/,$s/^    \\(nft .*\\)/\\1/p' "              \
+	"$WEAVED_SRCDIR/docs/guides/containers.md | sed 's/10[0-9.]*:80$/" POD_Y \
 	":80/' | sh -e"
 #define CHAIN(hook, rules)                                        \
 	"nft 'table inet wall { chain c { type filter hook " hook \
@@ -194,7 +194,7 @@ TEST(guide_opens_docker_firewall_only_towards_pods)
 	start();
 	NET_WAIT(only_these_connect("x>y x>outside " TO_HOST));
 	net_run(host->ns,
-	    "grep -o 'iptables -A FORWARD[^`]*' $WEAVED_SRCDIR/docs/install.md | sh -e");
+	    "grep -o 'iptables -A FORWARD[^`]*' $WEAVED_SRCDIR/docs/reference/install.md | sh -e");
 	NET_WAIT(only_these_connect("x>y x>outside outside>y " TO_HOST));
 }
 

@@ -170,7 +170,7 @@ TEST(new_pod_gets_no_stale_flow)
 	}
 }
 
-/* A rule set that is saved as docs/install.md says loads without the pods. */
+/* A rule set that is saved as install.md says loads without the pods. */
 TEST(saved_ruleset_loads_without_pods)
 {
 	struct net *net = net_new(NET_PLAIN);

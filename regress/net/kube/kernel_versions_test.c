@@ -1,6 +1,6 @@
 /*
  * What weaved does where an older kernel lacks something. The table in
- * docs/compatibility.md lists these places.
+ * compatibility.md lists these places.
  */
 #include <sys/mount.h>
 

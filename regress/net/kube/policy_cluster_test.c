@@ -416,7 +416,7 @@ compare_times(const void *a, const void *b)
 /*
  * A cluster of 10,000 pods with 1,000 policies. Prints how long the first sync
  * and single changes take, and how much memory that needs. The limits of this
- * test are far higher than the figures in docs/performance.md, because the
+ * test are far higher than the figures in performance.md, because the
  * machine may be busy.
  */
 TEST(ten_thousand_pods_sync_within_limits)

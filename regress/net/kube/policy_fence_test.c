@@ -249,7 +249,7 @@ TEST(example_policies_work_as_documented)
 	    "python3 -c \"import json, sys, yaml; "
 	    "print(json.dumps([yaml.safe_load(part[4:]) for part in "
 	    "sys.stdin.read().split(3 * chr(96)) if part[:4] == 'yaml']))\" "
-	    "<%s/docs/policies.md >examples",
+	    "<%s/docs/guides/policies.md >examples",
 	    getenv("WEAVED_SRCDIR"));
 	list = json_load_file("examples", 0, NULL);
 	ATF_REQUIRE_EQ(2, json_array_size(list));

@@ -10,7 +10,7 @@
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
-#define OVERHEAD 86 /* bytes, see docs/protocol-weave.md 7.1 */
+#define OVERHEAD 86 /* bytes, see protocol-weave.md 7.1 */
 
 /* The router between the hosts is a third host, without a daemon. */
 LANES_CASES(lanes_follow_falling_mtu)

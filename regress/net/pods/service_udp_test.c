@@ -2,7 +2,7 @@
  * A Service leads to a program on the pod's own host. If that listens on all
  * addresses, the kernel answers from the bridge's address, which the pod has
  * not asked. That is the same with CNI's plugin "bridge", and the remedy of
- * docs/troubleshooting.md works for both.
+ * troubleshooting.md works for both.
  */
 #include <sys/socket.h>
 

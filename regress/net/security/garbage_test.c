@@ -124,8 +124,8 @@ TEST_WITH(mutated_udp_packets_are_harmless, "timeout", "600")
 
 /*
  * Writes what a peer sends first on a connection, with random keys: a handshake
- * of either protocol version 2 (docs/protocol-weave.md 1.1) or version 3
- * (docs/protocol.md 4). Returns the length.
+ * of either protocol version 2 (protocol-weave.md 1.1) or version 3
+ * (protocol.md 4). Returns the length.
  */
 static size_t
 garbage_header(uint8_t *buf)

@@ -957,7 +957,7 @@ comes_and_goes(const atf_tc_t *tc)
 	    fault->cause != CAUSE_PROCESS_DYING)
 		NET_WAIT(host_log_has(a, cause_words(fault->cause)));
 	change(fault, false);
-	await(a, fault->cause, 0, 60); /* as docs/findings.md promises */
+	await(a, fault->cause, 0, 60); /* as findings.md promises */
 }
 
 static void

@@ -12,7 +12,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/test.h"
 
-#define OVERHEAD_ENCRYPTED 86 /* bytes, see docs/protocol-weave.md 7.1 */
+#define OVERHEAD_ENCRYPTED 86 /* bytes, see protocol-weave.md 7.1 */
 #define OVERHEAD_PLAIN 62
 #define KERNEL_MIN 552 /* lowest path MTU, net.ipv4.route.min_pmtu */
 #define PING 28 /* length of the IP and ICMP headers of an echo request */

@@ -1,6 +1,6 @@
 /*
  * Makes the kernel look older to the programs that are linked with this file;
- * docs/compatibility.md has the differences. The version is the domain name of
+ * compatibility.md has the differences. The version is the domain name of
  * the UTS namespace, because the daemon's children inherit no environment.
  *
  * Most requests are changed into ones that no kernel knows, so the real kernel

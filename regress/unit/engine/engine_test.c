@@ -445,7 +445,7 @@ TEST(host_with_more_ranges_than_the_rules_take_warns)
 	    LAST_GOT(parent, IMSG_IPAM_OWNED, imsg_owned_ranges)->n);
 }
 
-/* The neighbour sends a message of docs/protocol.md 20. */
+/* The neighbour sends a message of protocol.md 20. */
 static void
 send_removal(uint8_t kind, uint32_t id, uint64_t peer, size_t len)
 {

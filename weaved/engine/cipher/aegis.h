@@ -1,6 +1,6 @@
 /*
  * AEGIS-256 (RFC 10032) with the AES instructions of the processor, for many
- * packets at a time. cipher.c calls it; docs/protocol.md 5 describes the keys
+ * packets at a time. cipher.c calls it; protocol.md 5 describes the keys
  * and nonces. There is no implementation without AES instructions, because one
  * with tables would be slow and its time would depend on the key.
  *

@@ -2,9 +2,9 @@
  * The ciphers of sleeve packets, for many packets at a time:
  *
  * - XSalsa20 and Poly1305 as in crypto_secretbox() of libsodium
- *   (docs/protocol-weave.md 1.3 and 7.1)
+ *   (protocol-weave.md 1.3 and 7.1)
  * - AEGIS-256 (aegis.h), between peers whose processors have AES instructions
- *   (docs/protocol.md 5)
+ *   (protocol.md 5)
  *
  * The time taken depends only on the number and lengths of the packets, and on
  * which of them were authentic.

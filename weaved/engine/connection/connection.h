@@ -1,6 +1,6 @@
 /*
  * One TCP connection to a neighbour, from its first byte to its end
- * (docs/protocol-weave.md 1, docs/protocol.md 2). This code reads and writes
+ * (protocol-weave.md 1, protocol.md 2). This code reads and writes
  * the connection's descriptor, never blocks, and asks its owner for everything
  * else.
  *
@@ -19,7 +19,7 @@
  * DEAD: in LINGER, so that the peer can still read what we sent, or in MUTE,
  * without sending anything, so that the peer cannot tell how far it got.
  *
- * Version 3 (docs/protocol.md 4) has other states between the header and the
+ * Version 3 (protocol.md 4) has other states between the header and the
  * features: SHAKE3, and WAIT3 while the parent works. See handshake3.h.
  */
 #ifndef ENGINE_CONNECTION_CONNECTION_H

@@ -1,6 +1,6 @@
 /*
  * The features map: a peer's name and what it supports, sent at the end of the
- * handshake (docs/protocol-weave.md 1.4).
+ * handshake (protocol-weave.md 1.4).
  */
 #ifndef ENGINE_CONNECTION_FEATURES_H
 #define ENGINE_CONNECTION_FEATURES_H
@@ -31,7 +31,7 @@ struct features {
 	/* the sender's trusted subnets contain the receiver's address */
 	bool trusted;
 	/*
-	 * if false, the sender is in compatibility mode (docs/protocol-weave.md
+	 * if false, the sender is in compatibility mode (protocol-weave.md
 	 * 3.3)
 	 */
 	bool has_overlays;
@@ -54,7 +54,7 @@ struct features {
 };
 
 /*
- * Decodes and checks a features map (docs/protocol-weave.md 1.4). A peer name
+ * Decodes and checks a features map (protocol-weave.md 1.4). A peer name
  * of 0 is refused, and bytes after the map are ignored. On failure, returns
  * false and writes the reason to the buffer "cause", in printable form.
  */

@@ -1,5 +1,5 @@
 /*
- * The handshake of protocol version 3 (docs/protocol.md 4) as a table of states
+ * The handshake of protocol version 3 (protocol.md 4) as a table of states
  * and events. This code sends nothing and has no keys. The flags that it
  * returns tell the caller when to send a frame, and when to ask the parent
  * process for the next step of the key exchange.

@@ -1,5 +1,5 @@
 /*
- * Authenticates a version 3 connection again while it runs (docs/protocol.md
+ * Authenticates a version 3 connection again while it runs (protocol.md
  * 6). This is another key exchange, relayed between the peer and our parent.
  * Only the side that dialled starts it. "(parent)" marks states that wait for
  * the parent:

@@ -1,6 +1,6 @@
 /*
  * Encrypts the bodies of the messages on one TCP connection as protocol version
- * 2 (docs/protocol-weave.md 1.3) or 3 (docs/protocol.md 5) demands, or leaves
+ * 2 (protocol-weave.md 1.3) or 3 (protocol.md 5) demands, or leaves
  * them unencrypted. In version 3, each direction has its own key, and the
  * bodies sent with one key are numbered from 0.
  */

@@ -71,7 +71,7 @@ make_next(struct rekey *rekey, const uint8_t *secret, const uint8_t *peer,
 {
 	/*
 	 * Input for the next keys: the shared X25519 secret, the public keys of
-	 * both sides, the epoch, and what docs/protocol.md 6 calls "th" and
+	 * both sides, the epoch, and what protocol.md 6 calls "th" and
 	 * "ra".
 	 */
 	uint8_t input[4 * REKEY_KEY_LEN + EPOCH_LEN + REKEY_HASH_LEN];

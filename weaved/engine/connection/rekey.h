@@ -1,5 +1,5 @@
 /*
- * Changes the keys of a version 3 connection while it runs (docs/protocol.md
+ * Changes the keys of a version 3 connection while it runs (protocol.md
  * 6). Only the side that dialled starts this. Each line shows a message and the
  * states of both sides after it. "e" is the number of the current epoch, EA the
  * new public key of the side that dialled, and EB that of the other side:
@@ -84,7 +84,7 @@ struct rekey {
 
 /*
  * "chain" is the key that the handshake derived with the label "rekey"
- * (docs/protocol.md 3). th is the hash of the handshake's transcript. aegis is
+ * (protocol.md 3). th is the hash of the handshake's transcript. aegis is
  * true if the keys for packets are for AEGIS-256.
  */
 void rekey_init(struct rekey *rekey, bool outbound, bool aegis,

@@ -1,6 +1,6 @@
 /*
  * How a TCP connection carries messages: header, framing and encrypted bodies
- * (docs/protocol-weave.md 1.1, 1.3).
+ * (protocol-weave.md 1.1, 1.3).
  */
 #ifndef ENGINE_CONNECTION_WIRE_H
 #define ENGINE_CONNECTION_WIRE_H
@@ -26,13 +26,13 @@
  */
 #define WIRE_FIRST_FRAME_MAX 1024
 
-/* First byte of a message (docs/protocol-weave.md 3). */
+/* First byte of a message (protocol-weave.md 3). */
 enum wire_message {
 	WIRE_HEARTBEAT,
 	/*
 	 * Messages 1 to 3 control the overlay called sleeve. They are used only
 	 * if the peer's features do not say which overlays it supports
-	 * (docs/protocol-weave.md 3.3).
+	 * (protocol-weave.md 3.3).
 	 */
 	WIRE_ESTABLISHED,
 	WIRE_FRAGMENTATION,
@@ -43,7 +43,7 @@ enum wire_message {
 	WIRE_OVERLAY,
 	/*
 	 * The messages from here to WIRE_PARENT exist only in protocol version
-	 * 3 (docs/protocol.md 4).
+	 * 3 (protocol.md 4).
 	 */
 	WIRE_REKEY = 0x40,
 	WIRE_REKEY_OK,
@@ -53,7 +53,7 @@ enum wire_message {
 	WIRE_PARENT,
 	/*
 	 * The messages below are sent only to peers that announce that they
-	 * know them (docs/protocol-weave.md 3).
+	 * know them (protocol-weave.md 3).
 	 */
 	/* asks whether the peer is alive; the peer answers at once */
 	WIRE_PROBE,
@@ -62,10 +62,10 @@ enum wire_message {
 	WIRE_FULL, /* the sender has reached its connection-limit */
 	/*
 	 * incremental topology updates, if both sides have offered them in
-	 * HELLO (docs/protocol.md 10)
+	 * HELLO (protocol.md 10)
 	 */
 	WIRE_DELTA,
-	/* The messages below find and use other paths (docs/protocol.md 14). */
+	/* The messages below find and use other paths (protocol.md 14). */
 	WIRE_REFLEXIVE, /* the receiver's reflexive UDP address */
 	WIRE_PUNCH,
 	/*

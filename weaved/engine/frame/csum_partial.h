@@ -1,5 +1,5 @@
 /*
- * Partial TCP checksums (docs/protocol.md 5). If both peers have agreed on
+ * Partial TCP checksums (protocol.md 5). If both peers have agreed on
  * HELLO_PARTIAL, the sender does not compute the checksums of the TCP frames
  * into which it cuts a super-frame, because the tag of the encrypted packet
  * protects these frames, too. The checksum field then contains only the sum of

@@ -1,5 +1,5 @@
 /*
- * What the overlay needs to know about Ethernet frames (docs/protocol-weave.md
+ * What the overlay needs to know about Ethernet frames (protocol-weave.md
  * 7.2, 7.6 to 7.8): their class, "fragmentation needed" answers, and IPv4
  * fragments.
  */
@@ -22,7 +22,7 @@ enum frame_class {
 	FRAME_BAD, /* shorter than an Ethernet header */
 	/*
 	 * Begins with 14 zero bytes. This is a heartbeat or a test between two
-	 * neighbours, not a frame of a pod (docs/protocol-weave.md 7.3).
+	 * neighbours, not a frame of a pod (protocol-weave.md 7.3).
 	 */
 	FRAME_SPECIAL,
 	FRAME_IPV4, /* the IPv4 header is valid */
@@ -79,7 +79,7 @@ bool frame_answerable(const struct frame *frame);
 
 /*
  * Makes the answer to a FRAME_IPV4 that is too big: a frame with the ICMP error
- * "fragmentation needed" (type 3, code 4; docs/protocol-weave.md 7.7). Writes
+ * "fragmentation needed" (type 3, code 4; protocol-weave.md 7.7). Writes
  * the answer to "out" and returns its length, at most FRAME_TOO_BIG_MAX.
  */
 size_t frame_make_too_big(

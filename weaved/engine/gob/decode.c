@@ -10,7 +10,7 @@
 
 /*
  * Field numbers of Go's wireType. Each stands for one kind of type definition
- * (docs/protocol-weave.md 5.4).
+ * (protocol-weave.md 5.4).
  */
 #define WIRE_ARRAY 1
 #define WIRE_SLICE 2

@@ -219,7 +219,7 @@ name_and_id_encode(struct gob_encoder *enc, const char *name, int64_t id)
 }
 
 /*
- * Writes one type definition (docs/protocol-weave.md 5.4). It is a wireType
+ * Writes one type definition (protocol-weave.md 5.4). It is a wireType
  * with one field set. That field is a structure with a CommonType and then,
  * depending on the kind, the list of fields, the key type and the element type.
  */

@@ -1,5 +1,5 @@
 /*
- * The subset of Go's encoding/gob that the mesh uses (docs/protocol-weave.md
+ * The subset of Go's encoding/gob that the mesh uses (protocol-weave.md
  * 5).
  *
  * Both directions use a schema, which describes a type as this side knows it.
@@ -246,7 +246,7 @@ void gob_encode_count(struct gob_encoder *enc, uint64_t count);
 /*
  * Call this before the value of each field. The fields must come in ascending
  * order. The caller must omit the fields that Go would omit, such as those that
- * are 0, false or an empty string (docs/protocol-weave.md 5.3). A map that is
+ * are 0, false or an empty string (protocol-weave.md 5.3). A map that is
  * present but empty gets a count of 0.
  */
 void gob_encode_field(

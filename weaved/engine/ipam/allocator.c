@@ -537,7 +537,7 @@ ipam_ring_changed(struct ipam *ipam, uint64_t now)
 
 /*
  * Starts the election of the first ring, because a client or a peer needs a
- * ring (docs/protocol-weave.md 10.4).
+ * ring (protocol-weave.md 10.4).
  */
 void
 ipam_establish(struct ipam *ipam, uint64_t now)
@@ -645,7 +645,7 @@ ipam_receive(struct ipam *ipam, uint64_t source, const uint8_t *data,
 	ipam_state_free(&state);
 	/*
 	 * Relay our merged state, not the received message
-	 * (docs/protocol-weave.md 4.2).
+	 * (protocol-weave.md 4.2).
 	 */
 	if (is_other_peer(ipam, source))
 		ipam_announce(ipam, source, true);
@@ -686,7 +686,7 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 }
 
 /*
- * Merges a peer's state into ours (docs/protocol-weave.md 10.3). Returns true
+ * Merges a peer's state into ours (protocol-weave.md 10.3). Returns true
  * if the state has a ring that fits ours. "source" is PEERNAME_UNKNOWN for
  * gossip. The first of these cases applies:
  *

@@ -1,5 +1,5 @@
 /*
- * IP address management (IPAM) of one peer (docs/protocol-weave.md 10). It
+ * IP address management (IPAM) of one peer (protocol-weave.md 10). It
  * elects the first ring together with the other peers, gives addresses from its
  * own ranges to clients of this host, asks other owners for space, and gives
  * space to peers that ask for it.

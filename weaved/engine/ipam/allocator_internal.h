@@ -33,7 +33,7 @@
 #define CONFLICT_AGE_MS 600000 /* how long the status lists a conflict */
 /*
  * A claim fails if there is no route to the owner of the address for this long
- * (docs/protocol-weave.md 10.6).
+ * (protocol-weave.md 10.6).
  */
 #define CLAIM_ROUTE_MS (5 * IPAM_TICK_MS)
 /* time between two attempts to ask a peer to which there is no route */

@@ -1,6 +1,6 @@
 /*
  * Messages on the channel IPallocation: the gossip state and the bodies of
- * unicasts (docs/protocol-weave.md 10.2; 5.5 has their types).
+ * unicasts (protocol-weave.md 10.2; 5.5 has their types).
  *
  * The functions that decode a message refuse what Go's package gob refuses.
  * They also refuse the message in these cases:
@@ -34,7 +34,7 @@ struct ipam_nickname {
  * A peer that has a ring sets has_ring. A peer without a ring sets has_paxos if
  * it takes part in electing the first ring, even if the table "paxos" is still
  * empty. If it does not take part (an observer), it sets neither
- * (docs/protocol-weave.md 10.4).
+ * (protocol-weave.md 10.4).
  */
 struct ipam_state {
 	int64_t now; /* clock of the sender, seconds since 1970 */

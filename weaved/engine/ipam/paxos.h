@@ -1,6 +1,6 @@
 /*
  * How the peers agree, by the Paxos algorithm, which of them share IPAM's range
- * at first (docs/protocol-weave.md 10.4). Each peer stores what all peers have
+ * at first (protocol-weave.md 10.4). Each peer stores what all peers have
  * promised and accepted, and gossips it.
  */
 #ifndef ENGINE_IPAM_PAXOS_H

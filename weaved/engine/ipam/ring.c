@@ -20,12 +20,12 @@
 #include "common/array.h"
 #include "weaved/engine/ipam/ring.h"
 
-/* added to the version of transferred ranges (docs/protocol-weave.md 10.7) */
+/* added to the version of transferred ranges (protocol-weave.md 10.7) */
 #define TRANSFER_VERSION_STEP 100
 /* Versions from this one on may soon wrap around to 0. */
 #define VERSION_NEAR_WRAP (UINT32_MAX - 65535)
 
-/* State of merging two rings, token by token (docs/protocol-weave.md 10.5) */
+/* State of merging two rings, token by token (protocol-weave.md 10.5) */
 struct merge {
 	const struct ring *ours;
 	const struct ring *theirs;

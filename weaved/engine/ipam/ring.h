@@ -1,6 +1,6 @@
 /*
  * The ring records which peer owns which part of the IP allocation range, also
- * called the universe (docs/protocol-weave.md 10.1 and 10.4 to 10.7). Every
+ * called the universe (protocol-weave.md 10.1 and 10.4 to 10.7). Every
  * peer keeps a copy of the ring, and merges the copies of other peers into it.
  *
  * Each entry names the owner of one part. This part begins at the entry's
@@ -64,22 +64,22 @@ bool ring_append_seed(struct ring *ring, uint64_t peer);
 const char *ring_check(const struct ring *ring);
 /*
  * Divides the ring's range among the peers, given in any order
- * (docs/protocol-weave.md 10.4). The ring must be empty.
+ * (protocol-weave.md 10.4). The ring must be empty.
  */
 const char *ring_divide(
     struct ring *ring, const uint64_t *peers, size_t npeers);
 /*
  * Checks the ring that another peer sent and merges it into ours
- * (docs/protocol-weave.md 10.5). "space" says which of our addresses are in
+ * (protocol-weave.md 10.5). "space" says which of our addresses are in
  * use. Sets *changed to true if our ring has changed.
  */
 const char *ring_merge(struct ring *ours, const struct ring *theirs,
     const struct space *space, bool *changed);
-/* Gives a range of ring->peer to another peer (docs/protocol-weave.md 10.6). */
+/* Gives a range of ring->peer to another peer (protocol-weave.md 10.6). */
 const char *ring_grant(struct ring *ring, struct ip_range range, uint64_t to);
 
 /*
- * Transfers all entries of one peer to another (docs/protocol-weave.md 10.7).
+ * Transfers all entries of one peer to another (protocol-weave.md 10.7).
  * Returns their number.
  */
 size_t ring_transfer(struct ring *ring, uint64_t from, uint64_t to);

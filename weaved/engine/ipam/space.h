@@ -1,6 +1,6 @@
 /*
  * The addresses of this host: which ranges it owns, and which addresses in them
- * are free (docs/protocol-weave.md 10.1, 10.6). Addresses are in host byte
+ * are free (protocol-weave.md 10.1, 10.6). Addresses are in host byte
  * order.
  */
 #ifndef ENGINE_IPAM_SPACE_H
@@ -103,7 +103,7 @@ bool space_in_use(const struct space *space, struct ip_range range);
 
 /*
  * Chooses free addresses in "range" for a peer that asks for space
- * (docs/protocol-weave.md 10.6), and removes them from our own addresses.
+ * (protocol-weave.md 10.6), and removes them from our own addresses.
  * Chooses a fixed address only if no other is free. Returns false if no address
  * in "range" is free or memory is short.
  */

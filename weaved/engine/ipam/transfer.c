@@ -1,6 +1,6 @@
 /*
  * "rmpeer" and "reset": all ranges of one peer go to another
- * (docs/protocol-weave.md 10.7). The new versions override whatever other peers
+ * (protocol-weave.md 10.7). The new versions override whatever other peers
  * know about these ranges, so a transfer takes three steps:
  *
  *   asking      get the rings of reachable peers, because ours may be old

@@ -1,7 +1,7 @@
 /*
  * Gossip messages, which are the messages with tag 4, 5 or 6. Each contains a
  * channel, a source and data; those with tag 5 (unicasts) also contain a
- * destination (docs/protocol-weave.md 4.1).
+ * destination (protocol-weave.md 4.1).
  */
 #ifndef ENGINE_MESH_ENVELOPE_H
 #define ENGINE_MESH_ENVELOPE_H

@@ -320,7 +320,7 @@ pass_now(struct mesh *mesh, struct channel *channel, uint8_t tag,
 }
 
 /*
- * Gossip and broadcasts need up-to-date routes (docs/protocol-weave.md 4.2), so
+ * Gossip and broadcasts need up-to-date routes (protocol-weave.md 4.2), so
  * they are deferred if the routes must first be computed again.
  */
 void

@@ -1,5 +1,5 @@
 /*
- * Gossip (docs/protocol-weave.md 4): what is queued for each connection, when
+ * Gossip (protocol-weave.md 4): what is queued for each connection, when
  * it is encoded, and to whom it is passed on.
  *
  * For each channel, a connection's queue has at most one item with gossip, and
@@ -221,7 +221,7 @@ bool gossip_dns_is_skewed(
 
 /*
  * In gossip_delta.c: exchanges topology deltas with the neighbours that
- * understand them (docs/protocol.md 10). gossip_delta() handles a WIRE_DELTA
+ * understand them (protocol.md 10). gossip_delta() handles a WIRE_DELTA
  * message without its tag, and returns false if the connection must end.
  */
 bool gossip_delta(struct mesh *mesh, struct connection *conn,

@@ -1,6 +1,6 @@
 /*
  * Exchanges topology deltas with the neighbours that understand them
- * (docs/protocol.md 10). gossip.c decides what is sent to whom. We catch up
+ * (protocol.md 10). gossip.c decides what is sent to whom. We catch up
  * with a neighbour like this:
  *
  * 1. The neighbour sends DELTA_DIGEST, the hash of its list of records. Or its

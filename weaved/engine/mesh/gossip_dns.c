@@ -1,5 +1,5 @@
 /*
- * Gossip channel "nameserver" (docs/protocol-weave.md 11), on a host that
+ * Gossip channel "nameserver" (protocol-weave.md 11), on a host that
  * serves DNS names.
  */
 #include "weaved/engine/mesh/mesh_internal.h"

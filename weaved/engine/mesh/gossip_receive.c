@@ -15,7 +15,7 @@
 #include "common/ratelimit.h"
 #include "weaved/engine/mesh/gossip_internal.h"
 
-/* highest kind of message in an IPAM unicast (docs/protocol-weave.md 10.2) */
+/* highest kind of message in an IPAM unicast (protocol-weave.md 10.2) */
 #define IPAM_KIND_LAST 2
 
 static bool receive_topology(struct mesh *, const struct connection *,
@@ -174,7 +174,7 @@ relay_once(struct mesh *mesh, struct connection *conn, struct channel *channel,
 
 /*
  * Parses the data of a unicast into *env. Returns false if it is malformed, or
- * would make a Weave Net router crash, stop receiving (docs/protocol-weave.md
+ * would make a Weave Net router crash, stop receiving (protocol-weave.md
  * 13), or close the connection to the peer that passed it on.
  */
 static bool

@@ -1,5 +1,5 @@
 /*
- * Graceful restart (docs/protocol.md 10). The neighbours of a daemon that
+ * Graceful restart (protocol.md 10). The neighbours of a daemon that
  * restarts leave the connection in their topology records. The new daemon
  * announces its own record only when it has its neighbours back. So a restart
  * changes one record once, instead of every record three times.

@@ -1,7 +1,7 @@
 /*
  * Gossip on channels that this host does not know is passed on only once. To
  * recognise repetitions, hashes of recent gossip are kept
- * (docs/protocol-weave.md 4.4).
+ * (protocol-weave.md 4.4).
  */
 #ifndef ENGINE_MESH_SURROGATE_H
 #define ENGINE_MESH_SURROGATE_H

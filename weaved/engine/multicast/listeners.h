@@ -1,5 +1,5 @@
 /*
- * The groups that peers have announced (docs/protocol.md 19). Each announcement
+ * The groups that peers have announced (protocol.md 19). Each announcement
  * is complete, and counts only for a while, and only for the process that sent
  * it. A peer without a valid one gets all multicast.
  */

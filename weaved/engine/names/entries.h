@@ -1,4 +1,4 @@
-/* The messages of the channel "nameserver" (docs/protocol-weave.md 11). */
+/* The messages of the channel "nameserver" (protocol-weave.md 11). */
 #ifndef ENGINE_NAMES_ENTRIES_H
 #define ENGINE_NAMES_ENTRIES_H
 

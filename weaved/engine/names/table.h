@@ -1,6 +1,6 @@
 /*
  * The names of all hosts' containers, merged as Weave Net does it
- * (docs/protocol-weave.md 11). "wall" is the time of day, seconds since 1970.
+ * (protocol-weave.md 11). "wall" is the time of day, seconds since 1970.
  *
  * Names can arrive before the topology has their host. So the table stores
  * them, but hides them while their host is unknown.

@@ -1,6 +1,6 @@
 /*
  * The state of the fast path towards one neighbour. Weave Net calls this path
- * fastdp (docs/protocol-weave.md 8.2). Both ends send heartbeats by VXLAN. If
+ * fastdp (protocol-weave.md 8.2). Both ends send heartbeats by VXLAN. If
  * one arrives, the receiver reports this over the TCP connection. A heartbeat
  * is as large as the largest frame, to prove that such frames arrive.
  *

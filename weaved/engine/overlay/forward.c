@@ -390,7 +390,7 @@ forward_by_mac(struct forward *forward, struct frame *frame, uint64_t now)
 
 /*
  * Weave Net drops a frame from the TAP as long as the MAC table assigns its
- * source MAC to another peer (docs/protocol-weave.md 9). This function accepts
+ * source MAC to another peer (protocol-weave.md 9). This function accepts
  * the frame, because virtual machines and virtual routers move.
  */
 void

@@ -1,5 +1,5 @@
 /*
- * Forwarding rules (docs/protocol-weave.md 9): where frames from the TAP and
+ * Forwarding rules (protocol-weave.md 9): where frames from the TAP and
  * from neighbours go.
  */
 #ifndef ENGINE_OVERLAY_FORWARD_H

@@ -34,7 +34,7 @@
  * a buffer, no frame could be sent, not even one that waits in another buffer.
  */
 #define PACKETS_LOCAL_LOW 32
-#define TAP_BATCH 100 /* frames per batch (docs/protocol-weave.md 7.6) */
+#define TAP_BATCH 100 /* frames per batch (protocol-weave.md 7.6) */
 /*
  * Low-latency batch size. Replaces LANE_BATCH_BYTES while short frames of a
  * slow flow overtake other frames, and for LOW_LATENCY_TIME ms afterwards, so

@@ -1,5 +1,5 @@
 /*
- * Maps each MAC address to the peer that has it (docs/protocol-weave.md 9). If
+ * Maps each MAC address to the peer that has it (protocol-weave.md 9). If
  * the table is full, a new address replaces the one that was silent for
  * longest.
  */

@@ -1,6 +1,6 @@
 /*
  * The overlay layer of the engine. It forwards Ethernet frames between the TAP
- * device and the neighbours: forwarding rules (docs/protocol-weave.md 9), the
+ * device and the neighbours: forwarding rules (protocol-weave.md 9), the
  * search for overlays that both ends support (3.1) and the sleeve overlay (7).
  *
  * Like the mesh, it uses neither the event loop nor other processes: its owner

@@ -1,6 +1,6 @@
 /*
  * Fallback transports for a connection's encrypted datagrams while UDP does not
- * reach the peer (docs/protocol.md 14): inside an outer frame, which other
+ * reach the peer (protocol.md 14): inside an outer frame, which other
  * peers relay, or inside a message of the TCP connection. A relay is also used
  * while UDP is lossy. The top of mesh/paths/paths.c has the rules for the
  * choice.

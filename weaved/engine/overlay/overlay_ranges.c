@@ -1,6 +1,6 @@
 /*
  * With the setting host-ranges, IP addresses decide where a frame goes and
- * whether it is accepted (docs/security.md). A frame is accepted only if it is
+ * whether it is accepted (security.md). A frame is accepted only if it is
  * encrypted with the session keys of its first sender, so relays forward only
  * the outer frames of sealed datagrams.
  *

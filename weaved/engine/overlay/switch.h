@@ -1,7 +1,7 @@
 /*
  * Finds the overlays that both ends of a connection support. Encodes and
  * decodes the control messages of overlays, which contain the overlay's number
- * (docs/protocol-weave.md 3.1 to 3.3). The encoder never writes what section 13
+ * (protocol-weave.md 3.1 to 3.3). The encoder never writes what section 13
  * of that document forbids.
  */
 #ifndef ENGINE_OVERLAY_SWITCH_H
@@ -22,7 +22,7 @@
 
 /*
  * The overlays, in the order in which all hosts list them
- * (docs/protocol-weave.md 3.1).
+ * (protocol-weave.md 3.1).
  */
 enum overlay_kind {
 	OVERLAY_FASTDP,

@@ -1,5 +1,5 @@
 /*
- * Sends and receives datagrams on the UDP sockets (docs/protocol-weave.md
+ * Sends and receives datagrams on the UDP sockets (protocol-weave.md
  * 7.9). The caller chooses the source address of each packet. Path MTUs are
  * read from the sockets' error queues.
  */

@@ -1,5 +1,5 @@
 /*
- * VXLAN as Weave's fast datapath uses it (docs/protocol-weave.md 8.1, 8.2): the
+ * VXLAN as Weave's fast datapath uses it (protocol-weave.md 8.1, 8.2): the
  * VNI names the peers where a frame enters and leaves the mesh. Offsets are in
  * bytes:
  *

@@ -1,7 +1,7 @@
 /*
  * Detects whether packets still pass on an established connection, as a pure
  * state machine. To check our own packets, it uses the tests of the path MTU,
- * which every peer answers over TCP (docs/protocol-weave.md 7.3). A test
+ * which every peer answers over TCP (protocol-weave.md 7.3). A test
  * normally has the size of the MTU in use, so that it also finds a path that
  * loses only large packets. The peer's packets count as lost if none has come
  * while we sent two heartbeats, because the peer sends heartbeats as often as

@@ -1,5 +1,5 @@
 /*
- * Path MTU discovery for one sleeve connection (docs/protocol-weave.md 7.5), as
+ * Path MTU discovery for one sleeve connection (protocol-weave.md 7.5), as
  * a pure state machine. The caller sends the tests that pmtu_tick() asks for,
  * and reports when the peer acknowledges a test, when the kernel refuses a
  * packet, and when an ICMP error arrives. If the peer answers pings, pmtu_try()

@@ -1,6 +1,6 @@
 /*
  * Replay window for the packets that one peer sends. Packets with and without
- * the DF flag have separate windows (docs/protocol-weave.md 7.2). A window
+ * the DF flag have separate windows (protocol-weave.md 7.2). A window
  * remembers at least the last 2^20 sequence numbers, and refuses numbers that
  * are too old to be remembered.
  */

@@ -1,6 +1,6 @@
 /*
  * One sleeve connection: its state, its packets and its path MTU
- * (docs/protocol-weave.md 7.2 to 7.8).
+ * (protocol-weave.md 7.2 to 7.8).
  *
  * Frames are collected until sleeve_flush(), separately for packets with DF and
  * without. After calling any function that takes the current time, the caller
@@ -23,7 +23,7 @@
 #include "weaved/engine/sleeve/sleeve_cipher.h"
 
 /*
- * Tags of control messages (docs/protocol-weave.md 3.2). The first two of these
+ * Tags of control messages (protocol-weave.md 3.2). The first two of these
  * messages have no body.
  */
 #define SLEEVE_ESTABLISHED 1 /* the peer's heartbeat arrived */
@@ -126,7 +126,7 @@ struct sleeve_ops {
 	void (*failed)(void *arg, enum cause cause, uint64_t now);
 	/*
 	 * Handles a received frame, except for the overlay's own special frames
-	 * (docs/protocol-weave.md 7.3). The names in frame->first and
+	 * (protocol-weave.md 7.3). The names in frame->first and
 	 * frame->last are unchecked.
 	 */
 	void (*frame)(void *arg, struct frame *frame, uint64_t now);
@@ -140,7 +140,7 @@ struct sleeve_ops {
 	/*
 	 * "frame" contains an ICMP error about another frame, which was too
 	 * big. Delivers the error to the sender of that other frame
-	 * (docs/protocol-weave.md 7.7).
+	 * (protocol-weave.md 7.7).
 	 */
 	void (*answer)(void *arg, struct frame *frame, uint64_t now);
 };
@@ -196,7 +196,7 @@ void sleeve_path_mtu(struct sleeve *sleeve, uint32_t path_mtu, uint64_t now);
 uint64_t sleeve_tick(struct sleeve *sleeve, uint64_t now);
 
 /*
- * Change keys (docs/protocol.md 6). sleeve_rekey() accepts packets under new
+ * Change keys (protocol.md 6). sleeve_rekey() accepts packets under new
  * keys. sleeve_switch() also uses them for sending and sends a heartbeat.
  * sleeve_hold() stops sending until sleeve_switch() is called. If the
  * connection is not encrypted, these calls do nothing.

@@ -1,8 +1,8 @@
 /*
  * The keys of one sleeve connection, which encrypt our packets and decrypt the
- * peer's. Version 2 has one key for everything (docs/protocol-weave.md 7.1).
+ * peer's. Version 2 has one key for everything (protocol-weave.md 7.1).
  * Version 3 has one per direction and epoch, and can receive two epochs at a
- * time (docs/protocol.md 5 and 6). The layout of packets is the same, but
+ * time (protocol.md 5 and 6). The layout of packets is the same, but
  * version 3 divides the sequence field:
  *
  *	DF (1 bit), epoch mod 128 (7 bits), counter (56 bits)

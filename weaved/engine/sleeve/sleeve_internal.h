@@ -168,7 +168,7 @@ bool sleeve_follow(struct sleeve *sleeve, struct ipaddr to,
 /* Returns the length of the header of a packet. */
 size_t sleeve_header_len(const struct sleeve *sleeve);
 /*
- * Sends a special frame (docs/protocol-weave.md 7.3) in a packet of its own.
+ * Sends a special frame (protocol-weave.md 7.3) in a packet of its own.
  * data may be NULL for zeros. The payload limit does not apply, because such
  * frames are used to find it.
  */

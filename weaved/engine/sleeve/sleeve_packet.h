@@ -1,5 +1,5 @@
 /*
- * Sleeve datagrams (docs/protocol-weave.md 7.1), with lengths in bytes:
+ * Sleeve datagrams (protocol-weave.md 7.1), with lengths in bytes:
  *
  *   plain:     name(6)  frames
  *   encrypted: name(6)  seqdf(8)  tag(16)  sealed frames

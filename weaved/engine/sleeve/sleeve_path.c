@@ -1,6 +1,6 @@
 /*
  * The pair of addresses between which a connection's packets go: how heartbeats
- * move it, and what the mesh needs to search for another (docs/protocol.md 14).
+ * move it, and what the mesh needs to search for another (protocol.md 14).
  *
  * The pair is conf.local and conf.remote. It changes in three ways:
  *

@@ -1,5 +1,5 @@
 /*
- * Measures the UDP path to a peer, and detects when it fails (docs/protocol.md
+ * Measures the UDP path to a peer, and detects when it fails (protocol.md
  * 16). Exactly one of two detectors runs on a connection: this one if the peer
  * answers pings (conf.pings), otherwise liveness.c, whose tests are answered
  * over TCP. Both set sleeve->suspicion. The states of a path:

@@ -1,6 +1,6 @@
 /*
  * Tests whether the peer receives packets from the lanes' own source ports
- * (docs/protocol.md 15). NAT or a firewall may let only the mesh's port pass,
+ * (protocol.md 15). NAT or a firewall may let only the mesh's port pass,
  * and a router may choose a link with a smaller MTU by the port. So a test is
  * as large as the largest packet with frames.
  *

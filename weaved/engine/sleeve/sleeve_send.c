@@ -1,5 +1,5 @@
 /*
- * Frames and packets to the peer (docs/protocol-weave.md 7.1 and 7.6 to 7.8).
+ * Frames and packets to the peer (protocol-weave.md 7.1 and 7.6 to 7.8).
  *
  * Frames are collected in datagrams, and datagrams in a struct packet, which is
  * encrypted and sent as a whole. A "path" variable here is no route: it selects
@@ -278,7 +278,7 @@ sleeve_transmit(struct sleeve *sleeve, bool df, struct packet *packet,
 /*
  * Sends the waiting datagrams. If the kernel refuses them, their sequence
  * numbers are not used again: each number is part of a nonce, and no nonce may
- * encrypt two different datagrams (docs/protocol-weave.md 7.1).
+ * encrypt two different datagrams (protocol-weave.md 7.1).
  */
 static void
 sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)

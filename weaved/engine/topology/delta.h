@@ -1,5 +1,5 @@
 /*
- * Topology deltas (docs/protocol.md 10): how two weaved hosts exchange the
+ * Topology deltas (protocol.md 10): how two weaved hosts exchange the
  * topology. Usually, a host sends only what has changed in a record. A host
  * that lacks the rest of the record asks for it. The records and the rules by
  * which they are merged are those of topology.h.

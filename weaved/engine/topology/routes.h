@@ -1,5 +1,5 @@
 /*
- * Unicast and broadcast routes over the topology (docs/protocol-weave.md 4.6),
+ * Unicast and broadcast routes over the topology (protocol-weave.md 4.6),
  * and the choice of random neighbours for gossip (4.3).
  */
 #ifndef ENGINE_TOPOLOGY_ROUTES_H

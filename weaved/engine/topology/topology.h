@@ -1,6 +1,6 @@
 /*
  * The peers and connections of the mesh, as learnt from gossip: the database,
- * its merge rules, short ids and garbage collection (docs/protocol-weave.md
+ * its merge rules, short ids and garbage collection (protocol-weave.md
  * 2.2, 2.3, 4.5). routes.h computes routes from it.
  *
  * A peer's "record" is what it announces about itself: UID, version, nickname,
@@ -164,7 +164,7 @@ bool topology_disconnect(struct topology *topo, uint64_t peer);
 void topology_set_nickname(struct topology *topo, const char *nickname);
 
 /*
- * Makes a peer's record from its features map (docs/protocol-weave.md 1.5),
+ * Makes a peer's record from its features map (protocol-weave.md 1.5),
  * with version 0. If we already know more of this peer than its name, keeps the
  * record that we have. Returns NULL if the peer does not fit.
  */

@@ -125,7 +125,7 @@ record_new(struct reading *reading)
 
 /*
  * Decodes all peers. Drops the last one if its list of connections is missing
- * (docs/protocol-weave.md 5.5).
+ * (protocol-weave.md 5.5).
  */
 static void
 decode_all(struct reading *reading)

@@ -8,7 +8,7 @@
  * increments. So only changes cross the mesh and go to the disks. When the text
  * has doubled, it is compacted into a new snapshot.
  *
- * docs/protocol.md 17 has the messages. This code does no I/O.
+ * protocol.md 17 has the messages. This code does no I/O.
  */
 #ifndef KUBE_FLOWS_REPLICAS_H
 #define KUBE_FLOWS_REPLICAS_H

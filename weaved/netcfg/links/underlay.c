@@ -12,7 +12,7 @@
 #include "weaved/netcfg/links/link_cache.h"
 #include "weaved/weaved.h"
 
-/* Encapsulation overhead, bytes (docs/protocol-weave.md 7.1). */
+/* Encapsulation overhead, bytes (protocol-weave.md 7.1). */
 #define OVERHEAD_PLAIN 62
 #define OVERHEAD_ENCRYPTED 86
 #define OVERHEAD_IPV6 20 /* additional overhead with IPv6 */

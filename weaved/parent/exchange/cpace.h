@@ -1,6 +1,6 @@
 /*
  * CPace, suite CPACE-RISTR255-SHA512 of draft-irtf-cfrg-cpace, with fixed roles
- * of initiator and responder (docs/protocol.md 3). Generators, scalars and
+ * of initiator and responder (protocol.md 3). Generators, scalars and
  * results are secret: the caller must keep them in locked memory and wipe them.
  */
 #ifndef PARENT_EXCHANGE_CPACE_H

@@ -1,5 +1,5 @@
 /*
- * How two peers agree on keys for ESP between them (docs/protocol-weave.md
+ * How two peers agree on keys for ESP between them (protocol-weave.md
  * 8.4). For each direction, the receiver sends a nonce and its SPI, and both
  * peers derive that direction's key from the nonce.
  */

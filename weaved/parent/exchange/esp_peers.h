@@ -1,5 +1,5 @@
 /*
- * The parent's part of ESP on the fast path (docs/protocol-weave.md 8.4). For
+ * The parent's part of ESP on the fast path (protocol-weave.md 8.4). For
  * each connection, each peer chooses nonce and SPI of the packets that it
  * receives. netcfg gets the keys, and the engine only relays the messages
  * between the peers.

@@ -1,5 +1,5 @@
 /*
- * Key exchanges that have started and not finished (docs/protocol.md 8). Each
+ * Key exchanges that have started and not finished (protocol.md 8). Each
  * has a random handle, with which it can be finished once, within 5 s. The
  * secrets of the exchange are kept in locked memory and wiped with the handle.
  * penalty.h limits how often exchanges may begin and fail. Times are

@@ -149,7 +149,7 @@ kx2_derive_session(const uint8_t private_key[KX2_LEN],
 
 /*
  * Returns true if the session key opens the peer's features frame, whose nonce
- * has the peer's direction and counter 0 (docs/protocol-weave.md 1.3).
+ * has the peer's direction and counter 0 (protocol-weave.md 1.3).
  */
 static bool
 opens_frame(const struct kx2_peer *peer, const uint8_t *session)

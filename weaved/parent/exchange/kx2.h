@@ -1,5 +1,5 @@
 /*
- * Key exchange of protocol version 2 in the parent (docs/protocol.md 8). It
+ * Key exchange of protocol version 2 in the parent (protocol.md 8). It
  * keeps X25519 secrets by handle (see handles.h) and makes session keys with
  * the password. Times are milliseconds of CLOCK_MONOTONIC.
  */
@@ -71,7 +71,7 @@ uint64_t kx2_throttled(const struct kx2 *keys);
 
 /*
  * Computes the session key of protocol version 2: SHA-256(crypto_box_beforenm ‖
- * password), docs/protocol-weave.md 1.2. If "newline" is true, a newline
+ * password), protocol-weave.md 1.2. If "newline" is true, a newline
  * is hashed after the password. Returns false if the peer's public key is of
  * low order.
  */

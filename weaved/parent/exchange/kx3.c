@@ -1,5 +1,5 @@
 /*
- * A handshake has three frames. The names are those of docs/protocol.md 3:
+ * A handshake has three frames. The names are those of protocol.md 3:
  * "prs" is the stretched password, "sid" the session identifier, "th" the
  * transcript hash, "isk" CPace's result, and "prk" the key from which all
  * others are derived.

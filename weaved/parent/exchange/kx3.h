@@ -1,5 +1,5 @@
 /*
- * Key exchange of protocol version 3 in the parent (docs/protocol.md 3, 4 and
+ * Key exchange of protocol version 3 in the parent (protocol.md 3, 4 and
  * 8): one run of CPace for each handle (handles.h). The engine relays the
  * frames of the handshake between the peer and the parent, and gets its keys
  * once the parent has verified the peer's tag. Passwords, generators and
@@ -80,7 +80,7 @@ void kx3_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish,
 void kx3_cancel(struct kx3 *kx3, uint32_t handle);
 
 /*
- * Re-authenticate an established session (docs/protocol.md 6), in the same
+ * Re-authenticate an established session (protocol.md 6), in the same
  * steps as a handshake. Each re-authentication has a number, "count"; if we
  * dialled, kx3_reauth_start() chooses it. After success, the new keys replace
  * the old ones: in kx3_reauth_verdict() if we dialled, otherwise in

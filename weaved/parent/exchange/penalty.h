@@ -1,5 +1,5 @@
 /*
- * Limits how often key exchanges may begin and fail (docs/protocol.md 4 and 8).
+ * Limits how often key exchanges may begin and fail (protocol.md 4 and 8).
  *
  * An address that has failed three times has to wait, first 5 s, then twice as
  * long after each further failure, up to 10 min. All addresses together may

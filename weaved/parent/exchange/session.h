@@ -1,6 +1,6 @@
 /*
  * What the parent keeps of each live connection of protocol version 3
- * (docs/protocol.md 3, 6 and 7): the keys that the engine never gets, the hash
+ * (protocol.md 3, 6 and 7): the keys that the engine never gets, the hash
  * that a re-authentication is bound to, and the state of the messages between
  * the parent processes of both hosts, which the engine relays but cannot read.
  *

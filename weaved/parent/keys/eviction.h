@@ -1,5 +1,5 @@
 /*
- * Evicts hosts (docs/protocol.md 7). The signed message EVICT makes each host
+ * Evicts hosts (protocol.md 7). The signed message EVICT makes each host
  * forget the evicted hosts' keys, and mark its own passwords as stolen. The
  * leader then ends any rotation that is under way, and runs a new one, only
  * with the keys that the operator has chosen. Hosts store the message, and send

@@ -1,6 +1,6 @@
 /*
  * Remembers the first host key that each peer has proved, and decides by it who
- * may connect (docs/protocol.md 4). While a password is marked as stolen, only
+ * may connect (protocol.md 4). While a password is marked as stolen, only
  * peers with a pinned key may connect, and no new key is pinned.
  */
 #ifndef PARENT_KEYS_KNOWN_HOSTS_H

@@ -1,6 +1,6 @@
 /*
  * What the parent does when the operator has removed a dead peer, here or on
- * another host (docs/protocol.md 20).
+ * another host (protocol.md 20).
  *
  * The engines gossip the removal (weaved/engine/engine_removal.c), but a
  * compromised engine could forge that. So the parents flood a notice of their

@@ -1,6 +1,6 @@
 /*
  * Changes passwords on request, on this host or on the whole mesh
- * (docs/protocol.md 7). Runs the protocol of rotation.h for each kind of
+ * (protocol.md 7). Runs the protocol of rotation.h for each kind of
  * password, and gives up the old password that the previous daemon left.
  */
 #ifndef PARENT_KEYS_ROTATION_DRIVER_H

@@ -1,6 +1,6 @@
 /*
  * Replaces one password of the mesh on this host while the mesh runs
- * (docs/protocol.md 7):
+ * (protocol.md 7):
  *
  *	before --stage--> staged --commit--> committed --finish--> before
  *	before <--abort-- staged <--abort--- committed

@@ -1,6 +1,6 @@
 /*
  * A password file FILE and, during a rotation, a second file beside it
- * (docs/protocol.md 7): either FILE.next, with the next password, or FILE.prev,
+ * (protocol.md 7): either FILE.next, with the next password, or FILE.prev,
  * with the previous one. Each step ends with a rename, so that after a crash
  * the files are as before the step or as after it. A function that reports
  * success has written its change to disk. Several daemons may use the same

@@ -1,6 +1,6 @@
 /*
  * The protocol between parents that rotates a password on all hosts of a mesh
- * (docs/protocol.md 7, --mesh). It has no sockets, files or clock of its own.
+ * (protocol.md 7, --mesh). It has no sockets, files or clock of its own.
  *
  * Each host takes three steps (keyring.h): "stage" makes it accept the new
  * password, too, "commit" makes it dial with the new password, and "finish"

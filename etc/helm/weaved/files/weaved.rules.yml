@@ -134,7 +134,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "weaved on {{ $labels.instance }} has the warning {{ $labels.number }} ({{ $labels.subject }})"
-          description: "weavectl status shows it, and what to do. docs/findings.md lists all numbers."
+          description: "weavectl status shows it, and what to do. docs/reference/findings.md lists all numbers."
 
       - alert: WeavedAddressesShort
         expr: weaved_ipam_state{state=~"waiting|unreachable"} == 1

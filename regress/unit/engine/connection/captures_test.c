@@ -222,7 +222,7 @@ keys_read(struct capture *c)
 
 /*
  * Derives the session key from the sender's private key and the receiver's
- * public key (docs/protocol-weave.md 1.2).
+ * public key (protocol-weave.md 1.2).
  */
 static void
 flow_keys(struct capture *c, struct flow *flow)

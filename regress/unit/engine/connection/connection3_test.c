@@ -1,7 +1,7 @@
 /*
  * Protocol version 3 over socket pairs. Either both ends establish the
  * connection or both report the cause, even if an attacker is between them
- * (docs/protocol.md 2 and 4).
+ * (protocol.md 2 and 4).
  */
 #include <sys/socket.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  * nothing encrypted, so the stranger cannot test guesses at the password. With
  * version 3, a handshake shows the stranger only whether its guess at the
  * password was right. It has one guess in a handshake if it dialled, and two if
- * the node dialled (docs/protocol.md 4).
+ * the node dialled (protocol.md 4).
  *
  * Two more checks prove that these tests would notice a success: the stranger
  * recognises a right guess, and it finds the password of a node with protocol

@@ -1,6 +1,6 @@
 /*
  * The state machine of the version 3 handshake. Tests every event in every
- * state, on both sides of the connection. An event that docs/protocol.md 4 does
+ * state, on both sides of the connection. An event that protocol.md 4 does
  * not allow there must close the connection.
  */
 #include <string.h>

@@ -1,5 +1,5 @@
 /*
- * A node that listens first (docs/protocol.md 2) sends a stranger nothing with
+ * A node that listens first (protocol.md 2) sends a stranger nothing with
  * which the stranger could test guesses of the password.
  */
 #include <string.h>

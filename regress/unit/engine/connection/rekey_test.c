@@ -22,7 +22,7 @@ setup(bool aegis)
 
 /*
  * Computes the new keys from the secret of side "a" with the formula of
- * docs/protocol.md 6, and checks that side "a" has them.
+ * protocol.md 6, and checks that side "a" has them.
  */
 static void
 expect_keys(const uint8_t *secret, const uint8_t *ask, const uint8_t *answer,

@@ -217,7 +217,7 @@ check_record(const json_t *want, const struct topology_record *got)
 
 /*
  * Streams that a decoder must accept, and others that it must refuse
- * (docs/protocol-weave.md 5.5).
+ * (protocol-weave.md 5.5).
  */
 TEST(decoder_accepts_what_go_accepts)
 {
@@ -265,7 +265,7 @@ static const struct gob_schema outer_schema = {
 
 /*
  * A present but empty map differs from a missing one, see
- * docs/protocol-weave.md 5.3.
+ * protocol-weave.md 5.3.
  */
 TEST(empty_map_differs_from_missing)
 {

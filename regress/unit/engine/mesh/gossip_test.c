@@ -214,7 +214,7 @@ TEST(idle_mesh_rarely_repeats_gossip)
 
 /*
  * Unicasts that crash the original Weave router are not passed on
- * (docs/protocol-weave.md 13).
+ * (protocol-weave.md 13).
  */
 TEST(unicast_that_crashes_weave_net_is_dropped)
 {

@@ -4,7 +4,7 @@
 #include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
-#define QUEUE_MAX (256u << 10) /* docs/protocol.md 14 */
+#define QUEUE_MAX (256u << 10) /* protocol.md 14 */
 
 static const uint8_t datagram[1400];
 static struct meshes net;

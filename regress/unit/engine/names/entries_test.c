@@ -1,6 +1,6 @@
 /*
  * We read and write the messages that Weave Net sends on channel "nameserver"
- * (docs/protocol-weave.md 5.5). The payloads are in dns_gossip.json.
+ * (protocol-weave.md 5.5). The payloads are in dns_gossip.json.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -48,7 +48,7 @@ put_gossip(struct gob_encoder *enc, const struct gossip *gossip)
 
 /*
  * Orders DNS entries as a receiver does: first by host name, ignoring case
- * (docs/protocol-weave.md 11).
+ * (protocol-weave.md 11).
  */
 static int
 entry_compare(const void *a, const void *b)

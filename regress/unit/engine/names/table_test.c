@@ -1,4 +1,4 @@
-/* The table of names merges as docs/protocol-weave.md 11 says. */
+/* The table of names merges as protocol-weave.md 11 says. */
 #include <stdio.h>
 #include <string.h>
 

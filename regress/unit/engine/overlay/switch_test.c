@@ -59,7 +59,7 @@ TEST(overlay_index_follows_own_list)
 	ATF_CHECK(!switch_has(&sw, OVERLAY_FASTDP));
 }
 
-/* The examples in docs/protocol-weave.md 3.2. */
+/* The examples in protocol-weave.md 3.2. */
 TEST(encoding_matches_documentation)
 {
 	struct overlay_switch sw = make("sleeve", "fastdp sleeve");
@@ -79,7 +79,7 @@ TEST(encoding_matches_documentation)
 
 	/*
 	 * A message for an overlay that the peer does not have must never be
-	 * sent (docs/protocol-weave.md 13).
+	 * sent (protocol-weave.md 13).
 	 */
 	sw.count = 0;
 	ATF_CHECK(!switch_encode(&sw, &last_rx, &outer, payload, &len));

@@ -313,7 +313,7 @@ TEST(falling_icmp_mtus_are_survived)
 
 /*
  * The search for the MTU tries the same sizes as the original router was
- * observed to try (docs/protocol-weave.md 7.5).
+ * observed to try (protocol-weave.md 7.5).
  */
 TEST(search_tries_sizes_of_weave_net)
 {

@@ -342,7 +342,7 @@ TEST(long_answer_continues_in_next_message)
 }
 
 /*
- * Merges an example that was made from the description in docs/protocol.md: one
+ * Merges an example that was made from the description in protocol.md: one
  * connection of a peer has ended, a second one has become established, and a
  * third one is new.
  */

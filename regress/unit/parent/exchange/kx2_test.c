@@ -333,7 +333,7 @@ TEST(unknown_sources_displace_no_known_one)
 }
 
 /*
- * If we let the peer send the first encrypted frame (docs/protocol.md 2,
+ * If we let the peer send the first encrypted frame (protocol.md 2,
  * "Listen first"), kx2_finish() returns the session key only if one of our
  * passwords decrypts that frame.
  */

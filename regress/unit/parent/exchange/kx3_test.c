@@ -1,7 +1,7 @@
 /*
  * Tests the code with which the parent process exchanges keys in protocol
  * version 3: against itself, against a peer whose messages this test computes
- * from the specification alone, and at every limit of docs/protocol.md 8.
+ * from the specification alone, and at every limit of protocol.md 8.
  */
 #include <sodium.h>
 #include <string.h>

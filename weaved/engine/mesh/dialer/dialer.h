@@ -1,5 +1,5 @@
 /*
- * The dialer (docs/protocol-weave.md 6) decides which addresses to
+ * The dialer (protocol-weave.md 6) decides which addresses to
  * dial, and when.
  *
  * The mesh tells the dialer the targets (weaved/parent/core/targets.h), the

@@ -1,6 +1,6 @@
 /*
  * Path evaluation: searches for a better pair of addresses while the one in use
- * works (docs/protocol.md 16). An attempt of punch.c opens the other pairs. The
+ * works (protocol.md 16). An attempt of punch.c opens the other pairs. The
  * end that dialled then measures the RTT of checks on all of them in parallel.
  * It moves to a pair that is much better, or back to the preferred one
  * (preferred_src.c) once that has worked for a while.

@@ -1,6 +1,6 @@
 /*
  * How this host finds a path to a peer, and another one when that fails
- * (docs/protocol.md 14):
+ * (protocol.md 14):
  *
  *   offer.c      the addresses of both hosts
  *   punch.c      which pair of them is used for UDP

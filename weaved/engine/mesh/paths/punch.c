@@ -1,6 +1,6 @@
 /*
  * Searches for a pair of addresses that passes UDP in both directions, also
- * through NATs and stateful firewalls (docs/protocol.md 14). As in ICE (RFC
+ * through NATs and stateful firewalls (protocol.md 14). As in ICE (RFC
  * 8445), both ends send checks on all pairs, and the end that dialled chooses
  * one.
  *

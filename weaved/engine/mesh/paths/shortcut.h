@@ -1,5 +1,5 @@
 /*
- * Shortcuts (docs/protocol.md 14): connections of protocol version 3 to peers
+ * Shortcuts (protocol.md 14): connections of protocol version 3 to peers
  * that are not neighbours. A shortcut has no socket; its bytes travel in gossip
  * unicasts. It is not in the topology, so no route uses it. It only gives both
  * ends keys for their own frames, which then pass relays sealed, or go by UDP

@@ -547,7 +547,7 @@ TEST(neighbour_that_loses_udp_on_either_side_is_no_relay)
 	}
 }
 
-/* Node 2 reports a round of docs/protocol.md 14, without addresses. */
+/* Node 2 reports a round of protocol.md 14, without addresses. */
 static void
 report_round(uint8_t round)
 {
