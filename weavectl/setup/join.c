@@ -248,8 +248,17 @@ configure(struct join *join)
 		    join->member && !is_current ? "" : join->token.values[i];
 	if (join->member)
 		keep_own_settings(join, values, &used);
-	else if (values[TOKEN_KEY_SUBNET][0] == '\0')
+	else if (values[TOKEN_KEY_SUBNET][0] == '\0') {
 		values[TOKEN_KEY_SUBNET] = NULL;
+		/* That line may be intended, or left over from an "init". */
+		if (service_has_key(token_keys[TOKEN_KEY_SUBNET]))
+			print_error(
+			    "warning: " SERVICE_CONF " sets "
+			    "ipalloc-default-subnet, but the token does not. "
+			    "Pods reach only their own subnet, so unless the "
+			    "other hosts have that line, remove it and restart "
+			    "weaved");
+	}
 	if (!service_set(&join->service, token_keys, values, TOKEN_KEYS))
 		return false;
 	if (join->relation != PASSWORD_MISSING)

@@ -387,10 +387,16 @@ TEST(piece_of_a_token_is_refused_only_after_join)
 	ATF_CHECK(!refuses("attach", TOKEN_PREFIX "abc"));
 }
 
-TEST(token_without_a_default_subnet_leaves_that_of_the_host)
+TEST(token_without_a_default_subnet_leaves_that_of_the_host_and_warns)
 {
 	new_host();
 	put_file(CONF, "a", "ipalloc-default-subnet: 10.48.1.0/24\n");
 	host.dials[0] = (struct dial){FIRST};
 	ATF_CHECK_EQ(EXIT_DONE, join(NULL));
+	CHECK_HAS(printed.err, "sets ipalloc-default-subnet");
+
+	new_host();
+	host.dials[0] = (struct dial){FIRST};
+	ATF_CHECK_EQ(EXIT_DONE, join(NULL));
+	CHECK_LACKS(printed.err, "ipalloc-default-subnet");
 }
