@@ -318,7 +318,7 @@ COMMITTED = $(firstword $(shell git ls-tree HEAD $(INPUTS) | sha256sum))
 check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,conf golden unit vectors)
 check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
-check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/guides/kubernetes.md \
+check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/guides/kubernetes-tasks.md \
 	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*/*.md)
 check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
 check-guest: INPUTS = $(PRODUCT) $(HARNESS) \

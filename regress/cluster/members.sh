@@ -22,10 +22,10 @@ step_node_port() {
 	kubectl delete pod/server service/server >/dev/null
 }
 
-# Runs those lines of docs/guides/kubernetes.md on the control plane, which has no systemd.
+# Runs those lines of docs/guides/kubernetes-tasks.md on the control plane, which has no systemd.
 as_outside() {		# lines, as an address of sed
 	nodes on 0 env KUBECONFIG="$CLUSTER/admin.conf" KUBECACHEDIR="$CLUSTER/cache" sh -ec "$(
-	    sed -n 's/^    outside# //p' docs/guides/kubernetes.md |
+	    sed -n 's/^    outside# //p' docs/guides/kubernetes-tasks.md |
 	    sed -n "s/10.0.1.11/10.77.0.1/; s/systemctl restart //; $1p")"
 }
 

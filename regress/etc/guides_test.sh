@@ -120,7 +120,7 @@ prints() {		# host command
 # plays the clone, and host5.
 section() {		# page title
 	awk -v title="^## $2\$" '/^## / { inside = $0 ~ title }
-	    inside || title == "^## .*$"' "$WEAVED_SRCDIR/docs/guides/$1.md" |
+	    inside || title == "^## .*$"' "$WEAVED_SRCDIR"/docs/*/"$1.md" |
 	    sed -E 's/^    (clone|host5)#/    host2#/; s/10\.0\.1\.15/10.0.1.12/'
 }
 
@@ -166,7 +166,7 @@ requirements() {
 }
 
 hosts_guide_works_head() {
-	atf_set descr "the commands of docs/guides/hosts.md do what it says"
+	atf_set descr "the commands of the guides for hosts do what they say"
 	requirements
 }
 hosts_guide_works_body() {
@@ -180,16 +180,16 @@ hosts_guide_works_body() {
 	reaches host2 192.168.5.1
 	holds router 'ping -c 1 10.32.0.202'
 	follow hosts 'Attach a virtual machine'
-	follow hosts 'Change a setting'
+	follow host-maintenance 'Change a setting'
 	holds host1 'weavectl ip list vm1 | grep 10.32.0.50'
 	reaches host1 10.32.0.202
-	follow hosts 'Back up and restore a host'
+	follow host-maintenance 'Back up and restore a host'
 	holds host1 'weavectl ip list vm1 | grep 10.32.0.50'
 	reaches host1 10.32.0.202
 
 	kill -KILL "$(cat host2.pid)"
 	await "host2 is gone" on host1 'weavectl status ipam | grep unreachable'
-	follow hosts 'Remove a host'
+	follow host-maintenance 'Remove a host'
 	holds host1 'weavectl status ipam | grep 100.0%'
 }
 hosts_guide_works_cleanup() { end; }
@@ -200,7 +200,7 @@ recipes_for_hosts_work_head() {
 }
 recipes_for_hosts_work_body() {
 	two_pods
-	follow hosts 'One host in two meshes'
+	follow host-reference 'One host in two meshes'
 	holds host1 'weavectl -s /run/weaved-blue.sock test'
 	follow hosts 'Reach the Internet'
 	holds host2 'ip -n pod route add default via 10.32.0.100'
@@ -210,7 +210,7 @@ recipes_for_hosts_work_body() {
 	syn='curl -s --noproxy "*" 10.32.0.202'
 	holds host2 'ip netns exec pod tcpdump --immediate-mode -lni ethwe tcp >../syns &'
 	await "the LAN's MSS" on router "$syn; grep 'mss 1460' ../syns"
-	follow hosts 'Clamp the MSS between LANs'
+	follow host-reference 'Clamp the MSS between LANs'
 	await "a clamped MSS" on router "$syn; grep 'mss 1336' ../syns"
 
 	wire host1 eth2 172.20.0.11/24 host2 eth2 172.20.0.12/24
@@ -284,7 +284,7 @@ clone_gets_new_peer_id_body() {
 	begin
 	follow hosts 'Connect hosts by files'
 	on host2 'weavectl -j status' | jq -e .Router.Name >before || atf_fail "no ID"
-	follow hosts 'Clone a host'
+	follow host-maintenance 'Clone a host'
 	holds host2 'systemctl start weaved'
 	on host2 'weavectl -j status' | jq -e .Router.Name >after || atf_fail "no ID"
 	atf_check -s exit:1 cmp -s before after
@@ -307,7 +307,7 @@ back_up() {
 	holds host1 'weavectl ip claim vm1 10.32.1.50/12 &&
 	    weavectl expose 10.32.1.100/12 && weavectl hosts range 10.32.1.0/24 >self'
 	holds host2 'weavectl expose 10.32.2.100/12'
-	follow hosts 'Back up and restore a host' '/^To restore/q'
+	follow host-maintenance 'Back up and restore a host' '/^To restore/q'
 }
 
 is_restored() {
@@ -331,7 +331,7 @@ restores() {		# [script of sed]
 		holds host1 "weavectl $event"
 		for change in : new_machine; do
 			$change host1
-			follow hosts 'Back up and restore a host' "1,/^To restore/d; ${1:-}"
+			follow host-maintenance 'Back up and restore a host' "1,/^To restore/d; ${1:-}"
 			is_restored
 		done
 	done
@@ -373,7 +373,7 @@ careless_restore_gets_advice_body() {
 	back_up
 	holds host1 'weavectl rotate-key --mesh --generate'
 	new_machine host1
-	follow hosts 'Back up and restore a host' '1,/^To restore/d; s/--exclude.*//; /scp/d'
+	follow host-maintenance 'Back up and restore a host' '1,/^To restore/d; s/--exclude.*//; /scp/d'
 	holds host1 '! weavectl ip list | grep vm1 && ! weavectl status | grep impostor'
 	holds host1 "$(advice host1 UUID systemctl)"
 	await "it is shut out" on host1 'weavectl status | grep "no address.*another password"'
@@ -402,7 +402,7 @@ advice_for_ring_faults_works_body() {
 	holds host1 'cp /var/lib/weaved/name ..'
 	holds host2 'cp ../name /var/lib/weaved && systemctl restart weaved'
 	await "a collision" on host2 'weavectl doctor | grep "ip link delete weave"'
-	follow hosts 'Clone a host'
+	follow host-maintenance 'Clone a host'
 	holds host2 "echo 'ipalloc-init: seed=02:00:00:00:00:01,02:00:00:00:00:02,02:00:00:00:00:03' >>$conf &&
 	    echo 'name: 02:00:00:00:00:01' >>$conf && systemctl start weaved"
 	holds host1 "systemctl stop weaved && rm -f /var/lib/weaved/ipam &&
@@ -429,11 +429,11 @@ one_command_removes_replaced_hosts_body() {
 	follow hosts 'Connect hosts by files'
 	for _ in 1 2 3; do
 		holds host2 'weavectl ip allocate a'
-		follow hosts 'Clone a host'
+		follow host-maintenance 'Clone a host'
 		holds host2 'systemctl start weaved'
 	done
 	await "three are gone" on host1 'weavectl rmpeer --unreachable-for 1s </dev/null | grep -c ^remove | grep 3'
-	follow hosts 'Remove many hosts'
+	follow host-maintenance 'Remove many hosts'
 	holds host1 'weavectl rmpeer --unreachable-for 1h --yes && ! weavectl rmpeer --unreachable-for 1s 1s'
 	holds host1 'weavectl status ipam | grep -c unreachable | grep 3'
 	holds host2 'weavectl ip allocate a'

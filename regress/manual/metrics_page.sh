@@ -65,7 +65,7 @@ cat <<'END'
 
 <!-- "make manual" writes this page; see regress/manual/metrics_page.sh. -->
 
-All [metrics](#metrics) that weaved serves at `/metrics`, and all [alerts](#alerts) that come with it.
+This page lists all [metrics](#metrics) that weaved serves at `/metrics`, and all [alerts](#alerts) that come with it.
 [Monitoring](../guides/monitoring.md#prometheus-and-grafana) tells how to switch them on. `etc/grafana/weaved.json` is a dashboard for Grafana.
 
 ## Metrics
