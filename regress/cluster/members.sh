@@ -22,7 +22,8 @@ step_node_port() {
 	kubectl delete pod/server service/server >/dev/null
 }
 
-# Runs those lines of docs/guides/kubernetes-tasks.md on the control plane, which has no systemd.
+# Runs those lines of docs/guides/kubernetes-tasks.md on the control plane,
+# which has no systemd.
 as_outside() {		# lines, as an address of sed
 	nodes on 0 env KUBECONFIG="$CLUSTER/admin.conf" KUBECACHEDIR="$CLUSTER/cache" sh -ec "$(
 	    sed -n 's/^    outside# //p' docs/guides/kubernetes-tasks.md |
