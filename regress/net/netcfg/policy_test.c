@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "regress/net/netcfg/netcfg_fixture.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links/link_cache.h"
 #include "weaved/netcfg/policy/domains.h"
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
