@@ -580,8 +580,8 @@ check_lanes(struct list *list)
 		    lanes);
 	if (at_limit == 1)
 		snprintf(rps, sizeof(rps),
-		    ", but RPS moves some of its work to idle cores, and adds "
-		    "latency: \"tee /sys/class/net/%s/queues/rx-*/rps_cpus "
+		    ", but RPS moves some of its work to idle cores, and can "
+		    "slow small requests: \"tee /sys/class/net/%s/queues/rx-*/rps_cpus "
 		    "</proc/irq/default_smp_affinity\"",
 		    list->report->status.tap);
 	if (at_limit > 0)

@@ -131,7 +131,8 @@ TEST(doctor_reports_saturated_lane)
 	check_doctor(1,
 	    "problem  lanes      lane 0 is 85% busy, which limits throughput" QUOTA
 	    "; if cores are idle, set workers above 1 and restart" FLOW
-	    ", but RPS moves some of its work to idle cores, and adds latency: "
+	    ", but RPS moves some of its work to idle cores, and can slow "
+	    "small requests: "
 	    "\"tee /sys/class/net/tap/queues/rx-*/rps_cpus "
 	    "</proc/irq/default_smp_affinity\"\n");
 	/* "weavectl doctor PEER" says it, too. */
