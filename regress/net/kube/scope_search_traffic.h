@@ -235,6 +235,9 @@ is_possible(const struct path *path)
 	if (!end_at(path->client)->up || !end_at(path->server)->up ||
 	    !settings.has_family[path->ipv6] || list_hops(path, hops) == 0)
 		return false;
+	/* The machines get their addresses after this thread has started. */
+	if (ends[path->entry][NODE].address[0][0] == '\0')
+		return false;
 	if (path->client.machine == OUTSIDE && path->via != NODE_PORT)
 		return false;
 	if (path->server.kind == BRIDGE && path->via != DIRECTLY)
