@@ -285,15 +285,46 @@ is_marked(const struct evaluator *evaluator, const struct intern *text)
 	return i < evaluator->ntexts && evaluator->texts[i] == (uintptr_t)text;
 }
 
+/* Returns how many marks are not above this address. */
+static size_t
+addr_interval(const struct evaluator *evaluator, struct ipaddr addr)
+{
+	size_t low = 0, high = evaluator->naddrs;
+
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (ipaddr_compare(evaluator->addrs[middle], addr) <= 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* The IPv6 address is unset if pods have none. */
+static struct ipaddr
+main_addr(const struct cluster *cluster, const struct pod *pod, bool ipv6)
+{
+	const struct ipnet net = ip6_embed(&cluster->ip6map, pod_addr(pod), 32);
+
+	return ipv6 ? ipnet_address(&net) : ipaddr_from_ipv4(pod_addr(pod));
+}
+
 /*
- * Returns an interned signature of the pod's labels and named ports. All
- * policies treat pods with the same signature alike.
+ * Returns an interned signature of the pod's addresses, labels and named ports.
+ * All policies treat pods with the same signature alike.
  */
 static struct intern *
 pod_signature(const struct evaluator *evaluator, const struct pod *pod)
 {
-	struct builder builder = {evaluator->flows->cluster->interns};
+	const struct cluster *cluster = evaluator->flows->cluster;
+	const size_t intervals[] = {
+	    addr_interval(evaluator, main_addr(cluster, pod, false)),
+	    addr_interval(evaluator, main_addr(cluster, pod, true))};
+	struct builder builder = {cluster->interns};
 
+	builder_add_data(&builder, intervals, sizeof(intervals));
 	builder_add(&builder, intern_ref(pod->ports));
 	if (labels_unknown(pod->labels))
 		builder_add(&builder, intern_ref(pod->labels));
@@ -495,16 +526,20 @@ sample_conn_end(const struct cluster *cluster, const struct sample *sample,
 	const bool on_our_node = kind == END_NODE || flow->is.own_node;
 	const bool at_main_address =
 	    kind == END_WORKLOAD && !flow->is.further[side];
+	struct ipaddr addr = flow->last_addrs[side];
 	struct conn_end conn_end;
 
 	*pod = *sample->pods[side];
+	if (kind == END_ADDRESSES)
+		addr = sample->addr;
+	else if (at_main_address && pod->address != NULL)
+		addr = main_addr(cluster, pod, ipaddr_is_ipv6(addr));
 	pod->namespace = &stand_in->namespaces[version];
 	pod->host_network = kind == END_NODE;
 	pod->node = on_our_node ? cluster->node : NULL;
 	pod->address = at_main_address ? &claimed : NULL;
 	pod->held = 1;
-	conn_end = explain_conn_end(cluster,
-	    kind == END_ADDRESSES ? sample->addr : flow->last_addrs[side]);
+	conn_end = explain_conn_end(cluster, addr);
 	conn_end.pod = kind != END_ADDRESSES ? pod : NULL;
 	/* An ipBlock with either address of a node admits the node's bridge. */
 	conn_end.bridge = stand_in->addr;
@@ -629,16 +664,8 @@ static bool
 next_addr(const struct evaluator *evaluator, struct sample *sample)
 {
 	const struct flow *flow = sample->flow;
-	size_t low = 0, high = evaluator->naddrs;
+	size_t low = addr_interval(evaluator, sample->addr);
 
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (ipaddr_compare(evaluator->addrs[middle], sample->addr) <= 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
 	for (; low < evaluator->naddrs &&
 	    ipaddr_compare(evaluator->addrs[low], flow->addr_range.high) <= 0;
 	    low++) {

@@ -654,6 +654,19 @@ TEST(multicast_is_uncertain_only_if_some_pod_would_refuse_it)
 	end();
 }
 
+TEST(block_with_only_the_last_pod_of_a_workload_is_not_harmless)
+{
+	begin();
+	put_pod("y", "job-1", "job", 3);
+	put_pod("y", "job-2", "job", 4);
+	remember(ADDR(3), ADDR(2), 80, true, NOW);
+	remember(ADDR(4), ADDR(2), 80, true, NOW + 1);
+	ATF_CHECK_EQ(1, count(NULL, "'Allowed':true"));
+	ATF_CHECK_STREQ("partly", verdict(BLOCK("'10.32.0.4/32'")));
+	ATF_CHECK_STREQ("harmless", verdict(BLOCK("'10.32.0.0/29'")));
+	end();
+}
+
 TEST(flow_of_deleted_namespace_is_never_called_refused)
 {
 	json_t *pod =
