@@ -224,6 +224,7 @@ meshes_init(struct meshes *meshes)
 	for (i = 0; i < MESHES_MAX; i++) {
 		node = &meshes->nodes[i];
 		node->meshes = meshes;
+		node->ops = ops;
 		node->conf.name = UINT64_C(0x0a0000000001) + i;
 		snprintf(node->conf.nickname, sizeof(node->conf.nickname),
 		    "host%zu", i + 1);
@@ -266,8 +267,8 @@ node_start(struct meshes *meshes, size_t index)
 	node->conf.encrypted = node->password != NULL;
 	node->kx3 = kx3_new(node->conf.name, "weave");
 	ATF_REQUIRE(node->kx3 != NULL);
-	node->mesh = mesh_new(
-	    &node->conf, node->overlays, node->uid, &ops, node, meshes->now);
+	node->mesh = mesh_new(&node->conf, node->overlays, node->uid,
+	    &node->ops, node, meshes->now);
 	/*
 	 * The fake overlay has no data of its own, so its functions get the
 	 * node instead.

@@ -27,6 +27,7 @@ struct node {
 	struct meshes *meshes;
 	struct mesh *mesh; /* NULL if not running */
 	struct mesh_conf conf;
+	struct mesh_ops ops; /* a test may add its own before node_start() */
 	uint64_t uid;
 	uint32_t addr;
 	const char *password; /* NULL if there is no encryption */

@@ -819,6 +819,7 @@ asks_on(struct mesh *mesh, struct connection *conn, uint64_t after, size_t len)
 	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REPLY};
 	struct gob_encoder enc;
 	struct reason reason;
+	size_t pending = connection_pending(conn);
 
 	peername_put(after, head + 1);
 	gob_encode_init(&enc, WIRE_BODY_MAX);
@@ -827,12 +828,10 @@ asks_on(struct mesh *mesh, struct connection *conn, uint64_t after, size_t len)
 		peername_put(i, record);
 		gob_encode_raw(&enc, record, sizeof(record));
 	}
-	mesh->gossip.asked = conn->id;
-	mesh->gossip.asked_after = 0;
 	ATF_REQUIRE(
 	    gossip_delta(mesh, conn, enc.data, enc.len, &reason, net.now));
 	gob_encode_free(&enc);
-	return mesh->gossip.asked_after == after;
+	return connection_pending(conn) > pending;
 }
 
 /*
@@ -841,7 +840,8 @@ asks_on(struct mesh *mesh, struct connection *conn, uint64_t after, size_t len)
  */
 TEST(short_delta_answer_causes_no_new_request)
 {
-	struct connection *conn;
+	const uint8_t digest[1 + DELTA_DIGEST_LEN] = {DELTA_DIGEST};
+	struct connection *conn, *back;
 	struct mesh *mesh;
 
 	start("hardened", "hardened");
@@ -849,6 +849,12 @@ TEST(short_delta_answer_causes_no_new_request)
 	mesh = net.nodes[0].mesh;
 	conn = mesh_connection_to(mesh, net.nodes[1].conf.name);
 	ATF_REQUIRE(conn != NULL && conn->has_delta);
+	/* An unknown digest makes node 0 ask, but node 1 reads no more. */
+	back = mesh_connection_to(net.nodes[1].mesh, net.nodes[0].conf.name);
+	connection_send(back, WIRE_DELTA, digest, sizeof(digest));
+	connection_writable(back, net.now);
+	net.silent[1][0] = true;
+	meshes_run(&net, 1000);
 	ATF_CHECK(!asks_on(mesh, conn, 77, 0));
 	ATF_CHECK(asks_on(mesh, conn, 77, TOPOLOGY_UPDATE_MAX - 20000));
 	meshes_free(&net);

@@ -261,15 +261,19 @@ getsockopt(int s, int level, int name, void *value, socklen_t *len)
  */
 TEST(silent_router_is_replaced_despite_late_ack)
 {
-	begin(false);
-	mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.name)
-	    ->features.answers = false;
-	vanish(0, 1);
+	int router;
+
+	meshes_init(&net);
+	net.nodes[0].conf.limit = 1;
+	node_start(&net, 0);
+	node_start(&net, 3);
+	router = node_join_raw(&net, 0, 1);
 	node_target(&net, 3, 0);
 	meshes_run(&net, 500);
 	unacknowledged = 1;
 	ATF_CHECK(until_replaced() <= 10000);
 	ATF_CHECK_EQ(0, unacknowledged);
+	close(router);
 	meshes_free(&net);
 }
 

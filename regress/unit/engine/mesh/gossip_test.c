@@ -458,27 +458,24 @@ count_removal(uint64_t source, const uint8_t *data, size_t len)
 }
 
 static void
-add_receivers(void)
+start_with_receivers(void)
 {
-	static struct mesh_ops ops;
+	struct mesh_ops *ops = &net.nodes[0].ops;
 
-	ops = *net.nodes[0].mesh->ops;
-	ops.multicast = count_multicast;
-	ops.pod_address = count_pod;
-	ops.flows_copy = count_flows;
-	ops.removal = count_removal;
-	net.nodes[0].mesh->ops = &ops;
+	meshes_init(&net);
+	ops->multicast = count_multicast;
+	ops->pod_address = count_pod;
+	ops->flows_copy = count_flows;
+	ops->removal = count_removal;
+	node_start(&net, 0);
 }
 
 TEST(only_broadcasts_announce_groups)
 {
 	int fd;
 
-	meshes_start(&net, 1, NULL);
+	start_with_receivers();
 	fd = join_leading();
-	/* A host may have no receiver. */
-	raw_gossip(fd, WIRE_GOSSIP_BROADCAST, "weaved-multicast", "a");
-	add_receivers();
 	raw_gossip(fd, WIRE_GOSSIP, "weaved-multicast", "b");
 	ATF_CHECK_EQ(0, delivered.multicast);
 	raw_gossip(fd, WIRE_GOSSIP_BROADCAST, "weaved-multicast", "c");
@@ -507,11 +504,8 @@ TEST(only_whole_broadcasts_of_known_peers_announce_pods)
 {
 	int fd;
 
-	meshes_start(&net, 1, NULL);
+	start_with_receivers();
 	fd = join_leading();
-	/* A host may have no receiver. */
-	raw_pod(fd, WIRE_GOSSIP_BROADCAST, 1, 0);
-	add_receivers();
 	raw_pod(fd, WIRE_GOSSIP, 1, 0);
 	raw_pod(fd, WIRE_GOSSIP_BROADCAST, 9, 0);
 	raw_pod(fd, WIRE_GOSSIP_BROADCAST, 1, 1);
@@ -530,17 +524,34 @@ TEST(unicast_reaches_only_the_receiver_of_its_channel)
 	    .len = 1};
 	int fd;
 
-	meshes_start(&net, 1, NULL);
+	start_with_receivers();
 	fd = join_leading();
 	env.destination = net.nodes[0].conf.name;
-	/* A host may have no receiver. */
-	raw_envelope(fd, env, REMOVAL_CHANNEL);
-	add_receivers();
 	raw_envelope(fd, env, "other");
 	raw_envelope(fd, env, FLOWS_CHANNEL);
 	ATF_CHECK(delivered.flows == 1 && delivered.removal == 0);
 	raw_envelope(fd, env, REMOVAL_CHANNEL);
 	ATF_CHECK(delivered.flows == 1 && delivered.removal == 1);
+	close(fd);
+	meshes_free(&net);
+}
+
+TEST(message_without_receiver_keeps_connection)
+{
+	int fd;
+
+	meshes_start(&net, 1, NULL);
+	fd = join_leading();
+	raw_gossip(fd, WIRE_GOSSIP_BROADCAST, "weaved-multicast", "a");
+	raw_pod(fd, WIRE_GOSSIP_BROADCAST, 1, 0);
+	raw_envelope(fd,
+	    (struct envelope){.tag = WIRE_GOSSIP_UNICAST,
+		.source = RAW_NAME + 1,
+		.destination = net.nodes[0].conf.name,
+		.data = (const uint8_t *)"x",
+		.len = 1},
+	    REMOVAL_CHANNEL);
+	ATF_CHECK(!raw_closed(&net, fd));
 	close(fd);
 	meshes_free(&net);
 }

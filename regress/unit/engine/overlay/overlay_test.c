@@ -13,11 +13,6 @@
 
 static struct overlay *overlay;
 
-static void
-want(struct paths *paths, uint64_t peer, uint64_t now)
-{
-}
-
 static bool
 urgent(const struct mesh *mesh)
 {
@@ -70,33 +65,59 @@ takes(uint64_t first, uint64_t last)
 	    overlay->counters.relayed != relayed;
 }
 
-static void
-require_end_to_end(void)
+OVERLAY_TEST(shortcut_brings_only_frames_of_peer,
+    "a connection also brings those of others")
 {
+	world_start();
+	overlay = world.nodes[2].overlay;
+	connect_to_1(1, false, false);
+	ATF_CHECK(takes(NAME(3), NAME(2)));
+	ATF_CHECK(takes(NAME(1), NAME(3)));
+	overlay_stop(overlay, 1);
+	connect_to_1(1, false, true);
 	ATF_CHECK(takes(NAME(1), NAME(2)));
 	ATF_CHECK(!takes(NAME(3), NAME(2)));
 	ATF_CHECK(!takes(NAME(1), NAME(3)));
 }
 
-OVERLAY_TEST(shortcuts_and_carriers_bring_only_frames_of_peer,
-    "shortcuts and carriers bring only the peer's frames")
+/*
+ * Node 1 sends node 3 a frame with these names, directly or sealed through
+ * node 2. Returns true if it arrives at the node "last".
+ */
+static bool
+arrives(bool sealed, int first, int last)
 {
-	static struct overlay_ops ops;
+	struct overlay *sender = world.nodes[1].overlay;
+	struct overlay_conn *conn = overlay_conn_of_peer(sender, NAME(3));
+	uint8_t bytes[200];
+	struct frame frame = {bytes, make_ipv4(bytes, first, last, 100, false),
+	    NAME(first), NAME(last)};
 
+	tap_drain();
+	frame_decode(&frame);
+	sleeve_set_fallback(conn->sleeve, sealed ? 1300 : 0, world.now);
+	sleeve_send(conn->sleeve, &frame, world.now);
+	overlay_conn_mark_dirty(conn);
+	overlay_end_batch(sender, world.now);
+	converge();
+	return tap_get(last, bytes, sizeof(bytes)) != 0;
+}
+
+OVERLAY_TEST(outer_frame_brings_only_frames_of_peer,
+    "a direct datagram also brings those of others")
+{
+	world.line = true;
 	world_start();
-	overlay = world.nodes[2].overlay;
-	ops = *overlay->ops;
-	ops.want = want;
-	overlay->ops = &ops;
-	connect_to_1(1, false, false);
-	ATF_CHECK(takes(NAME(3), NAME(2)));
-	ATF_CHECK(takes(NAME(1), NAME(3)));
-	overlay->unsealing = true;
-	require_end_to_end();
-	overlay->unsealing = false;
-	overlay_stop(overlay, 1);
-	connect_to_1(1, false, true);
-	require_end_to_end();
+	for (int i = 1; i <= NODES; i++)
+		world_connect(i, i % NODES + 1, true, NULL);
+	run_for(5000);
+	ATF_CHECK(arrives(false, 2, 3));
+	ATF_CHECK(arrives(false, 1, 2));
+	overlay_recv_message(
+	    world.nodes[1].overlay, 3, WIRE_DATAGRAM, NULL, 0, world.now);
+	ATF_CHECK(arrives(true, 1, 3));
+	ATF_CHECK(!arrives(true, 2, 3));
+	ATF_CHECK(!arrives(true, 1, 2));
 }
 
 /*
@@ -136,20 +157,6 @@ OVERLAY_TEST(packet_is_dropped_if_connection_ends_during_decryption,
 	overlay_free(overlay);
 }
 
-OVERLAY_TEST(warning_of_flapping_mac_ends, "it ends when the moves have ended")
-{
-	struct reason why;
-
-	world_start();
-	overlay = world.nodes[2].overlay;
-	overlay->forward.flap =
-	    (struct forward_flap){7, FORWARD_FLAP_MOVES, world.now + 1};
-	overlay_flap_problem(overlay, &why, world.now);
-	ATF_CHECK_EQ(CAUSE_MAC_FLAPS, why.cause);
-	overlay_flap_problem(overlay, &why, world.now + 1);
-	ATF_CHECK_EQ(CAUSE_NONE, why.cause);
-}
-
 static bool
 own_packet(struct mesh *mesh, bool tcp, struct endpoint from,
     struct endpoint to, uint64_t now)
@@ -159,20 +166,18 @@ own_packet(struct mesh *mesh, bool tcp, struct endpoint from,
 
 OVERLAY_TEST(truncated_packet_is_no_loop, "both ports must be in the frame")
 {
-	static struct overlay_ops ops;
+	const struct overlay_conf conf = {NAME(2), PORT, 1500};
+	static const struct overlay_ops ops = {.own_packet = own_packet};
 	uint8_t bytes[38] = {[12] = 8, 0, 0x45, [23] = INET_UDP};
 	struct frame frame = {.data = bytes, .len = sizeof(bytes)};
 
 	world_start();
-	overlay = world.nodes[2].overlay;
-	ops = *overlay->ops;
-	overlay->ops = &ops;
+	ATF_REQUIRE(
+	    (overlay = overlay_new(&conf, &ops, NULL, world.now)) != NULL);
 	peername_put(NAME(2), bytes + FRAME_MAC);
 	be16enc(bytes + 34, PORT);
-	ops.own_packet = NULL;
-	ATF_CHECK(!overlay_catch_loop(overlay, &frame, world.now));
-	ops.own_packet = own_packet;
 	ATF_CHECK(overlay_catch_loop(overlay, &frame, world.now));
 	frame.len--;
 	ATF_CHECK(!overlay_catch_loop(overlay, &frame, world.now));
+	overlay_free(overlay);
 }

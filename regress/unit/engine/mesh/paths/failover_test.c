@@ -3,12 +3,29 @@
  * Only the failover does: node 0 has dialled, and node 1 has no target. Its
  * address book is emptied.
  */
+#include <sys/socket.h>
+#include <sys/syscall.h>
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <unistd.h>
 
 #include "regress/lib/fakes/meshes.h"
 #include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 static struct meshes net;
+static bool retransmits; /* what the kernel says of each connection */
+
+/* Replaces the function of libc. */
+int
+getsockopt(int s, int level, int name, void *value, socklen_t *len)
+{
+	if (level != IPPROTO_TCP || name != TCP_INFO || !retransmits)
+		return (int)syscall(SYS_getsockopt, s, level, name, value, len);
+	*(struct tcp_info *)value = (struct tcp_info){.tcpi_retransmits = 1};
+	return 0;
+}
 
 static void
 begin(void)
@@ -17,7 +34,8 @@ begin(void)
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
 	ATF_REQUIRE(node_neighbours(&net, 1, 0));
-	net.nodes[1].mesh->addrbook = (struct addrbook){0};
+	addrbook_drop_peer(
+	    mesh_addrbook(net.nodes[1].mesh), net.nodes[0].conf.name);
 	NODE_RECV(&net, 1, IMSG_HOST_ADDRESS,
 	    (struct imsg_host_address){ipaddr_from_ipv4(net.nodes[1].addr), 1});
 	node_stop(&net, 0);
@@ -84,27 +102,49 @@ TEST(foreign_mesh_is_dialled_rarely)
 	meshes_free(&net);
 }
 
-/* The peer answers, but both ends keep the old connection. */
-TEST(old_connection_wins_if_alive)
+/* Answers a dial as peer 1 of node_join_raw(), with a UID that always loses. */
+static void
+answer_and_lose(int fd)
 {
-	struct connection *old[2];
+	uint8_t intro[12 + FEATURES_MAX] = "weave\2\2\0";
+	char cause[CTL_CAUSE_MAX];
+	struct features features;
+	size_t len;
 
-	meshes_start(&net, 2, "password");
-	node_target(&net, 0, 1);
-	meshes_run(&net, 1000);
-	for (size_t i = 0; i < 2; i++) {
-		old[i] = mesh_connection_to(
-		    net.nodes[i].mesh, net.nodes[!i].conf.name);
-		old[i]->features.answers = false;
-		old[i]->uid = 0;
-	}
-	failover_begin(&net.nodes[1].mesh->paths, old[1], net.now);
-	/* The kernel never reports that a pair of sockets has stalled. */
+	raw_write(fd, intro, 8);
+	ATF_REQUIRE(raw_read(&net, fd, intro, 12));
+	len = wire_length_get(intro + 8);
+	ATF_REQUIRE(len <= FEATURES_MAX && raw_read(&net, fd, intro + 12, len));
+	ATF_REQUIRE(
+	    features_decode(intro + 12, len, &features, cause, sizeof(cause)));
+	features = (struct features){.name = UINT64_C(0x0b0000000001),
+	    .uid = net.raw_uid,
+	    .conn_id = ~features.conn_id};
+	len = features_encode(&features, intro + 12, FEATURES_MAX);
+	wire_length_put(len, intro + 8);
+	raw_write(fd, intro + 8, 4 + len);
+	ATF_CHECK(raw_closed(&net, fd));
+	close(fd);
+}
+
+/* A Weave Net router keeps the connection with the lower UID, even if dead. */
+TEST(router_that_keeps_stalled_connection_is_dialled_again)
+{
+	int old;
+
+	meshes_start(&net, 1, NULL);
+	old = node_join_raw(&net, 0, 1);
+	net.raw_listen = MESHES_NET + 91;
+	retransmits = true;
+	failover_alarm(&net.nodes[0].mesh->paths, net.now);
 	for (int i = 0; i < 100; i++) {
-		path_of(old[1])->stalled = net.now;
+		net.raw_accepted = -1;
 		meshes_run(&net, 100);
+		if (net.raw_accepted != -1)
+			answer_and_lose(net.raw_accepted);
 	}
-	ATF_CHECK_MSG(net.nodes[1].dials > 6, "%u", net.nodes[1].dials);
+	ATF_CHECK_MSG(net.nodes[0].dials > 6, "%u", net.nodes[0].dials);
+	close(old);
 	meshes_free(&net);
 }
 
@@ -154,7 +194,16 @@ dials_for(
 	NODE_RECV(&net, 1, IMSG_UPLINKS,
 	    (struct imsg_uplinks){{ipaddr_from_ipv4(ours)}});
 	meshes_run(&net, 100);
-	mesh->paths.offer.outer.count = outer != 0;
+	if (outer != 0) {
+		uint8_t answer[ENDPOINT_LEN + 1] = {0};
+
+		endpoint_put(
+		    (struct endpoint){ipaddr_from_ipv4(outer), MESHES_PORT},
+		    answer);
+		offer_recv_reflexive(
+		    &mesh->paths, &peer.conn, answer, sizeof(answer));
+		offer_tick(&mesh->paths, net.now);
+	}
 	failover_begin(&mesh->paths, &peer.conn, net.now);
 	dials = dials_in(300000);
 	meshes_free(&net);
@@ -246,7 +295,7 @@ TEST(unencrypted_hosts_offer_no_addresses)
 	ATF_CHECK_EQ(0, path_of(conn)->addresses.count);
 	offer_recv(
 	    &node->mesh->paths, conn, body, offer_write(&advertised, body));
-	node->mesh->addrbook = (struct addrbook){0};
+	addrbook_drop_peer(mesh_addrbook(node->mesh), net.nodes[0].conf.name);
 	mesh_address_lost(node->mesh, conn->local.addr, net.now);
 	node_stop(&net, 0);
 	meshes_run(&net, 3600000);
@@ -255,24 +304,24 @@ TEST(unencrypted_hosts_offer_no_addresses)
 	meshes_free(&net);
 }
 
-/* A connection at a target's address wins, although its UID would lose. */
+/* The UIDs are random, so the old connection's would win every other time. */
 TEST(connection_at_target_address_wins)
 {
+	struct node *peer = &net.nodes[0];
 	struct connection *conn;
-	struct mesh *mesh;
 
-	meshes_start(&net, 2, NULL);
-	mesh = net.nodes[1].mesh;
-	node_target(&net, 0, 1);
-	meshes_run(&net, 1000);
-	conn = mesh_connection_to(mesh, net.nodes[0].conf.name);
-	conn->remote.addr = ipaddr_from_ipv4(0xcb007109);
-	conn->uid = 0;
-	mesh_connection_to(net.nodes[0].mesh, mesh->conf.name)->uid = 0;
-	node_target(&net, 1, 0);
-	meshes_run(&net, 1000);
-	conn = mesh_connection_to(mesh, net.nodes[0].conf.name);
-	ATF_CHECK(conn != NULL && conn->established &&
-	    ipaddr_ipv4(conn->remote.addr) == net.nodes[0].addr);
-	meshes_free(&net);
+	for (int i = 0; i < 20; i++) {
+		meshes_start(&net, 2, NULL);
+		peer->addr = 0xcb007109;
+		node_target(&net, 0, 1);
+		meshes_run(&net, 1000);
+		ATF_REQUIRE(node_neighbours(&net, 1, 0));
+		peer->addr = MESHES_NET + 1;
+		node_target(&net, 1, 0);
+		meshes_run(&net, 1000);
+		conn = mesh_connection_to(net.nodes[1].mesh, peer->conf.name);
+		ATF_CHECK(conn != NULL && conn->established &&
+		    ipaddr_ipv4(conn->remote.addr) == peer->addr);
+		meshes_free(&net);
+	}
 }

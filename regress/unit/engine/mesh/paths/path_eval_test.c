@@ -29,7 +29,6 @@ static struct check {
 } checks[CHECKS_MAX];
 
 static struct meshes net;
-static struct mesh_ops ops;
 static size_t used[2]; /* the link that each node uses */
 static struct estimate estimate; /* of node 0's link */
 static unsigned moves;
@@ -106,7 +105,8 @@ each_second(void)
 	if (link->loss == 0 || number % link->loss >= 2)
 		estimate_answer(&estimate, number, link->delay * 2000, net.now);
 	for (size_t i = 0; i < 2 && conn_of(0) != NULL; i++)
-		path_of(conn_of(i))->has_fallback = true;
+		mesh_overlay_send(net.nodes[i].mesh, conn_of(i)->id,
+		    WIRE_DATAGRAM, NULL, 0, net.now);
 	if (flowing)
 		paths_want(
 		    &net.nodes[0].mesh->paths, net.nodes[1].conf.name, net.now);
@@ -146,12 +146,10 @@ begin(size_t dialler)
 	for (size_t i = 0; i < 2; i++) {
 		net.nodes[i].password = "password";
 		node_protocol(&net, i, "hardened");
+		net.nodes[i].ops.overlay_punch = op_punch;
+		net.nodes[i].ops.overlay_use_path = op_use_path;
+		net.nodes[i].ops.overlay_measure = op_measure;
 		node_start(&net, i);
-		ops = *net.nodes[i].mesh->ops;
-		ops.overlay_punch = op_punch;
-		ops.overlay_use_path = op_use_path;
-		ops.overlay_measure = op_measure;
-		net.nodes[i].mesh->paths.ops = &ops;
 	}
 	NODE_RECV(&net, 1, IMSG_UPLINKS,
 	    (struct imsg_uplinks){{links[USUAL].addr, links[BACKUP].addr}});

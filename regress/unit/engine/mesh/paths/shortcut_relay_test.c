@@ -201,14 +201,36 @@ TEST(request_beyond_kept_bytes_ends_connection)
 	meshes_free(&net);
 }
 
-/* A gap in the stream ends the shortcut only if the peer cannot fill it. */
-TEST(gap_ends_shortcut_only_if_unfilled)
+TEST(gap_that_the_peer_can_fill_keeps_shortcut)
 {
 	begin();
 	answer_by(2);
 	give_empty(OTHER, shortcut(1, 2)->received + 1);
-	ATF_REQUIRE(shortcut(1, 2)->conn != NULL);
-	path_of(shortcut(1, 2)->conn)->sends_addresses = false;
+	ATF_CHECK(shortcut(1, 2)->conn != NULL);
+	meshes_free(&net);
+}
+
+/*
+ * An old peer tells no addresses, and cannot resend. Node 2 looks like one,
+ * because no byte after its handshake arrives.
+ */
+TEST(gap_ends_shortcut_to_old_peer)
+{
+	uint8_t piece[HEADER + 1] = {OTHER};
+
+	begin();
+	be64enc(piece + 1, shortcut(1, 2)->stream);
+	for (uint32_t i = 0; shortcut(1, 2)->conn->state != CONNECTION_UP;
+	    i++) {
+		carry(shortcut(1, 2), OPENER, 1, 2);
+		ATF_REQUIRE(i < buffer_len(&shortcut(2, 1)->kept));
+		be32enc(piece + 9, i);
+		piece[HEADER] = buffer_bytes(&shortcut(2, 1)->kept)[i];
+		shortcut_receive(&net.nodes[1].mesh->paths,
+		    net.nodes[2].conf.name, piece, sizeof(piece), net.now);
+		meshes_run(&net, 1);
+		ATF_REQUIRE(shortcut(1, 2)->conn != NULL);
+	}
 	give_empty(OTHER, shortcut(1, 2)->received + 1);
 	ATF_CHECK(shortcut(1, 2)->conn == NULL);
 	meshes_free(&net);

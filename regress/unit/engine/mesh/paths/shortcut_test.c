@@ -110,9 +110,8 @@ TEST(shortcut_ends_on_gap_or_direct_connection)
 	want(1);
 	meshes_run(&net, 100);
 	ATF_REQUIRE(is_up(1) && is_up(2));
-	/* An old peer cannot fill a gap. The next frame opens a new stream. */
-	end_of(1)->sends_addresses = false;
-	inject(net.nodes[2].conf.name, 1, shortcut(1)->stream, 1 << 20);
+	/* We cannot fill the peer's gap. The next frame opens a new stream. */
+	inject(net.nodes[2].conf.name, 3, shortcut(1)->stream, 1 << 20);
 	meshes_run(&net, 100);
 	ATF_CHECK(!is_up(1) && !is_up(2));
 	want(2);
@@ -168,17 +167,17 @@ TEST(lost_bytes_are_resent)
 	talk(5);
 	conn = shortcut(1)->conn;
 	stream = shortcut(1)->stream;
-	for (size_t loser = 1; loser <= 2; loser++) {
+	for (size_t to = 1; to <= 2; to++) {
 		connection_probe(conn, net.now);
 		mesh_connection_changed(net.nodes[1].mesh, conn);
 		relay = mesh_connection_to(
-		    net.nodes[loser].mesh, net.nodes[0].conf.name);
-		/* For a moment, this node has no connection to send on. */
+		    net.nodes[0].mesh, net.nodes[to].conf.name);
+		/* For a moment, the relay has no connection to send on. */
 		RB_REMOVE(
-		    neighbour_tree, &net.nodes[loser].mesh->neighbours, relay);
+		    neighbour_tree, &net.nodes[0].mesh->neighbours, relay);
 		meshes_run(&net, 1);
 		RB_INSERT(
-		    neighbour_tree, &net.nodes[loser].mesh->neighbours, relay);
+		    neighbour_tree, &net.nodes[0].mesh->neighbours, relay);
 		ATF_REQUIRE(conn->probe_deadline != 0);
 		meshes_run(&net, 1000);
 		ATF_REQUIRE(is_up(1) && shortcut(1)->stream == stream);
@@ -295,11 +294,14 @@ TEST(dialler_chooses_address_pair)
 TEST(abandoned_attempt_times_out)
 {
 	begin();
+	shortcuts_reach_all(&net.nodes[1].mesh->paths, net.now);
+	meshes_run(&net, 100);
+	/* Node 2 does not join the attempt, and then forgets it. */
+	end_of(2)->punch.ratelimit = UINT64_MAX / 2;
+	talk(1);
+	end_of(2)->punch = (struct punch){0};
 	talk(10);
-	end_of(2)->punch.state = PUNCH_CLIMBING;
-	end_of(2)->punch.round = end_of(2)->punch.reports = 2;
-	end_of(2)->punch.due = net.now + 20000;
-	net.nodes[1].punches = 0;
+	ATF_REQUIRE_EQ(0, net.nodes[1].punches);
 	talk(60);
 	ATF_CHECK(net.nodes[1].punches > 0);
 	meshes_free(&net);
@@ -376,7 +378,6 @@ passed_to(size_t node, const struct connection *from)
  */
 TEST(detour_closes_no_circle)
 {
-	struct connection *ended;
 	unsigned straight;
 
 	meshes_start(&net, 4, "password");
@@ -394,10 +395,8 @@ TEST(detour_closes_no_circle)
 	ATF_CHECK_MSG(straight > 0 && straight < 200, "%u", straight);
 
 	/* The routes may still name a connection that has ended. */
-	ended = link_to(3);
-	RB_REMOVE(neighbour_tree, &net.nodes[0].mesh->neighbours, ended);
+	connection_end(link_to(3), CAUSE_SILENT, net.now);
 	ATF_CHECK_EQ(1000, passed_to(1, link_to(2)));
-	RB_INSERT(neighbour_tree, &net.nodes[0].mesh->neighbours, ended);
 	meshes_free(&net);
 }
 
