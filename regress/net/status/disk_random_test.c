@@ -62,6 +62,7 @@ static struct thing {
 	{"password stage --generate", "password commit", "password finish"}},
 };
 #define THINGS (sizeof(things) / sizeof(things[0]))
+static const struct thing *const rotation = &things[THINGS - 1];
 
 static struct host *sick, *peer;
 static char password_file[PATH_MAX], out[65536];
@@ -252,8 +253,9 @@ run_round(bool stalls_long)
 		order[chosen] = order[i];
 		printf("the disk's state is %d\n", state);
 		stalls_disk(state);
-		/* A reload that writes nothing waits for no disk. */
-		ATF_CHECK(run_command("config reload") != UNKNOWN);
+		/* This reload can wait only for a step of the rotation. */
+		if (rotation->client == 0 && !rotation->unknown)
+			ATF_CHECK(run_command("config reload") != UNKNOWN);
 		for (int wave = 0; wave < 3; wave++) {
 			start_commands();
 			usleep((useconds_t)(random() % 300000));

@@ -5,6 +5,7 @@
 #include "regress/lib/clients/web.h"
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/stalls.h"
+#include "regress/lib/kube/kube_net.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
@@ -102,6 +103,31 @@ TEST(frozen_disk_delays_only_what_must_be_saved)
 	    sick->directory);
 	NET_WAIT(net_try(sick->ns, "grep -q %s %s/disk/state/hosts",
 		     newcomer->name, sick->directory) == 0);
+}
+
+TEST(reload_waits_for_the_write_of_an_earlier_one)
+{
+	prepare();
+	stalls_give_disk(sick);
+	net_run(sick->ns, "umask 077; echo '%s' >%s/disk/etc/password",
+	    NET_PASSWORD, sick->directory);
+	sick->variable = true; /* keeps host_start() from writing a file */
+	host_option(
+	    sick, "password-file", "%s/disk/etc/password", sick->directory);
+	host_option(sick, "password-reload", "rotate");
+	host_start(sick);
+	net_run(sick->ns, "echo 'new %s' >%s/disk/etc/password", NET_PASSWORD,
+	    sick->directory);
+	stalls_disk(STALLS_FROZEN);
+	for (int i = 0; i < 2; i++) {
+		host_ctl(sick, out, sizeof(out), "-w 1 reload");
+		ATF_REQUIRE_MSG(
+		    strstr(out, "may still be made") != NULL, "%s", out);
+	}
+	kill(sick->pid, SIGHUP);
+	NET_WAIT(warns(CAUSE_STATE_STALLED));
+	stalls_disk(STALLS_WELL);
+	NET_WAIT(kube_count_log(sick, "configuration reloaded") == 3);
 }
 
 TEST(daemon_ends_while_its_log_stalls)
