@@ -500,6 +500,25 @@ TEST(forgotten_server_at_a_clients_port_stays_covered)
 	ROW(6, HIDDEN, stream(ends[1], ends[0]));
 }
 
+/* Host a gives its pod a source port as 0.6 and 0.7 can. */
+TEST(forgotten_server_stays_covered_to_a_pods_low_port)
+{
+	static const int ports[] = {1024, 3000, 8000};
+	int ends[2];
+
+	start_covered("pod-to-node");
+	for (int i = 0; i < (int)(sizeof(ports) / sizeof(*ports)); i++) {
+		net_run(a->ns,
+		    "nft 'table ip old { chain source { "
+		    "type nat hook postrouting priority 90; "
+		    "tcp dport %d snat to %s:%d; }; }'",
+		    50051 + i, a->address, ports[i]);
+		open_tcp(pa->ns, 50051 + i, ends);
+		flush_conntrack(b);
+		ROW(6, HIDDEN, stream(ends[1], ends[0]));
+	}
+}
+
 /* Without its NAT entry, the server sends from its own port. */
 TEST(forgotten_udp_server_behind_a_nodeport_stays_covered)
 {

@@ -13,7 +13,7 @@
  *    6 reply to a pod, TCP or UDP  has forgotten it        overlay   overlay
  *    7 node: TCP                   has forgotten it        overlay   overlay
  *      but from a client's port    has forgotten it        clear     overlay
- *      to one that no pod gets
+ *      to a port for mounts
  *    8 node: anything              untracked or invalid    overlay   overlay
  *    9 request to an exempt port   any                     clear     clear
  *   10 reply from an exempt port   any                     clear     clear
@@ -78,7 +78,12 @@
 #define TEST_PORT 6785 /* the port of "kubectl weave test" */
 /* Source ports for SNAT. As in masquerading, a privileged one stays so. */
 #define PRIVILEGED_PORTS ((struct ports){600, 1023})
-#define OTHER_PORTS ((struct ports){10251, UINT16_MAX})
+#define OTHER_PORTS ((struct ports){3261, UINT16_MAX})
+/*
+ * All ports but those for mounts: the low ones, as of SMB, and those of NFS and
+ * iSCSI. This must contain both ranges for SNAT.
+ */
+#define POD_PORTS "{ 600-2048, 2050-3259, 3261-65535 }"
 /* By default, neither the kernel nor NFS gives these ports to a client. */
 #define SERVER_PORTS "{ 1-599, 1024-32767 }"
 
@@ -420,12 +425,10 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	 * Conntrack has missed the start of this connection. It stays outside
 	 * only if both ports show that this node is the client, as of a file
 	 * system that was mounted before conntrack began. The destination alone
-	 * does not show that, because earlier versions give pods lower ports.
+	 * does not show that, because version 0.6 gives pods any port.
 	 */
 	nft_add_rule(batch, chain,
-	    "ct state new " TCP_LATER " th dport { %u-%u, %u-%u } goto cover",
-	    PRIVILEGED_PORTS.first, PRIVILEGED_PORTS.last, OTHER_PORTS.first,
-	    OTHER_PORTS.last);
+	    "ct state new " TCP_LATER " th dport " POD_PORTS " goto cover");
 	nft_add_rule(batch, chain,
 	    "ct state new " TCP_LATER " th sport " SERVER_PORTS " goto cover");
 
