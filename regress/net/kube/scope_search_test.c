@@ -35,6 +35,7 @@
 	"{\"status\":{\"addresses\":["                          \
 	"{\"type\":\"InternalIP\",\"address\":\"10.77.0.%d\"}," \
 	"{\"type\":\"InternalIP\",\"address\":\"fd77::%d\"}]}}"
+#define SHOW_LINKS "ip -br link; ip -br address; ip neighbour; bridge mdb"
 #define LOCKED(statement)                    \
 	do {                                 \
 		pthread_mutex_lock(&lock);   \
@@ -690,6 +691,11 @@ require_arrival(bool without_daemons)
 			    "LOST, errno %d: ", sock == NULL ? 0 : sock->error);
 			print_flow(flow);
 		}
+	for (struct node *node = nodes; node < nodes + NODES; node++) {
+		net_try(node->host->ns, SHOW_LINKS);
+		if (node->pod_ns != -1)
+			net_try(node->pod_ns, SHOW_LINKS);
+	}
 	atf_tc_fail("%zu flows do not arrive", late);
 }
 
