@@ -464,7 +464,8 @@ TEST(mac_from_chained_plugin_is_accepted)
 	call.conf = conf;
 	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
 	NET_WAIT(pod_pings(web, db, 56));
-	net_run(host->ns, "test $(bridge fdb | grep -c 'vethwe.*sticky') = 2");
+	NET_WAIT(net_try(host->ns,
+		     "test $(bridge fdb | grep -c 'vethwe.*sticky') = 2") == 0);
 	/* "tuning" also takes the address from CNI_ARGS. */
 	call.command = "ADD";
 	call.conf = CNI_CONF;
