@@ -504,3 +504,18 @@ TEST(structure_without_a_known_field_is_refused)
 	gob_decode_init(&dec, stream, sizeof(stream));
 	ATF_CHECK_EQ(-1, gob_decode_next(&dec, &schema, &ref));
 }
+
+TEST(definition_of_a_slice_has_no_third_field)
+{
+	/* Type 65 is a slice, whose field 2 says "of uint". A uint follows. */
+	uint8_t stream[] = {7, 0xff, 0x81, 2, 2, 6, 0, 0, 3, 6, 0, 7};
+	struct gob_decoder dec;
+	struct gob_ref ref;
+
+	gob_decode_init(&dec, stream, sizeof(stream));
+	ATF_CHECK_EQ(1, gob_decode_next(&dec, &gob_uint, &ref));
+	stream[4] = 3;
+	gob_decode_init(&dec, stream, sizeof(stream));
+	ATF_REQUIRE_EQ(-1, gob_decode_next(&dec, &gob_uint, &ref));
+	ATF_CHECK_STREQ("field out of range", dec.error);
+}
