@@ -150,7 +150,8 @@ TEST(fast_path_carries_node_addresses)
 	NET_WAIT(way_to(pa->ns, b->address, 30001, pc->ns, 80) == VXLAN);
 }
 
-TEST(both_families_are_covered)
+static void
+start_dual_stack(void)
 {
 	prepare("node-to-node");
 	set_all("ipalloc-range", "10.32.0.0/12,fd00:32::/64");
@@ -163,6 +164,11 @@ TEST(both_families_are_covered)
 	}
 	start();
 	await_covered();
+}
+
+TEST(both_families_are_covered)
+{
+	start_dual_stack();
 	ATF_CHECK(says(a, "status", "by IPv4 and IPv6"));
 	net_run(b->ns,
 	    "nft 'table ip6 proxy { chain pre { type nat hook prerouting priority -100; "
@@ -173,6 +179,21 @@ TEST(both_families_are_covered)
 	EXPECT(HIDDEN, a->ns, "fd77::3", 80, b->ns, 80);
 	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
 	EXPECT(CLEAR, a->ns, "fd77::3", 22, b->ns, 22);
+}
+
+/* The entry stands for that of a machine whose address node b has got. */
+TEST(new_node_is_reached_in_spite_of_a_stale_ipv6_neighbour)
+{
+	start_dual_stack();
+	host_stop(b);
+	net_run(a->ns,
+	    "ip neighbour replace $(ip -6 route show table 6783 fd77::3 | "
+	    "cut -d ' ' -f 3) dev weave lladdr 02:00:00:00:00:09");
+	kubeapi_set_unavailable(it.api, "host3");
+	NET_WAIT(says(a, "status", "with 1 of 2"));
+	host_start(b);
+	await_covered();
+	EXPECT(HIDDEN, pa->ns, "fd77::3", 80, b->ns, 80);
 }
 
 /* Neither a dead daemon nor a flush lets covered packets out in clear. */

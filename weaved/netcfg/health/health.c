@@ -276,8 +276,8 @@ handle_result(void *arg, struct imsg *imsg)
 	 */
 	if ((health.round.probes & BIT(PROBE_ARP)) != 0 &&
 	    links_describe(&host))
-		bridge_delete_neighbour(
-		    host.netlink, host.bridge, health.round.spare.addrs[0]);
+		bridge_delete_neighbour(host.netlink, host.bridge,
+		    ipnet_from_ipv4(health.round.spare.addrs[0], 32));
 }
 
 /* Updates "failures" and "passed" from the result of the last round. */

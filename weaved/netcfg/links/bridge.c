@@ -90,13 +90,13 @@ bridge_delete_route(struct netlink *netlink, const struct netlink_route *route)
 }
 
 int
-bridge_delete_neighbour(struct netlink *netlink, int bridge, uint32_t addr)
+bridge_delete_neighbour(struct netlink *netlink, int bridge, struct ipnet addr)
 {
 	const struct ndmsg head = {
-	    .ndm_family = AF_INET, .ndm_ifindex = bridge};
+	    .ndm_family = addr.family, .ndm_ifindex = bridge};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_DELNEIGH, 0, head);
 
-	NETLINK_PUT(msg, NDA_DST, uint32_t, htonl(addr));
+	netlink_put(msg, NDA_DST, addr.bytes, ipnet_size(&addr));
 	return netlink_request(netlink, msg);
 }
 

@@ -30,8 +30,9 @@ int bridge_set_route_mtu(struct netlink *netlink, int bridge,
 /* Deletes a route of the main table by its destination, link and metric. */
 int bridge_delete_route(
     struct netlink *netlink, const struct netlink_route *route);
-/* Deletes the ARP entry of this address. */
-int bridge_delete_neighbour(struct netlink *netlink, int bridge, uint32_t addr);
+/* Deletes the ARP or NDP entry of this address. */
+int bridge_delete_neighbour(
+    struct netlink *netlink, int bridge, struct ipnet addr);
 /*
  * Turns off flooding to the port, so that it gets only frames for the MAC
  * addresses that the bridge has learned there.

@@ -42,6 +42,7 @@
 #include "common/array.h"
 #include "common/log.h"
 #include "common/net/route_lookup.h"
+#include "weaved/netcfg/links/bridge.h"
 #include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 #include "weaved/privsep/child.h"
@@ -309,6 +310,13 @@ merge_order(const struct scope_list *old, size_t i,
 static void
 add_node(struct nft_batch *batch, const struct policy_node *node)
 {
+	/*
+	 * The node's bridge may have got a former machine's address, and weaved
+	 * can announce only its IPv4 form.
+	 */
+	if (ipaddr_is_ipv6(node->addr))
+		bridge_delete_neighbour(links_netlink(), scope.bridge,
+		    ip6_embed(&scope.conf.set.ip6map, node->bridge, 32));
 	add_route(node, true);
 	scope_table_add(batch, &scope.conf.set, node);
 }
