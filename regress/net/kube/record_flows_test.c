@@ -479,7 +479,7 @@ TEST(record_survives_restart)
 /* Prints the flows without what time and version change. */
 #define STABLE                                                         \
 	"%s -s %s/ctl -j flows | jq -S '[.Flows[] | del(.SecondsAgo, " \
-	".FirstSecondsAgo)] | sort'"
+	".FirstSecondsAgo, .Group)] | sort'"
 
 static void
 upgraded(const char *commit)
