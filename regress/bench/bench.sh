@@ -22,8 +22,8 @@ seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The last two have many pods, which the kernel needs a while to remove.
-parts=${parts:-apps lanes quota overlays way ipv6 punched shared links names \
-ciphers policies flows meshes scope attach guard multicast}
+parts=${parts:-apps pinned lanes quota overlays way ipv6 punched shared links \
+names ciphers policies flows meshes scope attach guard multicast}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave} \
 $($here/kernel_peers.sh)}
@@ -76,6 +76,12 @@ part_apps() {
 	else
 		measure "$range" "$tests" vxlan-nat weaved-guard wireguard-go-nat
 	fi
+}
+
+part_pinned() {
+	taskset -c 1 $here/measure.sh "$build" "$range" "$seconds" \
+	    "pinned app_redis app_single load" pinned-weaved-guard \
+	    rps-weaved-guard pinned-wireguard-go-nat rps-wireguard-go-nat
 }
 
 # Only one stream is shown as a ratio.

@@ -31,6 +31,14 @@ app() {			# metric heading unit
 	    "{%wireguard-go-nat:vxlan-nat $1} | {#weaved-guard $1} |"
 }
 
+pinned() {		# heading metric unit
+	echo "| $1 | {pinned-weaved-guard $2} $3 |" \
+	    "{rps-weaved-guard:pinned-weaved-guard $2} |" \
+	    "{pinned-wireguard-go-nat $2} $3 |" \
+	    "{rps-wireguard-go-nat:pinned-wireguard-go-nat $2} |" \
+	    "{#pinned-weaved-guard $2} |"
+}
+
 overlay='{@ tcp8} | {@ both} | {@ udp64_rate 1000} | {@ rest_p50} |'
 overlay="$overlay {@ request_p50} | {@ load_p99 1000} | {@ load_loss 0.01}"
 paths='weaved-plain weaved-daemon weaved'
@@ -44,6 +52,9 @@ That is {%weaved-guard:vxlan-nat ten} of what unencrypted VXLAN gets;
 ?wireguard-go-new wireguard-go of {machine wireguard} gets {%wireguard-go-nat:vxlan-nat ten}.
 !wireguard-go-new wireguard-go of 2022 gets {%wireguard-go-nat:vxlan-nat ten}. Newer versions are much faster, and were not measured.
 In brackets are the quartiles of the rounds; [Performance](docs/reference/performance.md) has the method and more figures.
+== pinned-headline
+If both hosts' daemons have [one core to themselves](docs/reference/performance.md#if-the-daemons-are-the-limit), the stream gets {~pinned-weaved-guard pinned 1000} Gbit/s,
+or {~rps-weaved-guard pinned 1000} with [RPS](docs/reference/performance.md#one-fast-stream); wireguard-go gets {~pinned-wireguard-go-nat pinned 1000} or {~rps-wireguard-go-nat pinned 1000}.
 == machine
 | condition | value |
 |---|---|
@@ -65,6 +76,18 @@ app single 'Redis, one client' requests/s)
 
 On the link of 10 Gbit/s, weaved's two daemons need {weaved-guard ten_cpu} s of CPU time for a gigabyte, and the busier engine {weaved-guard ten_engine} s.
 By calculation, one lane with a core of its own can therefore carry {~weaved-guard ten_engine 8/} Gbit/s.
+== pinned
+?wireguard-go-new | | weaved | with RPS, divided by that | wireguard-go of {machine wireguard} | with RPS, divided by that | rounds |
+!wireguard-go-new | | weaved | with RPS, divided by that | wireguard-go of 2022 | with RPS, divided by that | rounds |
+|---|--:|--:|--:|--:|--:|
+$(pinned 'one TCP stream' pinned Mbit/s
+pinned "use of the daemons' core by that stream" pinned_busy %
+pinned 'Redis, 50 clients' redis requests/s
+pinned 'Redis, one client' single requests/s
+pinned 'round trip beside a stream, median' load_p50 µs
+pinned 'the same, 99th percentile' load_p99 µs)
+
+The processor was {machine processor} with {machine instructions}, and a stream with RPS got {rps-weaved-guard pinned} Mbit/s.
 == overlays
 | overlay | TCP, Mbit/s | weaved, divided by that | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | daemons' CPU time, s/GB * |
 |---|---|---|---|---|---|---|---|---|---|---|

@@ -7,7 +7,7 @@
 #
 #   measure.sh BUILD ROUNDS SECONDS "TEST..." PEER...
 #
-# A TEST is a function test_NAME below or in apps.sh; peers.sh has the peers.
+# A TEST is a function test_NAME here or in a sourced file; peers.sh has the peers.
 # If ROUNDS is a range such as 5-15, each test ends within it, as soon as the
 # quartiles of its ratios to the first peer are narrow.
 #
@@ -38,6 +38,8 @@ pids=
 . regress/bench/quota.sh
 # shellcheck source=/dev/null
 . regress/bench/apps.sh
+# shellcheck source=/dev/null
+. regress/bench/pinned.sh
 
 die() {
 	logs=$build/bench/logs-$peer
@@ -99,7 +101,9 @@ start() {		# namespace name command...
 
 # Like start, but the process counts as the peer's.
 daemon() {
-	start "$@"
+	namespace=$1 name=$2
+	shift 2
+	start "$namespace" "$name" ${daemon_core:+taskset -c "$daemon_core"} "$@"
 	echo $! >>"$work/daemons"
 }
 

@@ -15,6 +15,7 @@ peer_start() {
 	    "start_$(echo "${peer#old-}" | tr - _)" ;;
 	old-*) weaved=$(realpath "${BENCH_OLD:?}/weaved") \
 	    weaved_hosts required -o "workers=${peer#*-}" ;;
+	pinned-* | rps-*) "${peer%%-*}_hosts" "start_$(echo "${peer#*-}" | tr - _)" ;;
 	weaved-ipv4) start_weaved ;;
 	link-*) "start_$(echo "${peer#link-*-*-}" | tr - _)" ;;
 	*) "start_$(echo "$peer" | tr - _)" ;;

@@ -95,7 +95,7 @@ optional_peers_appear_only_if_measured_body() {
 	prepare
 	write raw
 	atf_check -o inline:'1\n' grep -c '^| Weave Net 2.8.1, enc' after
-	atf_check -o inline:'3\n' grep -c 'wireguard-go of 2025' after
+	atf_check -o inline:'4\n' grep -c 'wireguard-go of 2025' after
 	atf_check -s exit:1 grep 'Newer versions' after
 	grep -vE '^(weave|wireguard-go-new|machine wireguard) ' raw >less
 	write less
