@@ -180,7 +180,7 @@ TEST(self_assigned_address_never_counts)
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	NET_WAIT(
 	    net_try(host->ns,
-		"test $(bridge fdb | grep -c 'vethwe.*sticky master') = 2 && "
+		"test $(bridge fdb | grep -v vlan | grep -c 'vethwe.*sticky master') = 2 && "
 		"test $(bridge -d link | grep -c 'learning off flood off') = "
 		"2") == 0);
 	ATF_REQUIRE_EQ(0, weavectl(host, "reset"));
@@ -464,8 +464,10 @@ TEST(mac_from_chained_plugin_is_accepted)
 	call.conf = conf;
 	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
 	NET_WAIT(pod_pings(web, db, 56));
-	NET_WAIT(net_try(host->ns,
-		     "test $(bridge fdb | grep -c 'vethwe.*sticky') = 2") == 0);
+	NET_WAIT(
+	    net_try(host->ns,
+		"test $(bridge fdb | grep -v vlan | grep -c 'vethwe.*sticky') = 2") ==
+	    0);
 	/* "tuning" also takes the address from CNI_ARGS. */
 	call.command = "ADD";
 	call.conf = CNI_CONF;
