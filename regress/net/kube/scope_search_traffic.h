@@ -327,25 +327,32 @@ connect_flow(struct flow *flow)
 		flow->closes = tick + 1;
 }
 
+static bool
+have_same_ports(const struct path *a, const struct path *b)
+{
+	return a->binding == TO_EXEMPT_PORT && b->binding == TO_EXEMPT_PORT &&
+	    a->udp == b->udp && a->ipv6 == b->ipv6 && a->port == b->port &&
+	    a->client.machine == b->client.machine &&
+	    a->server.machine == b->server.machine;
+}
+
 /*
  * With a fixed source port, a flow can inherit the conntrack entry of an
- * earlier one, which may be from a time without kube-proxy's rules.
+ * earlier one, which may be from a time without kube-proxy's rules. UDP has no
+ * start, so it also continues a connection that was in clear.
  */
-static bool
-repeats_ports(const struct flow *flow)
+static void
+inherit_past(struct flow *flow)
 {
-	const struct path *a = &flow->path;
-
-	while (a->binding == TO_EXEMPT_PORT && flow > flows) {
-		const struct path *b = &(--flow)->path;
-
-		if (b->binding == TO_EXEMPT_PORT && a->udp == b->udp &&
-		    a->ipv6 == b->ipv6 && a->port == b->port &&
-		    a->client.machine == b->client.machine &&
-		    a->server.machine == b->server.machine)
-			return true;
+	for (const struct flow *old = flows; old < flow; old++) {
+		if (!have_same_ports(&old->path, &flow->path))
+			continue;
+		flow->given_up = true;
+		if (flow->path.udp &&
+		    (old->readable[REQUEST] != 0 || old->readable[REPLY] != 0))
+			flow->past = old->past;
 	}
-	return false;
+	memset(flow->past.arrived, 0, sizeof(flow->past.arrived));
 }
 
 static struct flow *
@@ -358,7 +365,7 @@ open_flow(const struct path *path)
 	*flow = (struct flow){*path, .opened = tick};
 	flow->pace[REQUEST] = paces[below(3)];
 	flow->pace[REPLY] = paces[below(3)];
-	flow->given_up = repeats_ports(flow);
+	inherit_past(flow);
 	connect_flow(flow);
 	return flow;
 }
