@@ -583,6 +583,14 @@ await_watches(void)
 	kubeapi_node(cluster.api, "newest", NULL);
 }
 
+/* Follows ipv6.md, because the new node may have got a used address. */
+static void
+flush_ipv6_neighbours(void)
+{
+	for (struct node *node = nodes; node < nodes + NODES; node++)
+		net_run(node->pod_ns, "ip -6 neighbour flush all");
+}
+
 static void
 note_rest(void)
 {
@@ -625,6 +633,8 @@ recover(void)
 		run_proxy(node);
 		node->listed = true;
 	}
+	if (has_new_node())
+		flush_ipv6_neighbours();
 	LOCKED(note_rest());
 	note("at rest", NULL);
 }
