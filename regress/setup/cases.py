@@ -315,6 +315,16 @@ def unreadable_resolv_conf_is_reported(a):
          lambda: a.run(f'dig +tries=1 +time=1 @{a.address} example.test') and 'restart weaved' in a.verdict())
 
 
+def host_added_by_files_needs_only_the_range(a, b):
+    mesh(a)
+    b.must(f'umask 077 && cat >{PASSWORD}', a.must(f'cat {PASSWORD}'))
+    b.must(f'printf "peers: [{a.address}]\\nipalloc-range: 10.32.0.0/12\\n" >>{CONF} && systemctl restart weaved')
+    await_ok(a, b)
+    a.must('ip netns add pod && weavectl pod attach pod')
+    address = b.must('ip netns add pod && weavectl pod attach pod').split('/')[0]
+    a.must(f'ip netns exec pod ping -c 1 -w 20 {address}')
+
+
 def repeated_join_keeps_later_settings(a, b):
     token = mesh(a)
     a.must('weavectl join', token)

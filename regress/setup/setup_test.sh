@@ -71,6 +71,10 @@ join_tries_all_addresses_and_waits_body() {
 join_succeeds_beside_a_dead_host_body() {
 	run cases.py join_succeeds_beside_a_dead_host
 }
+host_added_by_files_needs_only_the_range_body() {
+	run cases.py host_added_by_files_needs_only_the_range
+}
+
 repeated_join_keeps_later_settings_body() {
 	run cases.py repeated_join_keeps_later_settings
 }

@@ -62,6 +62,22 @@ deny(struct ipam *ipam, uint64_t peer, struct ip_range range)
 	ipam->counters.denials_sent++;
 }
 
+/*
+ * A peer that lacks our ipalloc-default-subnet asks for the whole range. It
+ * gets addresses of that subnet first, because our pods reach no others.
+ */
+static bool
+take_donation(struct ipam *ipam, struct ip_range range, struct ip_range *given)
+{
+	const struct ip_range subnet = ipam_host_addresses(ipam->conf.subnet);
+
+	if (ipam->conf.subnet.len > ipam->conf.range.len &&
+	    range.start <= subnet.start && subnet.end <= range.end &&
+	    space_donate(&ipam->space, subnet, given))
+		return true;
+	return space_donate(&ipam->space, range, given);
+}
+
 /* Gives a peer free addresses of the range. Returns false if we cannot. */
 static bool
 donate(struct ipam *ipam, uint64_t to, struct ip_range range)
@@ -70,7 +86,7 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 	struct ip_range given;
 	const char *error;
 
-	if (!space_donate(&ipam->space, range, &given))
+	if (!take_donation(ipam, range, &given))
 		return false;
 	if ((error = ring_grant(&ipam->ring, given, to)) != NULL) {
 		log_warn("IPAM: cannot give addresses to a peer: %s", error);
