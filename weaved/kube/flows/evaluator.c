@@ -585,21 +585,17 @@ evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
 	return passes ? PASSES : REFUSED;
 }
 
-/* Returns true if the dry run changes the client's rules in the tier Admin. */
+/* Returns true if a tier has other rules for a pod in the dry run. */
 static bool
-admin_egress_changes(
-    const struct evaluator *evaluator, const struct sample *sample)
+tier_changes(const struct pod *current, const struct pod *tried,
+    enum direction side, bool baseline)
 {
-	const struct cluster *cluster = evaluator->flows->cluster;
-	struct tier_walk before, after;
+	struct tier_walk before = {
+	    current->namespace->cluster, current, side, baseline};
+	struct tier_walk after = {
+	    tried->namespace->cluster, tried, side, baseline};
 	const struct intern *rule;
-	struct pod current, tried;
 
-	sample_conn_end(cluster, sample, EGRESS, CURRENT, &current);
-	sample_conn_end(cluster, sample, EGRESS, DRY_RUN, &tried);
-	before =
-	    (struct tier_walk){current.namespace->cluster, &current, EGRESS};
-	after = (struct tier_walk){tried.namespace->cluster, &tried, EGRESS};
 	/* Equal rules are interned, so they have the same address. */
 	do {
 		rule = tiers_next(&before);
@@ -607,6 +603,19 @@ admin_egress_changes(
 			return true;
 	} while (rule != NULL);
 	return false;
+}
+
+/* Returns true if the dry run changes the client's rules in the tier Admin. */
+static bool
+admin_egress_changes(
+    const struct evaluator *evaluator, const struct sample *sample)
+{
+	const struct cluster *cluster = evaluator->flows->cluster;
+	struct pod current, tried;
+
+	sample_conn_end(cluster, sample, EGRESS, CURRENT, &current);
+	sample_conn_end(cluster, sample, EGRESS, DRY_RUN, &tried);
+	return tier_changes(&current, &tried, EGRESS, false);
 }
 
 /* Evaluates a sample with both versions of the policies, and counts it. */
@@ -883,6 +892,72 @@ evaluator_lacks_namespace(const struct flow *flow)
 		if (flow->ends[i]->kind == END_WORKLOAD &&
 		    namespace->labels == NULL && RB_EMPTY(&namespace->pods))
 			return true;
+	}
+	return false;
+}
+
+static bool
+is_isolated(const struct pod *pod, enum direction side)
+{
+	struct policy *policy;
+
+	RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
+		if (policy_isolates(policy, pod, side))
+			return true;
+	return false;
+}
+
+static bool
+has_rule(const struct pod *pod, enum direction side, const struct intern *rule)
+{
+	struct policy *policy;
+
+	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
+		const struct intern *rules = policy->spec.rules[side];
+
+		for (uint32_t i = 0; i < rules->nparts; i++)
+			if (rules->parts[i] == rule &&
+			    policy_isolates(policy, pod, side))
+				return true;
+	}
+	return false;
+}
+
+/* Does evaluator_may_restrict() for one pod of an end. */
+static bool
+may_restrict_pod(
+    struct stand_in *stand_in, const struct pod *pod, enum direction side)
+{
+	struct pod current = *pod, tried = *pod;
+	struct policy *policy;
+
+	current.namespace = &stand_in->namespaces[CURRENT];
+	tried.namespace = &stand_in->namespaces[DRY_RUN];
+	RB_FOREACH(policy, policy_tree, &current.namespace->policies) {
+		const struct intern *rules = policy->spec.rules[side];
+
+		if (!policy_isolates(policy, &current, side))
+			continue;
+		for (uint32_t i = 0; i < rules->nparts; i++)
+			if (!has_rule(&tried, side, rules->parts[i]))
+				return true;
+	}
+	return (is_isolated(&tried, side) && !is_isolated(&current, side)) ||
+	    tier_changes(&current, &tried, side, false) ||
+	    tier_changes(&current, &tried, side, true);
+}
+
+bool
+evaluator_may_restrict(const struct flow *flow)
+{
+	for (enum direction side = 0; side < DIRECTIONS; side++) {
+		struct stand_in *stand_in = flow->ends[side]->scratch;
+
+		if (flow->ends[side]->kind != END_WORKLOAD)
+			continue;
+		for (size_t i = 0; i < stand_in->npods; i++)
+			if (may_restrict_pod(stand_in, stand_in->pods[i], side))
+				return true;
 	}
 	return false;
 }

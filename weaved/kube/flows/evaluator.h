@@ -83,5 +83,10 @@ bool evaluate_listeners(
     const struct evaluator *evaluator, const struct flow *flow);
 /* Returns true if an end's namespace is deleted, and its labels with it. */
 bool evaluator_lacks_namespace(const struct flow *flow);
+/*
+ * Returns true if the dry run isolates a pod of the flow, takes a rule from it,
+ * or changes its rules in a tier.
+ */
+bool evaluator_may_restrict(const struct flow *flow);
 
 #endif

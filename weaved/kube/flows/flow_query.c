@@ -219,7 +219,8 @@ dry_run_outcome(
 		outcome = evaluate_dry_run(evaluator, flow, reasons);
 		/* The lost labels might have admitted the flow. */
 		if (outcome != OUTCOME_PASSES &&
-		    evaluator_lacks_namespace(flow))
+		    evaluator_lacks_namespace(flow) &&
+		    evaluator_may_restrict(flow))
 			return OUTCOME_UNCERTAIN;
 	} else if (evaluate_present(evaluator, flow, NULL) ==
 	    OUTCOME_REFUSED_NOW)

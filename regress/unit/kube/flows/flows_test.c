@@ -687,6 +687,36 @@ TEST(flow_of_deleted_namespace_is_never_called_refused)
 	end();
 }
 
+TEST(file_that_keeps_rules_for_deleted_namespace_is_harmless)
+{
+#define PREVIEWS "{'namespaceSelector': {'matchLabels': {'env': 'preview'}}}"
+#define WITH_PREVIEWS(more)                                                   \
+	POLICY("x",                                                           \
+	    "{'podSelector': {}, 'ingress': [{'from': [" PREVIEWS "]}, " more \
+	    "]}")
+	json_t *pod =
+	    parsed("{'metadata': {'namespace': 'y', 'name': 'job-1'}}");
+
+	begin();
+	put_pod("y", "job-1", "job", 3);
+	remember(ADDR(3), ADDR(2), 80, true, NOW);
+	put(&policies_watch, parsed(FROM(PREVIEWS)));
+	ATF_REQUIRE(pods_watch.remove(cluster, pod));
+	ATF_CHECK_STREQ("harmless", verdict(FROM(PREVIEWS)));
+	ATF_CHECK_STREQ(
+	    "harmless", verdict(WITH_PREVIEWS("{'ports': [{'port': 9090}]}")));
+	ATF_CHECK_STREQ("harmless", verdict(EGRESS_OF("web")));
+	/* A lost rule, a new isolation, and new rules in a tier. */
+	ATF_CHECK_STREQ("cannot tell", verdict(DENY));
+	ATF_CHECK_STREQ("cannot tell",
+	    verdict(
+		POLICY("y", "{'podSelector': {}, 'policyTypes': ['Egress']}")));
+	ATF_CHECK_STREQ("cannot tell", verdict(DENYING("new", "1")));
+	ATF_CHECK_STREQ("cannot tell", verdict(EGRESS_OF("job")));
+	json_decref(pod);
+	end();
+}
+
 /* The file has the format of weaved 0.3.0. */
 TEST(file_of_0_3_opens)
 {
