@@ -770,14 +770,19 @@ TEST(refusal_outlives_policy_and_table)
 
 TEST(flood_of_refusals_is_counted)
 {
+	uint64_t began, periods;
+
 	begin(false);
+	began = net_now();
 	for (int i = 0; i < 2100; i++)
 		close(tcp_probe(far(i)));
 	NET_WAIT(says(host, "status", cause_words(CAUSE_REFUSALS_FULL)));
 	ATF_CHECK(says(host, "policy denied", "shop/web to 198.18."));
 	NET_WAIT(host_log_has(host, "more connections; see"));
-	net_run(host->ns, "test $(grep -c 'refused shop/web' %s) -le 40",
-	    host->log);
+	/* A client gets 20 lines in each period of 10 s. */
+	periods = 2 + (net_now() - began) / 10000;
+	net_run(host->ns, "test $(grep -c 'refused shop/web' %s) -le %u",
+	    host->log, 20 * (unsigned)periods);
 }
 
 /* Returns a socket that has weaved's queue. */

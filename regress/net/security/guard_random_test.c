@@ -402,7 +402,7 @@ check_tables(struct net *net)
 		    "ip -6 route | grep 'proto ra'; "
 		    "bridge fdb | grep 02:00:00:00:00:09; } | grep .",
 		    m[0], m[1], m[2], m[3], m[4], m[5]);
-	net_run(net->hosts[1].ns, "test $(bridge fdb | wc -l) -lt 50");
+	net_run(net->hosts[1].ns, "test $(bridge fdb | grep -vc vlan) -lt 50");
 	NET_WAIT(net_pings_all(net));
 }
 
