@@ -110,29 +110,22 @@ in_use_netcfg_ready(void)
 		send_scan();
 }
 
-static bool
-append_address(const struct imsg_in_use *address)
-{
-	struct imsg_in_use *kept =
-	    ARRAY_APPEND(scans.list, scans.n, IN_USE_MAX);
-
-	if (kept != NULL)
-		*kept = *address;
-	return kept != NULL;
-}
-
 /* Stores one address of netcfg's answer. */
 void
 parent_handle_in_use(void *arg, struct imsg *imsg)
 {
 	const struct imsg_in_use *address = imsg->data;
+	struct imsg_in_use *kept;
 
 	if (scans.unanswered == 0 || scans.n == IN_USE_MAX ||
 	    address->len > 32 ||
-	    memchr(address->id, '\0', sizeof(address->id)) == NULL)
+	    memchr(address->id, '\0', sizeof(address->id)) == NULL) {
 		spawn_protocol_error(arg);
-	else if (!append_address(address))
+		return;
+	}
+	if ((kept = ARRAY_APPEND(scans.list, scans.n, IN_USE_MAX)) == NULL)
 		fatalx("no memory for addresses in use");
+	*kept = *address;
 }
 
 /*

@@ -59,7 +59,6 @@ struct values {
 static bool read_map(struct gob_decoder *, struct values *);
 static void keep(
     struct values *, const uint8_t *, size_t, const uint8_t *, size_t);
-static bool check_required(const struct values *, char *, size_t);
 static bool parse_values(
     const struct values *, struct features *, char *, size_t);
 
@@ -94,8 +93,11 @@ features_decode(const uint8_t *data, size_t len, struct features *features,
 	if (!read_map(&dec, &values))
 		return refuse(cause, size, "no features map: %s",
 		    dec.error != NULL ? dec.error : "empty");
-	return check_required(&values, cause, size) &&
-	    parse_values(&values, features, cause, size);
+	for (int i = 0; i < KEYS; i++)
+		if (keys[i].required && !values.present[i])
+			return refuse(
+			    cause, size, "field %s is missing", keys[i].text);
+	return parse_values(&values, features, cause, size);
 }
 
 static bool
@@ -137,16 +139,6 @@ keep(struct values *values, const uint8_t *key, size_t keylen,
 		values->text[i][len] = '\0';
 		values->present[i] = true;
 	}
-}
-
-static bool
-check_required(const struct values *values, char *cause, size_t size)
-{
-	for (int i = 0; i < KEYS; i++)
-		if (keys[i].required && !values->present[i])
-			return refuse(
-			    cause, size, "field %s is missing", keys[i].text);
-	return true;
 }
 
 /* Accepts only decimal digits, like Go's strconv.ParseUint. */

@@ -46,8 +46,6 @@ static uint32_t range_count_free(
     const struct ring *, const struct space *, size_t);
 static const char *divide(
     struct ring *, struct ip_range, const uint64_t *, size_t);
-static const char *check_same_division(
-    const struct ring *, const struct ring *);
 static void keep_ours(struct merge *);
 static const char *merge_walk(struct merge *);
 static const char *merge_only_theirs(struct merge *);
@@ -265,9 +263,12 @@ ring_merge(struct ring *ours, const struct ring *theirs,
 	const char *error;
 
 	*changed = false;
-	if ((error = ring_check(theirs)) != NULL ||
-	    (error = check_same_division(ours, theirs)) != NULL)
+	if ((error = ring_check(theirs)) != NULL)
 		return error;
+	if (ring_seeds_differ(ours, theirs))
+		return "IP allocation was seeded by different peers";
+	if (ours->start != theirs->start || ours->end != theirs->end)
+		return "the peer divides another range of addresses";
 	merge.result = calloc(
 	    ours->nentries + theirs->nentries + 1, sizeof(*merge.result));
 	if (merge.result == NULL)
@@ -287,16 +288,6 @@ ring_seeds_differ(const struct ring *a, const struct ring *b)
 	return a->nseeds != 0 && b->nseeds != 0 &&
 	    (a->nseeds != b->nseeds ||
 		memcmp(a->seeds, b->seeds, a->nseeds * sizeof(*a->seeds)) != 0);
-}
-
-static const char *
-check_same_division(const struct ring *ours, const struct ring *theirs)
-{
-	if (ring_seeds_differ(ours, theirs))
-		return "IP allocation was seeded by different peers";
-	if (ours->start != theirs->start || ours->end != theirs->end)
-		return "the peer divides another range of addresses";
-	return NULL;
 }
 
 /*
