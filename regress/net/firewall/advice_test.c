@@ -217,6 +217,25 @@ TEST(nft_advice_says_if_it_precedes_the_chains_rules)
 	check_advice("nft", TO_HOST, "x>y x>outside x>banned " TO_HOST);
 }
 
+TEST(nft_advice_precedes_the_rejection_of_a_whole_protocol)
+{
+	begin_gateway();
+	net_run(
+	    host->ns, CHAIN("forward", "policy drop; reject with tcp reset"));
+	start();
+	check_advice("nft", TO_HOST, "x>y x>outside x>banned " TO_HOST);
+}
+
+TEST(nft_advice_follows_the_rejection_of_a_port)
+{
+	begin_gateway();
+	net_run(host->ns,
+	    CHAIN("forward",
+		"policy drop; ct state invalid drop; tcp dport 81 reject"));
+	start();
+	check_advice("nft", TO_HOST, "x>y x>outside " TO_HOST);
+}
+
 TEST(iptables_advice_keeps_what_the_chain_drops_on_purpose)
 {
 	begin_gateway();

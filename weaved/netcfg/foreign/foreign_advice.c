@@ -127,7 +127,10 @@ foreign_advise_forward(const struct foreign_needs *needs,
     const struct foreign_chain *chain, unsigned passes, const char *program,
     struct reason *warning)
 {
-	const bool first = (passes & PASSES_DROPS_OTHERS) && !is_ufw(program);
+	/* The addresses and ports in rules of iptables are not all known. */
+	const unsigned ends = PASSES_DROPS_OTHERS |
+	    (program == NULL ? PASSES_REJECTS_BROADLY : 0);
+	const bool first = (passes & ends) && !is_ufw(program);
 	const char *purpose = DETAIL("%s%s", forward_purpose(needs, program),
 	    first ? ", ahead of all its rules" : "");
 	char name[CAUSE_TEXT_MAX], how[CAUSE_TEXT_MAX];

@@ -57,6 +57,18 @@ accepted(const struct foreign_rule *rule, bool from_bridge)
 	    : 0;
 }
 
+/*
+ * Many chains end in one such rule for each protocol. Drops do not count,
+ * because most chains begin with one for invalid packets.
+ */
+static bool
+rejects_broadly(const struct foreign_rule *rule)
+{
+	return rule->verdict == VERDICT_REJECT && rule->in == LINK_ANY &&
+	    rule->out == LINK_ANY && !rule->origin && !rule->destination &&
+	    !rule->ports;
+}
+
 void
 foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 {
@@ -78,6 +90,8 @@ foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 	case VERDICT_REJECT:
 		if (always && !walk->returns)
 			walk->passes |= PASSES_DROPS_OTHERS;
+		else if (!always && rejects_broadly(rule))
+			walk->passes |= PASSES_REJECTS_BROADLY;
 		break;
 	case VERDICT_RETURN:
 		walk->returns |= !rule->state;

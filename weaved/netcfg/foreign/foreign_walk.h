@@ -13,7 +13,9 @@ enum {
 	PASSES_OUTWARD = 2, /* it accepts all others */
 	/* a rule without conditions drops or rejects what was not accepted */
 	PASSES_DROPS_OTHERS = 4,
-	PASSES_DNS = 8 /* it accepts some packets to port 53 */
+	PASSES_DNS = 8, /* it accepts some packets to port 53 */
+	/* a rule rejects packets whatever their link, address and port */
+	PASSES_REJECTS_BROADLY = 16
 };
 
 struct foreign_walk;
