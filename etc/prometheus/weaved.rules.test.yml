@@ -62,6 +62,20 @@ tests:
         eval_time: 25m
         exp_samples:
           - {labels: '{alertname="WeavedWarning"}', value: 1}
+  - name: one conflict and repeated floods raise an alert, but one flood does not
+    interval: 1m
+    input_series:
+      - {series: 'weaved_findings{instance="a",number="484",severity="warning"}', values: '1 stale'}
+      - {series: 'weaved_findings{instance="b",number="690",severity="warning"}', values: '1 stale _ 1 stale _ 1 stale'}
+      - {series: 'weaved_findings{instance="c",number="690",severity="warning"}', values: '1 1 stale'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{instance="a"}', value: 1}
+          - {labels: '{instance="b"}', value: 1}
+      - expr: count(ALERTS)
+        eval_time: 20m
   - name: a split into equal halves raises an alert while another node is off
     interval: 1m
     input_series:

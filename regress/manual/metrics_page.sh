@@ -87,6 +87,7 @@ cat <<END
 
 An update, a reboot of less than 5 minutes, a scale-down and a single restart of a process fire none. While a node is down, and for 5 minutes after one was taken
 away, the warnings about absent peers do not count; \`WeavedPartialMesh\` still notices a split. It expects that each scrape job has only one mesh.
+A conflict about addresses counts for 15 minutes after its warning has ended, so a single one fires. A pod over its budget for broadcasts or multicast counts for 3 minutes, so repeated bursts fire.
 
 | alert | severity | after | meaning |
 |---|---|---|---|

@@ -124,10 +124,13 @@ groups:
           description: "weaved should need far less; report this as a bug."
 
       - alert: WeavedWarning
-        # The listed numbers are about an absent peer. They do not count while a
+        # The excluded numbers are about an absent peer. They do not count while a
         # node is down or has just been taken away: WeavedDown covers that.
+        # Conflicts (484) and floods (690, 691) show only briefly, so they are held.
         expr: >-
-          max by (job, instance, number, subject) (weaved_findings{severity="warning"})
+          max by (job, instance, number, subject) (weaved_findings{severity="warning"}
+          or max_over_time(weaved_findings{number="484"}[15m])
+          or max_over_time(weaved_findings{number=~"690|691"}[3m]))
           unless on (job, number) (weaved_findings{number=~"475|476|483|553|640"} and on (job)
           (max_over_time(up{job=~".*weave.*"}[5m]) unless on (job, instance) up == 1))
         for: 5m
