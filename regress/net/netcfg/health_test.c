@@ -160,6 +160,33 @@ TEST(silent_target_that_is_not_masqueraded_is_only_a_note)
 	ATF_CHECK_STREQ("", finding_detail(CAUSE_HEALTH_TARGET_UNUSED));
 }
 
+TEST(target_that_is_not_masqueraded_warns_if_it_falls_silent)
+{
+	ATF_REQUIRE(ipnet_parse(
+	    "192.0.2.0/24", &settings.no_masq[settings.nno_masq++]));
+	begin();
+	next_round();
+	finish_rounds(1, 0, 0);
+	finish_rounds(3, BIT(PROBE_TARGET), 0);
+	ATF_CHECK_MATCH("192.0.2.1:443", finding_detail(CAUSE_HEALTH_TARGET));
+	ATF_CHECK_STREQ("", finding_detail(CAUSE_HEALTH_TARGET_UNUSED));
+}
+
+TEST(host_without_pods_is_a_gateway_only_if_it_forwards)
+{
+	begin();
+	SH("for port in $(ip -o link show master weave type veth | "
+	   "awk -F'[ @]' '$2 != \"weave-hc\" { print $2 }'); do ip link del $port; done");
+	links_repair();
+	scan_warns();
+	next_round();
+	finish_rounds(1, BIT(PROBE_TARGET), 0);
+	SH("sysctl -qw net.ipv4.ip_forward=0");
+	ATF_CHECK(!scan_warns());
+	SH("sysctl -qw net.ipv4.ip_forward=1");
+	ATF_CHECK(scan_warns());
+}
+
 TEST(probes_do_not_prove_that_a_gateway_forwards_ipv6)
 {
 	set_ipv6_prefix("fd00:32::/64");

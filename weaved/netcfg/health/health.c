@@ -65,9 +65,11 @@ static struct {
 	unsigned ticks_to_round; /* ticks until the next round */
 	unsigned missed_rounds; /* rounds in a row that could not begin */
 	struct imsg_health_round round; /* the last one */
+	struct endpoint round_target; /* its health-target */
 	bool has_result; /* "result" has not been counted yet */
 	struct imsg_health_result result;
 	unsigned failures[HEALTH_PROBES]; /* consecutive losses of each probe */
+	struct endpoint answered; /* the last health-target that has answered */
 
 	/* what the scan of other programs' rules has last found */
 	bool input_drops;
@@ -252,6 +254,7 @@ begin_round(void)
 		return false;
 	health.round = (struct imsg_health_round){
 	    choose_probes(gateway), health.spare, gateway, links_mtu(&ignored)};
+	health.round_target = health.conf.set.health_target;
 	health.round_is_newer = true;
 	pipe_send(health.pipe, IMSG_HEALTH_ROUND, 0, -1, &health.round,
 	    sizeof(health.round));
@@ -288,6 +291,8 @@ count_failures(void)
 
 	for (unsigned i = 0; i < HEALTH_PROBES; i++)
 		health.failures[i] = lost & BIT(i) ? health.failures[i] + 1 : 0;
+	if ((health.round.probes & ~lost & BIT(PROBE_TARGET)) != 0)
+		health.answered = health.round_target;
 	health.passed = health.round_is_newer ? health.round.probes & ~lost : 0;
 	/*
 	 * After a loss, the next tick begins a round. Of the pings to the host,
@@ -315,7 +320,7 @@ find_blocked(void)
 /*
  * Returns true if the probes show that the firewall forwards all that pods
  * need. For a gateway, only the probe of health-target shows that, and only for
- * IPv4.
+ * IPv4. A host that forwards may be the gateway of other hosts' pods.
  */
 static bool
 forwarding_is_proven(void)
@@ -326,7 +331,7 @@ forwarding_is_proven(void)
 	links_exposed(&exposed);
 	if (bridged == 0 || (health.passed & bridged) != bridged)
 		return false;
-	if (exposed == 0 || !links_has_pods())
+	if (exposed == 0 || (!links_has_pods() && !health_host_forwards()))
 		return true;
 	return (health.passed & BIT(PROBE_TARGET)) != 0 &&
 	    (bridged & BIT(PROBE_TCP6)) == 0;
@@ -373,17 +378,18 @@ firewall_explains_loss(void)
 }
 
 /*
- * Returns true if the probe keeps its borrowed address on the way to
- * health-target. The network may then route the answer to another host, which
- * does not know that address, so a lost probe proves nothing.
+ * Returns true if the probe keeps its borrowed address on the way to a
+ * health-target that has never answered. The network may route the answers to
+ * another host, which does not know that address, so a loss proves nothing.
  */
 static bool
-target_sees_pod_address(void)
+target_may_answer_elsewhere(void)
 {
 	const struct settings *set = &health.conf.set;
 
-	return ipnet_any_contains(
-	    set->no_masq, set->nno_masq, set->health_target.addr);
+	return !endpoint_equal(health.answered, set->health_target) &&
+	    ipnet_any_contains(
+		set->no_masq, set->nno_masq, set->health_target.addr);
 }
 
 /* Describes the first lasting failure, because others may follow from it. */
@@ -408,7 +414,7 @@ describe_probe_failure(struct reason *why)
 	else if (keeps_failing(PROBE_DNS))
 		reason_set(
 		    why, CAUSE_HEALTH_DNS, endpoint_format(set->dns, text));
-	else if (keeps_failing(PROBE_TARGET) && !target_sees_pod_address())
+	else if (keeps_failing(PROBE_TARGET) && !target_may_answer_elsewhere())
 		reason_set(why, CAUSE_HEALTH_TARGET,
 		    endpoint_format(set->health_target, text), text);
 	else if (set->health_check && proc_now() < health.dns_outage_until)
@@ -459,7 +465,7 @@ report_unused_target(void)
 	else if (health.missed_rounds >= WARN_AFTER)
 		because = "the health check needs a bridge port and two free "
 			  "addresses of this host";
-	else if (keeps_failing(PROBE_TARGET) && target_sees_pod_address())
+	else if (keeps_failing(PROBE_TARGET) && target_may_answer_elsewhere())
 		because =
 		    "it is in no-masq-subnets, and its answers do not reach this host";
 	if (set->health_target.port != 0 && because != NULL)

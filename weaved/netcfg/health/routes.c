@@ -178,9 +178,8 @@ read_forwarding(struct nlmsghdr *hdr, void *arg)
 	    sizeof(int32_t));
 }
 
-/* Returns true if the sysctl ip_forward is on. */
-static bool
-host_forwards(void)
+bool
+health_host_forwards(void)
 {
 	const struct netconfmsg head = {AF_INET};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETNETCONF, 0, head);
@@ -246,7 +245,7 @@ find_lost_answers(const struct search *search, struct reason *why)
 
 	if (!ipaddr_is_set(pod))
 		return;
-	if (host_forwards())
+	if (health_host_forwards())
 		netlink_list_addresses(links_netlink(), NETLINK_NSID_NONE, 0,
 		    record_server, &servers);
 	for (size_t i = 0; i < servers.n && why->cause == CAUSE_NONE; i++)

@@ -24,5 +24,7 @@ struct route_faults health_check_routes(int bridge, const struct settings *set);
  * an address there. Call this at most once for each round.
  */
 const struct reason *health_check_overlap(const struct settings *set);
+/* Returns true if the sysctl ip_forward is on. */
+bool health_host_forwards(void);
 
 #endif
