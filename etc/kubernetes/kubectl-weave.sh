@@ -326,12 +326,16 @@ if $json then . else .[] |
 jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is a problem.
 # Variables: cluster json kubelets secret tiers
 
-def wrong_password: .CauseNumber | IN(1, 24, 25, 26); # see common/cause_table.h
-def refused: any(.connections[]?; wrong_password and peer_node) or any(.doctor.Checks[]?; .Number == 469);
+def wrong_password: .CauseNumber | IN(1, 4, 24, 25, 26, 55, 56); # see common/cause_table.h
+def node_changed_password: .Number == 469 and (.Text | split(" ")[0] | IN($cluster[0].nodes[].node));
+def refusers: .connections[]? | select(wrong_password) | peer_node | values;
+def refused: [refusers] != [] or any(.doctor.Checks[]?; node_changed_password);
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
 # Without the findings that follow from a wrong password.
-def told_despite_password: .doctor.Checks |= [.[]? | select(.Number | IN(469, 475, 476, 483, 553, 581, 640, 740) | not)] |
+def follows_password($refusers): node_changed_password or (.Number | IN(475, 476, 483, 553, 581, 640, 740)) or
+    (.Check == "password" and (.Peer // "" | sub(".* at "; "") | node_at | IN($refusers[])));
+def told_despite_password: [refusers] as $refusers | .doctor.Checks |= [.[]? | select(follows_password($refusers) | not)] |
     told("problem");
 def uses_secret: .status.Router.PasswordSource // "" | contains("WEAVE_PASSWORD");
 def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.differs[]?))) |
@@ -345,9 +349,10 @@ def notes: told("note"), (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 any(refused) as $split |
 all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |
+any(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $some_differ |
 (findings(beside(if $split then told_despite_password else told("problem") end),
     secret_problem($all_differ),
-    (select(refused and ($secret.differs // []) == []) |
+    (select(refused and ($some_differ | not)) |
 	"nodes have different passwords; run: kubectl weave password finish"),
     (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
 	"the ClusterNetworkPolicies are not in force; weaved needs the chart of " +

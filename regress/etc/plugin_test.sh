@@ -342,13 +342,40 @@ one_wrong_password_is_one_problem_body() {
 	printf wrong >c.password
 	for node in a b c; do
 		change $node.connections '.[0] += {State: "failed", CauseNumber: 1}'
-		change $node.doctor '.Checks = [469, 475, 483, 553 | {Number: ., Result: "problem", Text: "of \(.)", Advice: ""}]'
+		change $node.doctor '.Checks = [469, 475, 483, 553 | {Number: ., Result: "problem", Text: "c has \(.)", Advice: ""}]'
 	done
 	weave_says 1 '^problem  c: weaved was started with another password .* finish$' doctor
 	atf_check -o inline:'1\n' grep -c ^problem out
 	rm pw.secret
 	weave_says 1 '^problem  a, b, c: nodes have different passwords' doctor
 	atf_check -o inline:'1\n' grep -c ^problem out
+}
+
+# After some failed handshakes, the nodes refuse each other without trying.
+throttled_wrong_password_is_still_one_problem_body() {
+	cluster
+	change a.doctor '.Checks = [3, 9 | {Check: "password", Peer: "10.0.0.\(.):6783", Result: "problem",
+	    Text: "throttled", Advice: ""}]'
+	for cause in 4 55 56; do
+		change a.connections ".[1] += {State: \"failed\", CauseNumber: $cause}"
+		weave_says 1 '^problem  a: nodes have different passwords' doctor
+		atf_check -o match:'a: to 10.0.0.9:6783: throttled' -o not-match:'to c' cat out
+	done
+}
+
+password_of_outside_host_is_not_blamed_on_nodes_body() {
+	cluster_with_secret
+	change a.doctor '.Checks = [{Number: 469, Result: "problem", Text: "vm now has another password", Advice: ""}]'
+	weave_says 1 '^problem  a: vm now has another password' doctor
+	atf_check -o not-match:'nodes have' cat out
+}
+
+unused_secret_hides_no_wrong_password_body() {
+	cluster_with_secret
+	printf wrong >c.password
+	change c.status '.Router.PasswordSource = ""'
+	change a.connections '.[1] += {State: "failed", CauseNumber: 1}'
+	weave_says 1 '^problem  a: nodes have different passwords' doctor
 }
 
 daemon_set() {		# program of jq that changes a DaemonSet whose update has ended
