@@ -5,6 +5,7 @@
 #ifndef UNIT_PLAYED_FIXTURE_H
 #define UNIT_PLAYED_FIXTURE_H
 
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include <setjmp.h>
@@ -57,11 +58,35 @@ FAKE(void, child_run, void)
 	longjmp(child_runs, 1);
 }
 
-FAKE(bool, sandbox_enter, enum proc_id proc, enum sandbox_policy policy,
-    uint32_t uid, uint32_t gid, void (*prepare)(void), char *text)
+/* The kernel refuses all confinement, because the test shares the process. */
+FAKE(int, chroot, const char *path)
 {
-	prepare();
-	return true;
+	return -1;
+}
+
+FAKE(int, setgroups, size_t n, const gid_t *list)
+{
+	return -1;
+}
+
+FAKE(int, setrlimit, int resource, const struct rlimit *limit)
+{
+	return -1;
+}
+
+FAKE(int, prctl, int option, ...)
+{
+	return -1;
+}
+
+FAKE(long, syscall, long number, ...)
+{
+	return -1;
+}
+
+FAKE(void *, seccomp_init, uint32_t action)
+{
+	return NULL;
 }
 
 /* The first pipe is the parent's, but PROC_PIPE_FD may be a file of atf. */
@@ -206,7 +231,9 @@ start_unconfigured(void (*child_main)(void))
 		child_main();
 	log_init(log_keep, NULL);
 	PLAY(&parent, IMSG_START, 0,
-	    (struct imsg_start){.log_level = LOGLEVEL_INFO, .lanes = 1});
+	    (struct imsg_start){.sandbox = SANDBOX_BEST_EFFORT,
+		.log_level = LOGLEVEL_INFO,
+		.lanes = 1});
 }
 
 static inline void

@@ -35,6 +35,7 @@ static struct {
 	uint16_t
 	    refused; /* changes and dumps of this RTM_ type fail, unless 0 */
 	unsigned spared; /* so many of them succeed first */
+	int unreadable; /* index of a link whose next query fails, or 0 */
 } own;
 
 int __real_netlink_request(struct netlink *, struct nl_msg *);
@@ -66,6 +67,16 @@ FAKE(int, netlink_request, struct netlink *netlink, struct nl_msg *msg)
 FAKE(int, netlink_query, struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg)
 {
+	const struct nlmsghdr *hdr = nlmsg_hdr(msg);
+	const struct ifinfomsg *link = nlmsg_data(hdr);
+
+	if (own.unreadable != 0 && hdr->nlmsg_type == RTM_GETLINK &&
+	    link->ifi_index == own.unreadable) {
+		nlmsg_free(msg);
+		own.unreadable = 0;
+		errno = EIO;
+		return -1;
+	}
 	return parse == NULL && kernel_refuses(msg)
 	    ? -1
 	    : __real_netlink_query(netlink, msg, parse, arg);
@@ -122,6 +133,7 @@ own_host(void)
 {
 	own.ns = enter_new_namespace();
 	own.spared = own.refused = 0;
+	own.unreadable = 0;
 	SH("ip link set lo up");
 }
 

@@ -5,16 +5,6 @@
 
 static struct netlink_link first;
 static struct reason why;
-static bool labels_unreadable;
-
-int __real_port_read(struct netlink *, int, struct port_label *);
-
-FAKE(int, port_read, struct netlink *netlink, int index,
-    struct port_label *label)
-{
-	errno = EIO;
-	return labels_unreadable ? -1 : __real_port_read(netlink, index, label);
-}
 
 /* All MAC addresses end alike, so that the guard must compare them in full. */
 static struct netlink_link
@@ -97,7 +87,7 @@ TEST(unreadable_label_leaves_pod_in_table)
 {
 	start();
 	link_cache_forget();
-	labels_unreadable = true;
+	own.unreadable = first.index;
 	ATF_CHECK(!guard_admit(first.index, &why));
 	CHECK_HAS(output_of("nft list ruleset"), "10.32.0.2");
 }

@@ -4,10 +4,10 @@
 #include <fcntl.h>
 #include <seccomp.h>
 
-#include "common/files/landlock.h"
 #include "regress/unit/process_fixture.h"
 #include "weaved/parent/confine.h"
 
+#define CREATE_RULESET 444 /* older headers lack this system call */
 #define BASE "root, six capabilities"
 
 REAL(open);
@@ -17,9 +17,14 @@ FAKE(int, prctl, int option, ...)
 	return 0;
 }
 
-FAKE(long, syscall, long number, ...)
+/* Without a ruleset, landlock_create_ruleset(2) returns the version. */
+FAKE(long, syscall, long number, const void *ruleset)
 {
-	return 0;
+	if (number != CREATE_RULESET)
+		return 0;
+	if (ruleset == NULL)
+		return refuses("version") ? -1 : 4;
+	return refuses("ruleset") ? -1 : dup(STDERR_FILENO);
 }
 
 FAKE(int, seccomp_load, const scmp_filter_ctx filter)
@@ -29,27 +34,9 @@ FAKE(int, seccomp_load, const scmp_filter_ctx filter)
 	return 0;
 }
 
-FAKE(int, landlock_version, void)
-{
-	if (refuses("landlock_version"))
-		return 0;
-	return 4;
-}
-
-FAKE(int, landlock_deny, struct landlock_access denied)
-{
-	if (refuses("landlock_deny"))
-		return -1;
-	return dup(STDERR_FILENO);
-}
-
-FAKE(void, landlock_allow, int rules, const char *path, uint64_t files)
-{
-}
-
 FAKE(int, open, const char *path, int flags, ...)
 {
-	return flags & O_PATH ? STDERR_FILENO : __real_open(path, flags);
+	return flags & O_PATH ? dup(STDERR_FILENO) : __real_open(path, flags);
 }
 
 TEST(missing_measure_is_named_and_fails_unless_the_setting_allows_it)
@@ -58,8 +45,8 @@ TEST(missing_measure_is_named_and_fails_unless_the_setting_allows_it)
 		const char *call, *text;
 		bool enough;
 	} cases[] = {{"", BASE ", landlock 4, seccomp", true},
-	    {"landlock_version", BASE ", seccomp", true},
-	    {"landlock_deny", BASE ", seccomp; missing: landlock", false},
+	    {"version", BASE ", seccomp", true},
+	    {"ruleset", BASE ", seccomp; missing: landlock", false},
 	    {"seccomp_load", BASE ", landlock 4; missing: seccomp", false}};
 	static char path[] = "path";
 	const char *const passwords[] = {NULL};

@@ -1,17 +1,29 @@
-/* The time limit for IPAM plugins of other projects, here of one second. */
+/* The time limit for IPAM plugins of other projects. */
 #include <sys/stat.h>
 
+#include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "common/clock.h"
 #include "regress/lib/test.h"
 #include "weave-net/delegate.h"
 
-#undef DELEGATE_SECONDS
-#define DELEGATE_SECONDS 1
-#include "weave-net/delegate.c" /* NOLINT: compiled with another limit */
+REAL(clock_ms);
+REAL(poll);
 
-static void run(const char *, const char *);
+/* Time runs so fast that the limit is reached in a second. */
+FAKE(uint64_t, clock_ms, clockid_t clock)
+{
+	return __real_clock_ms(clock) * DELEGATE_SECONDS;
+}
+
+FAKE(int, poll, struct pollfd *fds, nfds_t n, int ms)
+{
+	return __real_poll(fds, n, ms > 0 ? ms / DELEGATE_SECONDS : ms);
+}
 
 /* Expects that the plugin with these commands fails with this error. */
 static void

@@ -4,8 +4,10 @@
  */
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
+#include <errno.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -14,6 +16,7 @@
 #include "regress/unit/process_fixture.h"
 #include "weaved/parent/core/descriptors.h"
 #include "weaved/parent/supervisor/supervisor.h"
+#include "weaved/privsep/sandbox.h"
 
 #define RUNS 256 /* the result of run() if the supervisor does not exit */
 #define END 60000 /* of the simulation, ms */
@@ -87,18 +90,42 @@ FAKE(int, socket, int family, int type, int protocol)
 {
 	if (refuses("socket"))
 		return -1;
-	return PREDECESSOR;
+	return nstarts > 0 ? LISTENER : PREDECESSOR;
 }
 
-FAKE(int, descriptors_make_root, char error[CONF_ERROR_MAX])
+FAKE(int, mkdir, const char *path, mode_t mode)
 {
 	return 0;
 }
 
-FAKE(int, descriptors_open_unix, const char *path, uint32_t gid,
-    const char *key, char error[CONF_ERROR_MAX])
+/* The directories belong to root, and no socket is left in them. */
+FAKE(int, lstat, const char *path, struct stat *st)
 {
-	return LISTENER;
+	*st = (struct stat){.st_mode = S_IFDIR | 0555};
+	errno = ENOENT;
+	return strcmp(path, "/run/weaved") == 0 || strcmp(path, EMPTY_ROOT) == 0
+	    ? 0
+	    : -1;
+}
+
+FAKE(int, setegid, gid_t gid)
+{
+	return 0;
+}
+
+FAKE(int, bind, int fd, const struct sockaddr *name, socklen_t len)
+{
+	return 0;
+}
+
+FAKE(int, chmod, const char *path, mode_t mode)
+{
+	return 0;
+}
+
+FAKE(int, listen, int fd, int backlog)
+{
+	return 0;
 }
 
 FAKE(bool, state_lock, const struct state *state)

@@ -17,6 +17,7 @@
 #include "regress/lib/test.h"
 #include "weavectl/doctor/confine.h"
 
+#define CREATE_RULESET 444 /* older headers lack this system call */
 #define ADMIN (1u << CAP_NET_ADMIN)
 #define RAW (1u << CAP_NET_RAW)
 
@@ -66,21 +67,15 @@ FAKE(int, setresuid, uid_t real, uid_t effective, uid_t saved)
 FAKE(long, syscall, long number, void *header,
     struct __user_cap_data_struct *data)
 {
+	if (number == CREATE_RULESET && header == NULL)
+		return abi;
+	if (number == CREATE_RULESET)
+		return answer() == -1 ? -1 : 100;
 	if (number == SYS_capget)
 		data[0].permitted = permitted;
 	else if (number == SYS_capset)
 		kept = data[0].permitted;
 	return answer();
-}
-
-FAKE(int, landlock_version, void)
-{
-	return abi;
-}
-
-FAKE(int, landlock_deny, struct landlock_access denied)
-{
-	return answer() == -1 ? -1 : 100;
 }
 
 FAKE(void, landlock_allow, int rules, const char *path, uint64_t files)
