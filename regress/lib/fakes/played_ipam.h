@@ -10,6 +10,7 @@
 #include "common/client/ctlip.h"
 #include "common/ctl_policy.h"
 #include "common/names.h"
+#include "regress/lib/fakes/played_control.h"
 #include "regress/lib/test.h"
 
 #define POD(n) (0x0a200000u + (n))
@@ -21,11 +22,12 @@ static struct played_ipam {
 	bool off, guard, policies, ranges; /* the settings */
 	struct ip6map ip6map;
 	uint32_t version;
-	bool down; /* connections fail */
+	bool down; /* connections and requests fail */
 	bool silent; /* answers of IPAM lack their row */
 	uint32_t refuses; /* see refuse(); 0 after the refusal */
 	unsigned spared;
 	enum cause refusal;
+	bool hangs_up; /* instead of that refusal */
 
 	struct ctl_address rows[16]; /* a free row has no id */
 	uint32_t exposed; /* the bridge's address, or 0 */
@@ -126,13 +128,16 @@ serve_ip(uint32_t type, struct ctl_ip ip, ctlclient_row row, void *arg)
 		SEND_ROW(CTL_IP_ANSWER, ctl_ip_answer, ip.addr, ip.len);
 }
 
-FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
-    const void *data, size_t len, ctlclient_row row, void *arg, char *error)
+static int
+daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
+    void *arg, char *error)
 {
 	if ((ipam.refuses == type || ipam.refuses == ANY_REQUEST) &&
 	    ipam.spared-- == 0) {
 		ipam.refuses = 0;
-		return ctlclient_fail(error, "refused");
+		if (ipam.hangs_up)
+			return daemon_hang_up(arg);
+		return daemon_refuse(ipam.refusal, arg, error);
 	}
 	if (ipam.down)
 		return ctlclient_fail(error, "down");
@@ -167,29 +172,10 @@ FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
 	return 0;
 }
 
-FAKE(struct ctlclient *, ctlclient_open, const char *path, const char *software,
-    int timeout_ms, char *error)
+static uint32_t
+daemon_accept(void)
 {
-	ctlclient_fail(error, "down");
-	return ipam.down ? NULL : (struct ctlclient *)&ipam;
-}
-
-FAKE(void, ctlclient_close, struct ctlclient *client)
-{
-}
-
-FAKE(void, ctlclient_set_timeout, struct ctlclient *client, int timeout_ms)
-{
-}
-
-FAKE(uint32_t, ctlclient_version, const struct ctlclient *client)
-{
-	return ipam.version;
-}
-
-FAKE(enum cause, ctlclient_refusal, const struct ctlclient *client)
-{
-	return ipam.refusal;
+	return ipam.down ? 0 : ipam.version;
 }
 
 #endif

@@ -57,7 +57,7 @@ run(command_local *command, const char **words)
 {
 	error[0] = '\0';
 	capture_begin();
-	return capture_end(command((struct ctlclient *)&ipam,
+	return capture_end(command(daemon_client(),
 	    (char *const *)(uintptr_t)words, json, stdout, error));
 }
 

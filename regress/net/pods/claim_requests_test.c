@@ -79,19 +79,24 @@ to_weaved(const char *directory)
 	char *arguments[] = {(char *)(uintptr_t)directory, NULL};
 
 	capture_begin();
-	return capture_end(
-	    claim_running(NULL, arguments, host.json, stdout, error));
+	return capture_end(claim_running(
+	    daemon_client(), arguments, host.json, stdout, error));
 }
 
 static int
 to_weave_net(void)
 {
 	char directory[] = "results";
-	struct call call = {
-	    .arguments = (char *[]){directory, NULL}, .json = host.json};
+	struct call call = {.arguments = (char *[]){directory, NULL},
+	    .json = host.json,
+	    .path = "socket",
+	    .seconds = 10};
+	int result;
 
 	capture_begin();
-	return capture_end(claim_weave(&call));
+	result = capture_end(claim_weave(&call));
+	ctlclient_close(call.link);
+	return result;
 }
 
 TEST(pods_in_the_range_are_claimed_and_their_ports_named)

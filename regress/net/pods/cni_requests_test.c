@@ -123,6 +123,8 @@ run(enum cni_command command, const char *members)
 	if (root != NULL)
 		json_dumpb(root, output, sizeof(output) - 1, JSON_COMPACT);
 	json_decref(root);
+	call_close(&call);
+	daemon_work();
 	netconf_free(&call.conf);
 	ATF_CHECK(fcntl(free_fd, F_GETFD) == -1);
 	ATF_CHECK(result == 0 || (error.code != 0 && output[0] == '\0'));

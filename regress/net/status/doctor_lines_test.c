@@ -56,11 +56,14 @@ static const char *
 doctor(const char *first, const char *second)
 {
 	const char *arguments[] = {first, second, NULL};
-	struct call call = {
-	    .arguments = (char **)(uintptr_t)arguments, .json = json};
+	struct call call = {.arguments = (char **)(uintptr_t)arguments,
+	    .json = json,
+	    .path = "socket",
+	    .seconds = 10};
 
 	capture_begin();
 	capture_end(doctor_run(&call, &report));
+	ctlclient_close(call.link);
 	return printed.out;
 }
 
@@ -314,9 +317,13 @@ TEST(scope_encrypts_only_what_is_in_force)
 static bool
 makes_pods(void)
 {
-	struct call call = {.path = "socket", .link = (void *)&ipam};
+	struct call call = {.path = "socket"};
+	bool made;
 
-	return selftest_for_doctor(&call, &report, NULL, NULL) != NULL;
+	ATF_REQUIRE(call_connect(&call, CTLCLIENT_TIMEOUT_MS) != NULL);
+	made = selftest_for_doctor(&call, &report, NULL, NULL) != NULL;
+	ctlclient_close(call.link);
+	return made;
 }
 
 TEST(doctor_makes_no_pods_if_they_could_do_harm)

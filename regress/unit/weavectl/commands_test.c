@@ -55,7 +55,7 @@ TEST(unreachable_daemon_is_reported_once)
 	played.down = true;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		ATF_CHECK_EQ_MSG(EXIT_FAILED, run(cases[i]), "row %zu", i);
-		ATF_CHECK_STREQ("weavectl: down\n", played.err);
+		ATF_CHECK_STREQ(NOT_RUNNING, played.err);
 		ATF_CHECK_STREQ("", played.out);
 	}
 }

@@ -15,11 +15,14 @@
 
 #include "common/addr.h"
 #include "common/ctl_policy.h"
+#include "regress/lib/fakes/played_control.h"
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/printed.h"
 #include "weavectl/hosts.h"
 #include "weavectl/parse.h"
 
+#define NOT_RUNNING \
+	"weavectl: weaved is not running (nobody listens on socket)\n"
 #define ID(n) "8a:3e:00:00:00:0" #n /* SAMPLE_NAME(n) as text */
 #define ADD(type, name, ...)                                          \
 	sample_add(&played.rows, (type), &(struct name){__VA_ARGS__}, \
@@ -46,14 +49,13 @@ static struct {
 	char *out, *err;
 } played = {.version = CTL_VERSION, .redirected = -1};
 
-FAKE(struct ctlclient *, ctlclient_open, const char *path, const char *software,
-    int timeout_ms, char *error)
+static uint32_t
+daemon_accept(void)
 {
 	played.connects++;
 	if (played.on_connect != NULL)
 		played.on_connect();
-	ctlclient_fail(error, "down");
-	return played.down ? NULL : (struct ctlclient *)&played;
+	return played.down ? 0 : played.version;
 }
 
 static void
@@ -92,18 +94,18 @@ record(const char *verb, const char *object)
 	    verb, object);
 }
 
-FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
-    const void *data, size_t len, ctlclient_row row, void *arg, char *error)
+static int
+daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
+    void *arg, char *error)
 {
 	const struct ctl_hosts *hosts = data;
 	char name[PEERNAME_STRLEN];
 
-	ATF_REQUIRE(client != NULL);
 	played.requests[type]++;
 	if (type == played.refuses ||
 	    (played.on_request != NULL &&
 		!played.on_request(type, data, row, arg)))
-		return ctlclient_fail(error, "refused");
+		return daemon_refuse(played.refusal, arg, error);
 	if (type == CTL_SHOW)
 		send_parts(((const struct ctl_show *)data)->parts, row, arg);
 	else if (type == CTL_HOSTS && hosts->forget != 0)
@@ -121,29 +123,11 @@ FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
 	return 0;
 }
 
-FAKE(uint32_t, ctlclient_version, const struct ctlclient *client)
-{
-	ATF_REQUIRE(client != NULL);
-	return played.version;
-}
-
-FAKE(enum cause, ctlclient_refusal, const struct ctlclient *client)
-{
-	return played.refusal;
-}
-
-FAKE(void, ctlclient_set_timeout, struct ctlclient *client, int timeout_ms)
-{
-}
-
-FAKE(void, ctlclient_close, struct ctlclient *client)
-{
-}
-
 /* No weaved is installed, so "leave" finds no files or service to change. */
-FAKE(json_t *, programs_settings, const char *const *arguments, bool quiet)
+FAKE(int, execvp, const char *file, char *const *argv)
 {
-	return NULL;
+	errno = ENOENT;
+	return -1;
 }
 
 /* The kernel shows no links, and no Docker answers. */
@@ -207,6 +191,7 @@ run(const char **words)
 	stdout = open_memstream(&played.out, &out_len);
 	stderr = open_memstream(&played.err, &err_len);
 	result = call.command->run(&call);
+	ctlclient_close(call.link);
 	fclose(stdin);
 	fclose(stdout);
 	fclose(stderr);

@@ -187,7 +187,8 @@ TEST(nothing_is_evicted_without_a_full_and_confirmed_plan)
 	ATF_CHECK_STREQ("weavectl: refused\n", played.err);
 	played.refuses = 0;
 	played.on_connect = go_down_at_the_second_connection;
-	check_nothing_sent(EXIT_FAILED, RUN("peer", "evict", "host4"), "down");
+	check_nothing_sent(
+	    EXIT_FAILED, RUN("peer", "evict", "host4"), "not running");
 }
 
 TEST(failure_of_the_daemon_is_reported)

@@ -194,7 +194,7 @@ TEST(leave_erases_nothing_without_the_status)
 	ATF_CHECK_EQ(0, played.requests[CTL_ERASE]);
 	played.down = true;
 	ATF_CHECK_EQ(EXIT_FAILED, RUN("leave"));
-	ATF_CHECK_STREQ("weavectl: down\n", played.err);
+	ATF_CHECK_STREQ(NOT_RUNNING, played.err);
 }
 
 TEST(leave_prints_no_text_with_json)

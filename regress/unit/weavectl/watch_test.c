@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "regress/lib/fakes/played_control.h"
 #include "regress/lib/printed.h"
 #include "weavectl/command.h"
 #include "weavectl/parse.h"
@@ -12,22 +13,18 @@ static const char *const *answer; /* a target; "" fails, NULL ends */
 static unsigned rows = 1; /* of each answer */
 static unsigned short height;
 
-FAKE(struct ctlclient *, ctlclient_open, const char *path, const char *software,
-    int timeout_ms, char *error)
+static uint32_t
+daemon_accept(void)
 {
-	return (struct ctlclient *)&height;
+	return CTL_VERSION;
 }
 
-FAKE(void, ctlclient_close, struct ctlclient *client)
+static int
+daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
+    void *arg, char *error)
 {
-}
+	struct ctl_target target = {0};
 
-FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
-    const void *data, size_t len, ctlclient_row row, void *arg, char *error)
-{
-	struct ctl_target target;
-
-	ATF_REQUIRE(client != NULL);
 	if (*answer != NULL && **answer == '\0')
 		return ctlclient_fail(error, "down");
 	strlcpy(
@@ -37,8 +34,13 @@ FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
 	return 0;
 }
 
+REAL(poll);
+
+/* Each pause brings the next answer. */
 FAKE(int, poll, struct pollfd *fds, nfds_t n, int ms)
 {
+	if (n > 0)
+		return __real_poll(fds, n, ms);
 	ATF_REQUIRE(*answer++ != NULL);
 	return 0;
 }
@@ -62,9 +64,11 @@ watch(struct call call, const char *const *answers)
 	char *words[] = {status, targets, NULL};
 
 	ATF_REQUIRE(parse_command(words, &call, error));
+	call.path = "socket";
 	answer = answers;
 	capture_begin();
 	ATF_CHECK_EQ(EXIT_FAILED, capture_end(watch_run(&call)));
+	ctlclient_close(call.link);
 }
 
 TEST(only_changes_and_the_first_failure_of_an_outage_are_printed)

@@ -22,7 +22,7 @@ static int
 refused_release(const char *id, uint32_t addr)
 {
 	refuse(CTL_IP_RELEASE, 0);
-	return ctlip_release(NULL, id, addr, error);
+	return ctlip_release(daemon_client(), id, addr, error);
 }
 
 TEST(failed_release_counts_unless_the_address_is_surely_gone)
@@ -43,8 +43,8 @@ TEST(answer_without_an_address_is_an_error)
 
 	ipam.silent = true;
 	ATF_CHECK_EQ(-1,
-	    ctlip_allocate(NULL, "web", CTL_IP_PORT_NO, (struct subnet){0},
-		&address, error));
+	    ctlip_allocate(daemon_client(), "web", CTL_IP_PORT_NO,
+		(struct subnet){0}, &address, error));
 	CHECK_HAS(error, "no answer");
 }
 
@@ -56,9 +56,9 @@ TEST(only_ports_that_are_surely_gone_lose_their_addresses)
 	assign("name:gone", POD(4), 12);
 	for (int i = 0; i < 2; i++) {
 		refuse(i == 0 ? CTL_SHOW : CTL_IP_RELEASE, 0);
-		ATF_CHECK_EQ(-1, ctlip_release_gone(NULL, error));
+		ATF_CHECK_EQ(-1, ctlip_release_gone(daemon_client(), error));
 	}
-	ATF_CHECK_EQ(0, ctlip_release_gone(NULL, error));
+	ATF_CHECK_EQ(0, ctlip_release_gone(daemon_client(), error));
 	for (uint32_t i = 1; i <= 4; i++)
 		ATF_CHECK_EQ(i > 1, is_assigned(POD(i)));
 }
@@ -69,13 +69,13 @@ expose(uint32_t addr)
 	struct ctl_expose got;
 
 	return expose_host(
-	    NULL, &(struct ctl_expose){addr, 12}, 1000, &got, error);
+	    daemon_client(), &(struct ctl_expose){addr, 12}, 1000, &got, error);
 }
 
 TEST(address_is_released_only_if_it_is_new_and_surely_not_on_the_bridge)
 {
 	static const enum cause causes[] = {
-	    CAUSE_NONE, CAUSE_NOT_SAVED, CAUSE_NETCFG_ENDED, CAUSE_DENIED};
+	    CAUSE_NOT_SAVED, CAUSE_NETCFG_ENDED, CAUSE_DENIED};
 
 	for (uint32_t i = 0; i < NROWS(causes); i++) {
 		ipam.refusal = causes[i];
@@ -86,6 +86,14 @@ TEST(address_is_released_only_if_it_is_new_and_surely_not_on_the_bridge)
 	}
 	refuse(CTL_EXPOSE, 0);
 	ATF_CHECK(expose(POD(1)) == -1 && is_assigned(POD(1)));
+}
+
+TEST(address_is_kept_if_the_daemon_dies_while_exposing_it)
+{
+	ipam.hangs_up = true;
+	refuse(CTL_EXPOSE, 0);
+	ATF_CHECK(expose(POD(1)) == -1 && is_assigned(POD(1)));
+	CHECK_HAS(error, "may still be made");
 }
 
 TEST(failed_expose_leaves_no_address_on_the_bridge)
@@ -107,7 +115,7 @@ TEST(address_is_released_only_after_it_is_hidden)
 
 		ATF_REQUIRE_EQ(0, expose(POD(1)));
 		refuse(ANY_REQUEST, n);
-		result = expose_hide(NULL, 0, error);
+		result = expose_hide(daemon_client(), 0, error);
 		ATF_CHECK_EQ(ipam.refuses == 0 ? -1 : 0, result);
 		ATF_CHECK(ipam.exposed == 0 || is_assigned(POD(1)));
 	}
@@ -117,6 +125,6 @@ TEST(address_is_released_only_after_it_is_hidden)
 TEST(hide_leaves_the_address_of_another_owner)
 {
 	assign("web", POD(2), 12);
-	ATF_CHECK_EQ(0, expose_hide(NULL, POD(2), error));
+	ATF_CHECK_EQ(0, expose_hide(daemon_client(), POD(2), error));
 	ATF_CHECK(is_assigned(POD(2)));
 }

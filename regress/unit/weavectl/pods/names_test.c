@@ -17,7 +17,8 @@ serve_names(uint32_t type, const void *data, ctlclient_row row, void *arg)
 	if (type == CTL_SHOW)
 		return true;
 	if (type == CTL_NAME_LIST || type == CTL_NAME_LOOKUP) {
-		if (row != NULL && held.name[0] != '\0')
+		if (held.name[0] != '\0' &&
+		    (type == CTL_NAME_LIST || name->name[0] != '\0'))
 			row(arg, CTL_NAME, &held, sizeof(held));
 		return true;
 	}

@@ -6,6 +6,7 @@
 #define UNIT_WEAVECTL_SETUP_HOST_FIXTURE_H
 
 #include <sys/stat.h>
+#include <sys/wait.h>
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,6 +19,7 @@
 #include "common/ctl_hosts.h"
 #include "common/files/history.h"
 #include "common/files/membership.h"
+#include "regress/lib/fakes/played_control.h"
 #include "regress/lib/printed.h"
 #include "weavectl/client/settings.h"
 #include "weavectl/parse.h"
@@ -53,6 +55,9 @@ static struct {
 	const char *refused; /* how the requests that fail begin, or NULL */
 } host;
 
+REAL(access);
+REAL(fork);
+REAL(waitpid);
 int __real_open(const char *, int, ...);
 FILE *__real_fopen(const char *, const char *);
 int __real_mkdir(const char *, mode_t);
@@ -74,7 +79,18 @@ FAKE(int, open, const char *path, int flags, mode_t mode)
 
 FAKE(FILE *, fopen, const char *path, const char *mode)
 {
+	static char cmdline[] = "weaved";
+
+	if (strstr(path, "/cmdline") != NULL)
+		return fmemopen(cmdline, sizeof(cmdline), mode);
 	return __real_fopen(local_path(path), mode);
+}
+
+FAKE(int, access, const char *path, int mode)
+{
+	if (strcmp(path, "/run/systemd/system") == 0)
+		return host.systemd ? 0 : -1;
+	return __real_access(local_path(path), mode);
 }
 
 FAKE(int, mkdir, const char *path, mode_t mode)
@@ -181,79 +197,71 @@ take_order(char *error, const char *format, ...)
 	return is_refused(order) ? ctlclient_fail(error, "%s", order) : 0;
 }
 
-static bool
-program_fails(const char *verb)
-{
-	if (is_refused(verb))
-		print_error("%s fails", verb);
-	return is_refused(verb);
-}
-
 /* The defaults, then weaved.conf, then the options "-o KEY=VALUE". */
-FAKE(json_t *, programs_settings, const char *const *arguments, bool quiet)
+static void
+print_settings(char *const *options)
 {
-	char text[4096] = "control-socket: socket\nstate-directory: state\n"
-			  "password-file: " PASSWORD "\nbridge: weave\n"
-			  "port: 6783\nhost-ranges: no\n";
-
-	if (quiet ? is_refused("settings") : program_fails("settings"))
-		return NULL;
-	strlcat(text, contents(CONF), sizeof(text));
-	for (; *arguments != NULL; arguments += 2)
-		snprintf(strchr(text, '\0'), 300, "%.*s: \"%s\"\n",
-		    (int)strcspn(arguments[1], "="), arguments[1],
-		    strchr(arguments[1], '=') + 1);
-	return settings_parse(text);
+	dprintf(STDOUT_FILENO,
+	    "control-socket: socket\nstate-directory: state\n"
+	    "password-file: " PASSWORD "\nbridge: weave\n"
+	    "port: 6783\nhost-ranges: no\n%s",
+	    contents(CONF));
+	for (; *options != NULL; options += 2)
+		dprintf(STDOUT_FILENO, "%.*s: \"%s\"\n",
+		    (int)strcspn(options[1], "="), options[1],
+		    strchr(options[1], '=') + 1);
 }
 
-FAKE(json_t *, programs_daemon_settings, const char *socket)
+/* Saves a program's errors, which waitpid() adds to the captured output. */
+FAKE(pid_t, fork, void)
 {
-	return __wrap_programs_settings((const char *[]){NULL}, false);
+	const pid_t pid = __real_fork();
+
+	if (pid == 0)
+		dup2(creat("errors", 0600), STDERR_FILENO);
+	return pid;
 }
 
-FAKE(bool, programs_check, void)
+/* Plays weaved and the service manager, in the process that has been forked. */
+FAKE(int, execvp, const char *file, char *const *argv)
 {
-	return !program_fails("check");
+	const char *verb = argv[1];
+
+	if (strcmp(verb, "-nv") == 0) {
+		verb = "settings";
+		print_settings(argv + 2);
+	} else if (strcmp(verb, "-n") == 0)
+		verb = "check";
+	else
+		put_file("order", "w", verb);
+	if (is_refused(verb))
+		dprintf(STDERR_FILENO, "%s fails", verb);
+	_exit(is_refused(verb));
 }
 
-FAKE(bool, programs_control, const char *verb)
+/* The service manager has carried out its order when it exits. */
+FAKE(pid_t, waitpid, pid_t pid, int *status, int options)
 {
+	const pid_t ended = __real_waitpid(pid, status, options);
+	const char *verb = contents("order");
 	char ignored[CTLCLIENT_ERROR_MAX];
 
-	take_order(ignored, "%s", verb);
-	if (program_fails(verb))
-		return false;
-	host.running |= strcmp(verb, "restart") == 0;
-	host.running &= strcmp(verb, "stop") != 0;
-	return true;
-}
-
-FAKE(bool, programs_have_systemd, void)
-{
-	return host.systemd;
+	if (unlink("order") == 0 && take_order(ignored, "%s", verb) == 0) {
+		host.running |= strcmp(verb, "restart") == 0;
+		host.running &= strcmp(verb, "stop") != 0;
+	}
+	if (contents("errors")[0] != '\0')
+		print_error("%s", contents("errors"));
+	return ended;
 }
 
 /* This daemon is too old for the test with pods that follows a join. */
-FAKE(uint32_t, ctlclient_version, const struct ctlclient *client)
+static uint32_t
+daemon_accept(void)
 {
+	if (is_refused("connect") || !host.running)
+		return 0;
 	return CTL_VERSION_SETTINGS - 1;
-}
-
-FAKE(struct ctlclient *, ctlclient_open, const char *path, const char *software,
-    int timeout_ms, char *error)
-{
-	strlcpy(error, "down", CTLCLIENT_ERROR_MAX);
-	return is_refused("connect") || !host.running
-	    ? NULL
-	    : (struct ctlclient *)&host;
-}
-
-FAKE(void, ctlclient_set_timeout, struct ctlclient *client, int timeout_ms)
-{
-}
-
-FAKE(void, ctlclient_close, struct ctlclient *client)
-{
 }
 
 static void
@@ -306,10 +314,10 @@ serve_invitation(const struct ctl_invite *request, char *error)
 	    endpoint_format(at, text));
 }
 
-FAKE(int, ctlclient_query, struct ctlclient *client, uint32_t type,
-    const void *data, size_t len, ctlclient_row row, void *arg, char *error)
+static int
+daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
+    void *arg, char *error)
 {
-	ATF_REQUIRE(client != NULL);
 	switch (type) {
 	case CTL_ROTATE:
 		return serve_rotation(data, error);
@@ -369,6 +377,7 @@ run(const char **words)
 {
 	struct call call = {.path = "socket", .seconds = 10};
 	char error[PARSE_ERROR_MAX];
+	int result;
 
 	ATF_REQUIRE_MSG(
 	    parse_command((char *const *)(uintptr_t)words, &call, error), "%s",
@@ -376,14 +385,15 @@ run(const char **words)
 	call.terminal = host.terminal;
 	call.json = host.json;
 	capture_begin();
-	return capture_end(call.command->run(&call));
+	result = capture_end(call.command->run(&call));
+	ctlclient_close(call.link);
+	return result;
 }
 
 /* Checks that the command has failed, said why, and undone its changes. */
 static inline void
 check_undone(int result)
 {
-
 	ATF_CHECK_EQ_MSG(EXIT_FAILED, result, "%s", host.orders);
 	CHECK_HAS(printed.err, "weavectl: ");
 	CHECK_TEXT(CONF_BEFORE, contents(CONF));

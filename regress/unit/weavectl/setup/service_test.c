@@ -10,6 +10,7 @@ static struct service service;
 static void
 open_service(void)
 {
+	ctlclient_close(call.link);
 	call.link = NULL;
 	ATF_REQUIRE(service_open(&service, &call));
 }
