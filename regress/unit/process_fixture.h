@@ -163,9 +163,12 @@ dispatch_by(
 	    arg, &(struct imsg){{.type = type}, data, table->min, -1});
 }
 
+/* What DELIVER() gives a handler; in the parent, the child that has sent. */
+static void *handler_arg __attribute__((unused));
+
 /* Passes a structure to a dispatch_handler. */
 #define DELIVER(handler, kind, number, ...)                         \
-	handler(NULL,                                               \
+	handler(handler_arg,                                        \
 	    &(struct imsg){.hdr = {.type = (kind), .id = (number)}, \
 		.data = (__VA_ARGS__),                              \
 		.len = sizeof(*(__VA_ARGS__)),                      \

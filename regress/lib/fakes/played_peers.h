@@ -37,7 +37,7 @@ write_file(const char *name, const char *text)
 }
 
 static inline void
-setup(void)
+setup_with(void (*make_children)(void))
 {
 	char error[CONF_ERROR_MAX];
 	struct passwords_read read;
@@ -53,8 +53,14 @@ setup(void)
 	known_hosts_start(parent_configure_engine);
 	passwords_start(&read, parent_passwords_changed);
 	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
-	parent_make_children();
+	make_children();
 	rotation_driver_start();
+}
+
+static inline void
+setup(void)
+{
+	setup_with(parent_make_children);
 }
 
 /* Keys have numbers. Returns the private part in a static buffer. */

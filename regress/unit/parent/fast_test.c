@@ -19,6 +19,8 @@
 #include "weaved/parent/fast.h"
 #include "weaved/shared/fast.h"
 
+#define OPAQUE ((void *)&conf) /* stands for an object of libbpf */
+
 static int memory; /* stands for each map, program and device */
 static const char *release = "6.1";
 static bool has_cap_bpf;
@@ -143,8 +145,8 @@ stays_off(const char *step, uint32_t cause)
 {
 	refused_call = step;
 	load();
-	fast_send_programs(NULL);
-	fast_setup_engine(NULL);
+	fast_send_programs(parent.procs[PROC_NETCFG]);
+	fast_setup_engine(parent.procs[PROC_ENGINE]);
 	fast_clear_table();
 	fast_end();
 	return (cause == CAUSE_NONE || found(cause)) &&
@@ -225,10 +227,10 @@ TEST(new_engine_gets_an_empty_table_and_a_device_that_exists)
 	table->self = 1;
 	fast_clear_table();
 	ATF_CHECK_EQ(FAST_IDS, table->self);
-	fast_setup_engine(NULL);
+	fast_setup_engine(parent.procs[PROC_ENGINE]);
 	ATF_CHECK_EQ(1, ndevices);
 	refused_call = "TUNGETIFF";
-	fast_setup_engine(NULL);
+	fast_setup_engine(parent.procs[PROC_ENGINE]);
 	ATF_CHECK_EQ(2, ndevices);
 	ATF_CHECK_EQ(2, take(&sent[IMSG_FAST_MISS]));
 }

@@ -1,11 +1,12 @@
 /* How the parent saves the files of its children. The test plays the disk. */
+#include "regress/unit/parent/engine_fixture.h"
 #include "regress/unit/parent/state/gate_fixture.h"
 #include "weaved/parent/files.h"
 
 static void
 notify(uint32_t type, enum state_file which, const char *data, size_t len)
 {
-	files_handle(OPAQUE,
+	files_handle(parent.procs[PROC_KUBE],
 	    &(struct imsg){
 		{.type = type, .id = which}, (void *)(uintptr_t)data, len});
 }
@@ -32,7 +33,7 @@ setup(void)
 {
 	start_disk();
 	for (enum state_file i = 0; i < STATE_FILES; i++)
-		files_load(OPAQUE, i);
+		files_load(parent.procs[PROC_KUBE], i);
 }
 
 TEST(only_the_files_of_kube_can_be_appended_to)
@@ -110,7 +111,7 @@ TEST(addresses_of_pods_wait_for_no_other_file)
 TEST(ranges_take_effect_while_the_disk_stalls)
 {
 	setup();
-	parent.engine_started = true;
+	activate_engine();
 	held = "/ranges.new";
 	save(STATE_FILE_RANGES, "a");
 	RUN_UNTIL(held_writes == 1);
@@ -130,8 +131,8 @@ TEST(new_child_gets_no_answer_for_the_saves_of_the_last_one)
 	save(STATE_FILE_FLOWS, "old");
 	save(STATE_FILE_ANSWERS, "old");
 	RUN_UNTIL(held_writes == 1);
-	files_child_gone(OPAQUE);
-	files_load(OPAQUE, STATE_FILE_FLOWS);
+	files_child_gone(parent.procs[PROC_KUBE]);
+	files_load(parent.procs[PROC_KUBE], STATE_FILE_FLOWS);
 	save(STATE_FILE_FLOWS, "new");
 	held = NULL;
 	ATF_CHECK(disk_finish());

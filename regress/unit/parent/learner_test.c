@@ -16,15 +16,9 @@ FAKE(ssize_t, send, int fd, const void *data, size_t len, int flags)
 	return busy > 0 ? (busy--, -1) : (ssize_t)len;
 }
 
-FAKE(pid_t, fork, void)
-{
-	return -1;
-}
-
 TEST(learner_takes_whichever_of_two_groups_is_free)
 {
 	open_state();
-	parent_make_children();
 	for (unsigned taken = 0; taken <= 2; taken++) {
 		busy = taken;
 		DELIVER(learner_handle, IMSG_LEARN, 0, &(uint32_t){1});

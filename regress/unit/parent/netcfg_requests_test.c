@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/unit/parent/engine_fixture.h"
 #include "regress/unit/parent/parent_fixture.h"
 #include "weaved/shared/health.h"
 
@@ -27,14 +28,11 @@ FAKE(FILE *, fopen, const char *path, const char *mode)
 static void
 setup(void)
 {
-	static const struct parent_options options = {{"conf"}};
-
 	conf.set.ipalloc_range = (struct subnet){ADDR(0), 12};
 	conf.set.kubernetes = true;
-	parent.options = &options;
 	open_state();
 	ATF_REQUIRE(parent_start_exchanges() && parent_start_esp());
-	parent.host_ready = parent.engine_started = true;
+	activate_engine();
 	exposed_load();
 }
 
@@ -62,7 +60,8 @@ scanned(bool complete)
 static void
 scan(uint32_t id)
 {
-	parent_handle_ipam_scan(NULL, &(struct imsg){.hdr.id = id});
+	parent_handle_ipam_scan(
+	    parent.procs[PROC_ENGINE], &(struct imsg){.hdr.id = id});
 }
 
 static void
@@ -138,19 +137,19 @@ TEST(end_of_netcfg_fails_clients_and_repeats_own_removals)
 	expose(ADDR(1));
 	DELIVER(parent_handle_expose, IMSG_EXPOSE, 5, ADDRESS(ADDR(2)));
 	parent_request_netcfg(IMSG_EXPOSE, ADDRESS(ADDR(3)));
-	children_down = true;
+	spawn_stop(parent.procs[PROC_NETCFG]);
 	parent_netcfg_gone();
 	ATF_CHECK_EQ(5, sent[IMSG_END].id);
 	ATF_CHECK_EQ(CAUSE_NETCFG_ENDED, WORD(IMSG_END));
-	children_down = false;
+	restart_child(PROC_NETCFG);
 	exposed_configured();
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
 
 	parent_request_netcfg(IMSG_HIDE, ADDRESS(ADDR(1)));
-	children_down = true;
+	spawn_stop(parent.procs[PROC_NETCFG]);
 	parent_netcfg_gone();
 	ATF_CHECK_EQ(1, sent[IMSG_NETCFG_HIDE].count);
-	children_down = false;
+	restart_child(PROC_NETCFG);
 	exposed_configured();
 	ATF_CHECK_EQ(2, sent[IMSG_NETCFG_HIDE].count);
 }
@@ -161,10 +160,10 @@ TEST(lost_share_hides_only_unconfigured_addresses_in_the_range)
 	setup();
 	expose(ADDR(2));
 	expose(OUTSIDE);
-	children_down = true;
+	spawn_stop(parent.procs[PROC_NETCFG]);
 	exposed_lost();
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
-	children_down = false;
+	restart_child(PROC_NETCFG);
 	exposed_configured();
 	ATF_CHECK_EQ(1, sent[IMSG_NETCFG_HIDE].count);
 	ATF_CHECK_EQ(ADDR(2), WORD(IMSG_NETCFG_HIDE));
@@ -239,15 +238,22 @@ TEST(scan_is_queued_while_netcfg_is_busy)
 	ATF_CHECK_EQ(2, sent[IMSG_IN_USE_END].id);
 }
 
-TEST(only_a_complete_scan_reaches_only_a_running_engine)
+TEST(only_a_complete_scan_reaches_the_engine)
 {
 	setup();
 	scan(1);
 	in_use();
 	scanned(false);
-	scan(2);
+	ATF_CHECK_EQ(0, sent[IMSG_IN_USE].count + sent[IMSG_IN_USE_END].count);
+	ATF_CHECK_EQ(0, killed.count);
+}
+
+TEST(engine_gets_no_scan_before_its_configuration)
+{
+	conf.set.ipalloc_range = (struct subnet){ADDR(0), 12};
+	scan(1);
+	ATF_REQUIRE_EQ(1, sent[IMSG_NETCFG_SCAN].count);
 	in_use();
-	parent.engine_started = false;
 	scanned(true);
 	ATF_CHECK_EQ(0, sent[IMSG_IN_USE].count + sent[IMSG_IN_USE_END].count);
 	ATF_CHECK_EQ(0, killed.count);

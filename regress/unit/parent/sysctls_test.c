@@ -75,10 +75,10 @@ TEST(node_needs_the_firewall_on_its_bridge)
 TEST(running_netcfg_is_notified_once_of_the_legacy_table)
 {
 	set("ip_tables_names", "nat");
-	children_down = true;
+	spawn_stop(parent.procs[PROC_NETCFG]);
 	set("ip_tables_names", "nat\nfilter");
 	ATF_CHECK_EQ(0, take(&sent[IMSG_NETCFG_LEGACY]));
-	children_down = false;
+	restart_child(PROC_NETCFG);
 	parent_watch_host(true);
 	parent_watch_host(true);
 	ATF_CHECK_EQ(1, take(&sent[IMSG_NETCFG_LEGACY]));

@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 
+#include "regress/unit/parent/engine_fixture.h"
 #include "regress/unit/parent/parent_fixture.h"
 #include "regress/unit/parent/keys/results_fixture.h"
 #include "weaved/parent/keys/passwords.h"
@@ -92,8 +93,8 @@ TEST(engine_is_notified_when_the_sessions_of_a_replaced_password_must_end)
 	struct reason why;
 	uint32_t serial;
 
-	parent.engine_started = true;
 	setup("first");
+	activate_engine();
 	serial = keyring_slot(passwords_keyring(PASSWORD_COMMON), 0).serial;
 	ATF_REQUIRE(reloads(read_file("second"), &conf, &why));
 	while (passwords_changing())

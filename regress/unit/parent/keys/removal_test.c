@@ -5,7 +5,7 @@
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
 #include "regress/unit/parent/keys/results_fixture.h"
-#include "regress/unit/process_fixture.h"
+#include "regress/unit/parent/engine_fixture.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/rotation/rotation.h"
 
@@ -15,33 +15,14 @@
 
 static const struct dispatch_entry *from_engine;
 static struct session *member;
-static uint32_t last_left; /* what the engine was told last */
 static uint64_t skipped; /* time by which the clock is ahead, ms */
 
-uint64_t __real_proc_now(void);
-uint64_t __wrap_proc_now(void);
+REAL(pipe_new);
+REAL(proc_now);
 
-uint64_t
-__wrap_proc_now(void)
+FAKE(uint64_t, proc_now, void)
 {
 	return __real_proc_now() + skipped;
-}
-
-void __wrap_spawn_send(
-    struct spawn *, uint32_t, uint32_t, int, const void *, size_t);
-
-void
-__wrap_spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
-    const void *data, size_t len)
-{
-	if (type == IMSG_REMOVAL_DONE)
-		last_left = ((const struct imsg_removal *)data)->left;
-}
-
-/* No process is started; this ID is above the kernel's limit. */
-FAKE(pid_t, fork, void)
-{
-	return 5000000;
 }
 
 FAKE(struct pipe *, pipe_new, struct event_base *base, int fd,
@@ -49,8 +30,7 @@ FAKE(struct pipe *, pipe_new, struct event_base *base, int fd,
     void (*ended)(void *, enum pipe_end), void *arg)
 {
 	from_engine = table;
-	close(fd);
-	return NULL;
+	return __real_pipe_new(base, fd, table, entries, ended, arg);
 }
 
 static uint32_t
@@ -66,7 +46,8 @@ static void
 begin(void)
 {
 	setup();
-	parent.engine_started = true;
+	restart_child(PROC_ENGINE);
+	activate_engine();
 	member = join(2, 2);
 	leave(join(DEAD, DEAD));
 }
@@ -77,9 +58,11 @@ report_once(uint64_t peer, uint32_t id, uint32_t target)
 {
 	struct imsg_removal message = {NAME(peer), NAME(2), id, 0, {target}};
 
-	last_left = UNANSWERED;
+	take(&sent[IMSG_REMOVAL_DONE]);
 	removal_handle(NULL, &(struct imsg){.data = &message});
-	return last_left;
+	return sent[IMSG_REMOVAL_DONE].count > 0
+	    ? LAST_SENT(IMSG_REMOVAL_DONE, imsg_removal)->left
+	    : UNANSWERED;
 }
 
 /* Repeats the report until the parent answers, as the origin's engine does. */
@@ -145,14 +128,14 @@ TEST(notice_needs_pinned_key_and_accepted_password)
 TEST(operators_request_is_flooded_once)
 {
 	struct ctl_removal request = {NAME(DEAD), ID};
-	uint64_t sent;
+	uint64_t count;
 
 	begin();
-	sent = member->sent;
+	count = member->sent;
 	for (int i = 0; i < 2; i++)
 		removal_handle_request(NULL, &(struct imsg){.data = &request});
 	say(member, notice(DEAD, ID));
-	ATF_CHECK_EQ(sent + 1, member->sent);
+	ATF_CHECK_EQ(count + 1, member->sent);
 	ATF_CHECK_EQ(0, report_once(DEAD, ID, 0));
 	ATF_CHECK(!pinned(DEAD));
 }
@@ -179,14 +162,14 @@ TEST(sealed_notice_expires)
 
 TEST(notices_beyond_the_rate_are_not_flooded)
 {
-	uint64_t sent;
+	uint64_t count;
 
 	begin();
-	sent = member->sent;
+	count = member->sent;
 	for (uint32_t id = 1; id <= 2000; id++)
 		say(member, notice(DEAD, id));
-	sent = member->sent - sent;
-	ATF_CHECK_MSG(sent >= 100 && sent < 1000, "%u", (unsigned)sent);
+	count = member->sent - count;
+	ATF_CHECK_MSG(count >= 100 && count < 1000, "%u", (unsigned)count);
 }
 
 TEST(target_stays_if_unsaved_or_a_node)
@@ -223,7 +206,6 @@ TEST(engine_can_remove_only_as_many_keys_as_nodes_were_deleted)
 
 	begin();
 	leave(member);
-	ATF_REQUIRE_EQ(0, spawn_start(parent.procs[PROC_ENGINE]));
 	DELIVER(parent_handle_node_add, IMSG_NODE_ADD, 1, &node);
 	DELIVER(parent_handle_node_remove, IMSG_NODE_REMOVE, 2, &node);
 	dispatch_by(

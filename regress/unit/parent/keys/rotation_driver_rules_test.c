@@ -1,18 +1,10 @@
 /* Which requests and commands of a rotation the parent refuses. */
 #include "regress/lib/fakes/played_peers.h"
-#include "regress/unit/process_fixture.h"
+#include "regress/unit/parent/children_fixture.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/rotation/rotation.h"
 
 #define UNANSWERED CAUSE_MAX
-
-static struct message sent[IMSG_TYPE_MAX];
-
-FAKE(void, spawn_send, struct spawn *spawn, uint32_t type, uint32_t id, int fd,
-    const void *data, size_t len)
-{
-	keep(&sent[type], id, data, len);
-}
 
 static uint32_t
 request(struct ctl_rotate message)
@@ -27,7 +19,7 @@ TEST(host_leads_one_rotation_at_a_time)
 	const struct ctl_rotate run = {
 	    CTL_ROTATE_RUN, .mesh = 1, .generate = 1};
 
-	setup();
+	setup_with(start_children);
 	join(2, 2);
 	ATF_CHECK_EQ(UNANSWERED, request(run));
 	ATF_CHECK_EQ(CAUSE_MESH_LEADING, request(run));
@@ -35,7 +27,7 @@ TEST(host_leads_one_rotation_at_a_time)
 
 TEST(password_must_exist_and_be_text)
 {
-	setup();
+	setup_with(start_children);
 	ATF_CHECK_EQ(CAUSE_NO_HARDENED,
 	    request((struct ctl_rotate){CTL_ROTATE_COMMIT, .hardened = 1}));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_NUL,
@@ -64,13 +56,13 @@ stages(struct session *from, const char *password)
 
 TEST(peer_cannot_stage_an_empty_password)
 {
-	setup();
+	setup_with(start_children);
 	ATF_CHECK(!stages(join(2, 2), ""));
 }
 
 TEST(command_counts_only_from_a_host_that_may_lead)
 {
-	setup();
+	setup_with(start_children);
 	make_key(3, conf.set.leaders[conf.set.nleaders++]);
 	ATF_CHECK(!stages(join(2, 2), "the next password"));
 	ATF_CHECK(stages(join(3, 3), "the next password"));
@@ -83,7 +75,7 @@ TEST(leader_of_an_eviction_sends_nothing_to_a_chosen_name_with_another_key)
 	struct session *impostor, *good;
 	uint64_t to_impostor, to_good;
 
-	setup();
+	setup_with(start_children);
 	impostor = join(2, 2);
 	good = join(3, 3);
 	join(4, 4);

@@ -133,8 +133,20 @@ setup_after(const char *old, uint64_t left)
 	rotation_driver_start();
 	ATF_REQUIRE((session = sessions_add(parent.sessions)) != NULL);
 	session->peer = PEER;
-	session->up = true;
 	session->keys.serial = FIRST;
+}
+
+/*
+ * Calls handler() as if the engine had reported that this session has started
+ * or ended.
+ */
+static void
+notify(void (*handler)(void *, struct imsg *), const struct session *of)
+{
+	struct imsg_session message = {of->id};
+	struct imsg imsg = {.data = &message, .len = sizeof(message)};
+
+	handler(NULL, &imsg);
 }
 
 /* Delivers a message from the peer's parent, as the engine does. */
@@ -161,6 +173,7 @@ say_body(enum rotation_kind kind, const char *text, size_t len)
 TEST(follower_leaves_no_password_in_memory)
 {
 	setup();
+	notify(parent_handle_session_up, session);
 	memset(body.rotation, 'r', sizeof(body.rotation));
 	body.generation = 1;
 	say_body(ROTATE_MESH_ASK, "its run.", 8);
@@ -197,19 +210,6 @@ loop(void)
 		event_base_loop(parent.base, EVLOOP_ONCE);
 }
 
-/*
- * Calls handler() as if the engine had reported that this session has started
- * or ended.
- */
-static void
-notify(void (*handler)(void *, struct imsg *), const struct session *of)
-{
-	struct imsg_session message = {of->id};
-	struct imsg imsg = {.data = &message, .len = sizeof(message)};
-
-	handler(NULL, &imsg);
-}
-
 TEST(leader_leaves_no_password_in_memory)
 {
 	setup();
@@ -232,6 +232,8 @@ TEST(leader_leaves_no_password_in_memory)
  */
 TEST(revoked_peer_cannot_set_or_learn_password)
 {
+	uint64_t before;
+
 	setup();
 	session->keys.serial = GIVEN_UP;
 	notify(parent_handle_session_up, session);
@@ -241,7 +243,7 @@ TEST(revoked_peer_cannot_set_or_learn_password)
 	say_body(ROTATE_MESH_STAGE, NEW, strlen(NEW));
 	ATF_CHECK(access("password.next", F_OK) != 0);
 	say_body(ROTATE_MESH_RELEASE, "its run.", 8);
-	session->sent = 0;
+	before = session->sent;
 	begin();
 	list();
 	memset(&body, 0, sizeof(body));
@@ -257,7 +259,7 @@ TEST(revoked_peer_cannot_set_or_learn_password)
 	 */
 	for (int i = 0; i < 2; i++)
 		event_base_loop(parent.base, EVLOOP_ONCE);
-	ATF_CHECK_EQ(1, session->sent);
+	ATF_CHECK_EQ(before + 1, session->sent);
 }
 
 /*
@@ -404,6 +406,7 @@ TEST(invalid_passwords_are_rate_limited)
 	uint64_t begun;
 
 	setup();
+	notify(parent_handle_session_up, session);
 	log_init(count, NULL);
 	memset(body.rotation, 'r', sizeof(body.rotation));
 	body.generation = 1;
