@@ -27,46 +27,39 @@
 #define INPUT_MAX 65536 /* fits into a socket's buffer */
 #define TURNS (INPUT_MAX / 4096 + 4) /* of the event loop, to read an input */
 #define RANGE 0x0a200000
-#define ASYNC_ID 1
 #define OWNER DOCKER_OWNER_PREFIX "1"
 
 static struct {
 	struct event_base *base;
-	const struct ctlpipe_ops *client;
+	const struct dispatch_entry *from_control;
 	uint32_t request; /* the type of the one that waits, or 0 */
-	bool is_async;
+	uint32_t id; /* of that request */
 	bool asked[DOCKER_QUESTIONS];
 	bool stopped; /* a question would make systemd start Docker again */
 	unsigned replies;
 } fake;
 
 struct event_base *
-child_base(void)
+__wrap_child_base(void)
 {
 	return fake.base;
 }
 
 uint64_t
-proc_now(void)
+__wrap_proc_now(void)
 {
 	return 1;
 }
 
-struct event *
-timer_new(struct event_base *base, event_callback_fn call, void *arg)
-{
-	return evtimer_new(base, call, arg);
-}
-
 /* No pause takes time. */
 int
-event_after(struct event *event, uint64_t ms)
+__wrap_event_after(struct event *event, uint64_t ms)
 {
 	return event_add(event, &(struct timeval){0});
 }
 
 void
-child_send(uint32_t type, uint32_t id, const void *data, size_t len)
+__wrap_child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 {
 	const struct imsg_docker_ask *ask = data;
 
@@ -77,55 +70,59 @@ child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 }
 
 void
-child_protocol_error(enum proc_id proc)
+__wrap_child_protocol_error(enum proc_id proc)
 {
 	abort();
 }
 
-void
-ctlpipe_init(const struct ctlpipe_ops *ops)
+struct pipe *
+__wrap_pipe_new(struct event_base *base, int fd,
+    const struct dispatch_entry *table, size_t entries,
+    void (*ended)(void *, enum pipe_end), void *arg)
 {
-	fake.client = ops;
-}
-
-bool
-ctlpipe_idle(void)
-{
-	return true;
+	fake.from_control = table;
+	return (struct pipe *)&fake;
 }
 
 void
-ctlpipe_query(uint32_t type, const void *data, size_t len)
+__wrap_pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
+    const void *data, size_t len)
 {
+	if (type == CTL_HELLO)
+		return;
 	if (fake.request != 0 || !ctl_valid(type, data, len) ||
 	    (request_find(type, CLIENTS_DOCKER)->who & CLIENTS_DOCKER) == 0 ||
 	    (type == CTL_ENDPOINT && !docker_endpoint_ok(data)))
 		abort();
 	fake.request = type;
-	fake.is_async = false;
+	fake.id = id;
 }
 
-uint32_t
-ctlpipe_query_async(uint32_t type, const void *data, size_t len)
+/* Sends a message of the control process. */
+static void
+reply(uint32_t type, void *data, size_t len)
 {
-	ctlpipe_query(type, data, len);
-	fake.is_async = true;
-	return ASYNC_ID;
+	const struct dispatch_entry *entry = fake.from_control;
+
+	while (entry->type != type)
+		entry++;
+	entry->handler(
+	    NULL, &(struct imsg){{type, .id = fake.id}, data, len, -1});
 }
 
 /* Docker's containers have the odd addresses of the default subnet. */
 static void
 show_addresses(void)
 {
-	const struct ctl_ipam ipam = {.range_addr = RANGE,
+	struct ctl_ipam ipam = {.range_addr = RANGE,
 	    .range_len = 12,
 	    .subnet_addr = RANGE,
 	    .subnet_len = 24};
 	struct ctl_address row = {OWNER};
 
-	fake.client->row(CTL_IPAM, &ipam, sizeof(ipam));
+	reply(CTL_IPAM, &ipam, sizeof(ipam));
 	for (row.addr = RANGE + 1; row.addr < RANGE + 256; row.addr += 2)
-		fake.client->row(CTL_ADDRESS, &row, sizeof(row));
+		reply(CTL_ADDRESS, &row, sizeof(row));
 }
 
 void
@@ -152,11 +149,7 @@ grant(void)
 		if (fake.request == CTL_SHOW)
 			show_addresses();
 		fake.request = 0;
-		if (fake.is_async)
-			fake.client->async(
-			    ASYNC_ID, CTL_END, &(struct ctl_end){0});
-		else
-			fake.client->done(NULL);
+		reply(CTL_END, &(struct ctl_end){0}, sizeof(struct ctl_end));
 	}
 	return any;
 }
@@ -243,6 +236,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		log_init(quiet, NULL);
 		queue_init();
 		watcher_init();
+		ctlpipe_connect(-1);
+		reply(CTL_HELLO, &(struct ctl_hello){CTL_VERSION},
+		    sizeof(struct ctl_hello));
+		grant();
 	}
 	if (*text == '/')
 		while (rest != NULL)

@@ -4,9 +4,11 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/ctl_policy.h"
 #include "common/log.h"
+#include "regress/fuzz/steps.h"
 #include "weaved/kube/exempt.h"
 #include "weaved/kube/api/watch_loop.h"
 #include "weaved/shared/policy.h"
@@ -16,38 +18,38 @@
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
 static struct {
-	struct watcher *watcher;
-	void (*reconcile)(void);
-	bool getting;
+	struct event_base *base;
+	const struct api_ops *ops; /* of the current request, or NULL */
+	void *arg;
 	uint64_t now;
 } it = {.now = 1};
 
-static void
-on_get(void *arg, const char *path, unsigned seconds)
+uint64_t
+__wrap_proc_now(void)
 {
-	it.getting = true;
+	return it.now;
 }
 
-static void
-on_cancel(void *arg)
+struct event_base *
+__wrap_child_base(void)
 {
-	it.getting = false;
+	return it.base;
 }
 
-static uint32_t
-on_random(void *arg, uint32_t bound)
+struct api_call *
+__wrap_api_start(struct api *api, const char *method, const char *path,
+    const char *type, const char *body, unsigned seconds,
+    const struct api_ops *ops, void *arg, char *error)
 {
-	return 0;
+	it.ops = ops;
+	it.arg = arg;
+	return (struct api_call *)&it;
 }
 
-struct watcher *
-__wrap_watch_loop_new(const struct watch_kind *kind, void *store,
-    watch_listener *on_event, void *arg, void (*reconcile)(void))
+void
+__wrap_api_cancel(struct api *api, struct api_call *call)
 {
-	static const struct watcher_ops ops = {on_get, on_cancel, on_random};
-
-	it.reconcile = reconcile;
-	return it.watcher = watcher_new(kind, store, &ops, NULL);
+	it.ops = NULL;
 }
 
 /* Each name must be a whole, non-empty string, and be there once. */
@@ -70,25 +72,50 @@ __wrap_netcfgpipe_send(uint32_t type, const void *data, size_t len)
 }
 
 static void
+start(void)
+{
+	char error[API_ERROR_MAX];
+	FILE *account = tmpfile();
+	struct api *api;
+
+	require(account != NULL && pwrite(fileno(account), "x", 1, 0) == 1);
+	require((it.base = event_base_new()) != NULL);
+	require((api = api_new(it.base, NULL, error)) != NULL);
+	require(api_read_ca(api, fileno(account), error));
+	lseek(fileno(account), 0, SEEK_SET);
+	require(api_read_token(api, fileno(account), error));
+	fclose(account);
+	watch_loops_init(api);
+	exempt_start();
+}
+
+static void
 answer(const uint8_t *data, size_t len, unsigned status)
 {
-	if (!it.getting)
-		watcher_tick(it.watcher, it.now += 600000);
-	if (it.getting)
-		watcher_data(it.watcher, data, len, it.now);
-	it.reconcile();
-	if (!it.getting)
+	const struct api_ops *ops;
+
+	if (it.ops == NULL) {
+		it.now += 600000;
+		watch_loops_wake();
+		event_base_loop(it.base, EVLOOP_NONBLOCK);
+	}
+	if (it.ops == NULL)
 		return;
-	it.getting = false;
-	watcher_done(it.watcher, status, status == 200 ? NULL : "gone", it.now);
-	it.reconcile();
+	it.ops->data(it.arg, data, len);
+	event_base_loop(it.base, EVLOOP_NONBLOCK);
+	if ((ops = it.ops) == NULL)
+		return;
+	it.ops = NULL;
+	ops->done(it.arg, status, 0, status == 200 ? NULL : "gone");
+	event_base_loop(it.base, EVLOOP_NONBLOCK);
 }
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	log_set_level(LOGLEVEL_ERROR);
-	exempt_start();
+	if (it.base == NULL)
+		start();
 	/* The watcher lasts, so make it begin with a new list. */
 	answer(data, 0, 410);
 	for (size_t i = 0, at = 0; i < ANSWERS_MAX && at < size; i++) {

@@ -3,9 +3,12 @@
  * notice of 30 bytes has an effect, and only on the absent peer that it names.
  * The mesh has only this host.
  */
+#include <setjmp.h>
+#include <sodium.h>
 #include <stdlib.h>
 
 #include "weaved/engine/engine_internal.h"
+#include "weaved/privsep/child.h"
 
 #define SOURCE 0x77
 #define SELF 1
@@ -13,11 +16,31 @@
 #define PEER_AT 6
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
-uint64_t __wrap_proc_now(void);
-void __wrap_child_send(uint32_t, uint32_t, const void *, size_t);
 
 static uint64_t now, named;
 static unsigned removed;
+static struct event_base *base;
+static jmp_buf started;
+
+void
+__wrap_child_init(enum proc_id proc, const struct dispatch_entry *table,
+    size_t entries, void *arg)
+{
+	if (sodium_init() == -1 || (base = event_base_new()) == NULL)
+		abort();
+}
+
+struct event_base *
+__wrap_child_base(void)
+{
+	return base;
+}
+
+void
+__wrap_child_run(void)
+{
+	longjmp(started, 1);
+}
 
 uint64_t
 __wrap_proc_now(void)
@@ -36,17 +59,26 @@ __wrap_child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 	removed++;
 }
 
+static void
+start(void)
+{
+	static struct imsg_conf conf = {.name = SELF, .mtu = 1376};
+
+	if (setjmp(started) == 0)
+		engine_main();
+	engine_start_workers(&(struct imsg_start){.lanes = 1});
+	child_configure(NULL, &(struct imsg){.data = &conf});
+}
+
 /* Sends a flood of the message, of which a burst of 100 may pass. */
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-	static const struct mesh_conf conf = {SELF};
 	const bool is_notice = len == LEN && data[0] == 0;
 	unsigned burst;
 
-	if (engine.mesh == NULL)
-		engine.mesh =
-		    mesh_new(&conf, "sleeve", 1, &engine_mesh_ops, NULL, now);
+	if (base == NULL)
+		start();
 	named = is_notice ? peername_get(data + PEER_AT) : 0;
 	burst = is_notice && named != SELF ? 100 : 0;
 	removed = 0;

@@ -5,6 +5,8 @@
 #ifndef UNIT_KUBE_KUBE_FIXTURE_H
 #define UNIT_KUBE_KUBE_FIXTURE_H
 
+#include <fcntl.h>
+
 #include "regress/unit/played_fixture.h"
 #include "weaved/kube/api/api.h"
 #include "weaved/shared/policy.h"
@@ -26,11 +28,6 @@ static struct api_call {
 	char path[512], body[1024];
 } requests[16];
 static struct played service, netcfg, learner;
-
-FAKE(bool, api_ready, const struct api *api)
-{
-	return true;
-}
 
 FAKE(struct api_call *, api_start, struct api *api, const char *method,
     const char *path, const char *type, const char *body, unsigned seconds,
@@ -118,6 +115,9 @@ start_kube(bool with_policies)
 	    sizeof(settings.kubernetes_api));
 	conf.name = 1;
 	start_child(kube_main);
+	atf_utils_create_file("account", "played");
+	play(&parent, IMSG_KUBE_CA, 0, open("account", O_RDONLY), NULL, 0);
+	play(&parent, IMSG_KUBE_TOKEN, 0, open("account", O_RDONLY), NULL, 0);
 	connect_as(&service, IMSG_SERVICE, PROC_CONTROL);
 	connect_as(&netcfg, IMSG_PIPE, PROC_NETCFG);
 	connect_as(&learner, IMSG_PIPE, PROC_LEARNER);
