@@ -630,12 +630,13 @@ TEST(server_may_report_only_its_own_valid_findings)
 
 TEST(old_client_gets_no_address_on_a_host_with_only_ipv6)
 {
+	static const struct imsg_host_status host = {.conf.set.ip6map.only = 1};
 	const struct ctl_ip ip = {"pod", 0x0a200001, 12, .wait = 1000};
 	struct world world;
 	struct peer peer;
 
 	world_open(&world);
-	clients_status(world.clients)->host.conf.set.ip6map.only = 1;
+	status_set_host(clients_status(world.clients), &host);
 	peer = peer_hello_version(&world, peer_new(&world, 0), 2);
 	peer_send(&peer, CTL_IP_CLAIM, 1, &ip, sizeof(ip));
 	world_run(&world);

@@ -2,10 +2,12 @@
 #include "regress/unit/process_fixture.h"
 #include "weaved/control/status.h"
 
-#define NOW 5000
-
+static uint64_t now = 5000;
 static struct status status;
-static struct imsg_conf *const conf = &status.host.conf;
+static struct imsg_host_status host;
+static struct imsg_kube_status kube;
+static bool parent_silent, kube_silent;
+static struct imsg_conf *const conf = &host.conf;
 static struct imsg_mesh_status mesh;
 static struct message rows[CTL_TYPE_MAX];
 static unsigned versions; /* a bit for the version of each algorithm */
@@ -23,13 +25,25 @@ emit(void *arg, uint32_t type, const void *row, size_t len)
 	has_aegis |= strstr(algorithm->name, "aegis") != NULL;
 }
 
+static bool
+ask(void *arg, enum clients_server server, uint32_t type, uint32_t id,
+    const void *data, size_t len)
+{
+	return true;
+}
+
 static void
 show(uint32_t parts)
 {
+	status_query(&status, &(struct clients_ops){.ask = ask}, NULL, now);
+	if (!parent_silent)
+		status_set_host(&status, &host);
+	if (!kube_silent)
+		ATF_REQUIRE(status_set_kube(&status, &kube));
 	memset(rows, 0, sizeof(rows));
 	versions = 0;
 	has_aegis = false;
-	status_show(&status, &mesh, parts, emit, NULL, NOW);
+	status_show(&status, &mesh, parts, emit, NULL, now);
 }
 
 /* Returns true if the status says that policies and scope are in force. */
@@ -47,23 +61,27 @@ claims_rules(void)
 TEST(rules_are_unconfirmed_while_kube_or_netcfg_fails)
 {
 	conf->set.kubernetes = conf->set.expect_npc = true;
-	status.kube.scope.covered = 1;
-	status.until[CLIENTS_POLICIES] = NOW + 1;
+	kube.scope.covered = 1;
 	ATF_CHECK(claims_rules());
-	status.until[CLIENTS_POLICIES] = NOW;
+	kube_silent = true;
+	ATF_CHECK(claims_rules());
+	now += STATUS_WAIT_MS;
 	ATF_CHECK(!claims_rules());
-	status.until[CLIENTS_POLICIES] = 0;
-	status.host.faults[PROC_NETCFG] = CAUSE_PROCESS_DYING;
+	kube_silent = false;
+	ATF_CHECK(claims_rules());
+	host.faults[PROC_NETCFG] = CAUSE_PROCESS_DYING;
 	ATF_CHECK(!claims_rules());
 }
 
 TEST(parent_whose_answer_is_overdue_is_reported)
 {
-	strlcpy(status.host.processes[PROC_PARENT].name, "parent",
-	    sizeof(status.host.processes->name));
+	strlcpy(host.processes[PROC_PARENT].name, "parent",
+	    sizeof(host.processes->name));
+	show(CTL_SHOW_STATUS);
+	parent_silent = true;
 	show(CTL_SHOW_STATUS);
 	ATF_CHECK_EQ(0, rows[CTL_WARNING].count);
-	status.until[CLIENTS_PARENT] = NOW;
+	now += STATUS_WAIT_MS;
 	show(CTL_SHOW_STATUS);
 	ATF_CHECK_EQ(1, rows[CTL_WARNING].count);
 	ATF_CHECK_STREQ("if that lasts, restart weaved",
@@ -73,7 +91,7 @@ TEST(parent_whose_answer_is_overdue_is_reported)
 TEST(lists_have_a_row_for_each_entry)
 {
 	conf->set.kubernetes = conf->set.expect_npc = true;
-	status.kube.refused[1].namespace[0] = 'a';
+	kube.refused[1].namespace[0] = 'a';
 	ATF_REQUIRE(ipnet_parse(
 	    "10.0.0.0/8", &conf->set.trusted[conf->set.ntrusted++]));
 	show(CTL_SHOW_STATUS);

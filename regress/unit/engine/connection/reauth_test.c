@@ -35,18 +35,6 @@ enum input {
 	INPUT_MAX
 };
 
-static void put(struct reauth *, enum reauth_state, bool);
-static unsigned feed(struct reauth *, enum input);
-static unsigned expected(bool, enum reauth_state, enum input);
-
-static void
-put(struct reauth *reauth, enum reauth_state state, bool outbound)
-{
-	reauth_init(reauth, outbound, REAUTH_INTERVAL, 1000);
-	reauth->state = state;
-	reauth->count = 5;
-}
-
 static unsigned
 feed(struct reauth *reauth, enum input input)
 {
@@ -91,6 +79,21 @@ feed(struct reauth *reauth, enum input input)
 		return reauth_message(
 		    reauth, body, REAUTH_HEAD_LEN + bodies[input].len, 2000);
 	}
+}
+
+/* Plays a successful exchange up to this state. */
+static void
+reach(struct reauth *reauth, enum reauth_state state, bool dialled)
+{
+	static const enum input dialler[] = {
+	    BEGIN, STARTED, GOT_ANSWER, FINISHED};
+	static const enum input listener[] = {
+	    GOT_SHARE, STARTED, GOT_CONFIRM, FINISHED};
+
+	reauth_init(reauth, dialled, REAUTH_INTERVAL, 1000);
+	for (size_t i = 0; i < NROWS(dialler) && reauth->state != state; i++)
+		feed(reauth, dialled ? dialler[i] : listener[i]);
+	ATF_REQUIRE_EQ(state, reauth->state);
 }
 
 static unsigned
@@ -141,9 +144,10 @@ TEST(each_state_handles_each_input)
 
 	ATF_REQUIRE(sodium_init() != -1);
 	for (int role = 0; role < 2; role++)
-		for (int state = 0; state < REAUTH_STATE_MAX; state++)
+		for (int state = 0;
+		    state <= (role ? REAUTH_VERDICT : REAUTH_CHECKING); state++)
 			for (int input = 0; input < INPUT_MAX; input++) {
-				put(&reauth, (enum reauth_state)state, role);
+				reach(&reauth, (enum reauth_state)state, role);
 				todo = feed(&reauth, (enum input)input);
 				ATF_CHECK_EQ_MSG(
 				    expected(role, (enum reauth_state)state,
@@ -177,20 +181,20 @@ TEST(peers_refusal_is_reported)
 	struct reauth reauth;
 
 	ATF_REQUIRE(sodium_init() != -1);
-	put(&reauth, REAUTH_WAITING, true);
+	reach(&reauth, REAUTH_WAITING, true);
 	feed(&reauth, GOT_ANSWER_REJECT);
 	ATF_CHECK_STREQ(
 	    "password mismatch, says the peer", reauth_text(&reauth));
-	put(&reauth, REAUTH_STARTING, false);
+	reach(&reauth, REAUTH_STARTING, false);
 	ATF_CHECK_EQ(REAUTH_CLOSE, reauth_started(&reauth, &started, 1));
-	put(&reauth, REAUTH_CHECKING, true);
+	reach(&reauth, REAUTH_CHECKING, true);
 	ATF_CHECK_EQ(REAUTH_SEND | REAUTH_FAILED,
 	    reauth_finished(&reauth, &finished, 1));
 	ATF_CHECK_EQ(4, reauth.body[0]);
 	ATF_CHECK_EQ(0xff, reauth.body[5]);
 	ATF_CHECK_EQ(KX3_BUSY, reauth.body[6]);
 	ATF_CHECK_STREQ("it took too long", reauth_text(&reauth));
-	put(&reauth, REAUTH_CHECKING, false);
+	reach(&reauth, REAUTH_CHECKING, false);
 	ATF_CHECK_EQ(REAUTH_SEND | REAUTH_FAILED,
 	    reauth_finished(&reauth, &finished, 1));
 	ATF_CHECK_EQ(5, reauth.body[0]);
@@ -201,16 +205,16 @@ TEST(peers_refusal_is_reported)
 	 * success.
 	 */
 	finished.result = 0x100;
-	put(&reauth, REAUTH_CHECKING, false);
+	reach(&reauth, REAUTH_CHECKING, false);
 	ATF_CHECK_EQ(REAUTH_SEND | REAUTH_FAILED,
 	    reauth_finished(&reauth, &finished, 1));
 	ATF_CHECK_STREQ("refused", reauth_text(&reauth));
-	put(&reauth, REAUTH_CHECKING, true);
+	reach(&reauth, REAUTH_CHECKING, true);
 	ATF_CHECK_EQ(REAUTH_SEND | REAUTH_FAILED,
 	    reauth_finished(&reauth, &finished, 1));
 	ATF_CHECK_EQ(0xff, reauth.body[5]);
 	started.result = 0x100;
-	put(&reauth, REAUTH_STARTING, true);
+	reach(&reauth, REAUTH_STARTING, true);
 	ATF_CHECK_EQ(REAUTH_FAILED, reauth_started(&reauth, &started, 1));
 	ATF_CHECK_STREQ("refused", reauth_text(&reauth));
 }
@@ -218,9 +222,8 @@ TEST(peers_refusal_is_reported)
 static struct meshes net;
 
 static void
-connect_pair(uint64_t rekey_interval)
+start_pair(uint64_t rekey_interval)
 {
-	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {
 		net.nodes[i].password = "s3cr3t";
 		net.nodes[i].conf.rekey_interval = rekey_interval;
@@ -230,6 +233,13 @@ connect_pair(uint64_t rekey_interval)
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
 	ATF_REQUIRE(meshes_full(&net, 2));
+}
+
+static void
+connect_pair(uint64_t rekey_interval)
+{
+	meshes_init(&net);
+	start_pair(rekey_interval);
 }
 
 static struct session *
@@ -595,10 +605,9 @@ TEST(dialler_gives_up_after_failures)
 /* The side that accepted insists, too, if the other one never begins. */
 TEST(listener_insists_on_reauthentication)
 {
-	connect_pair(REKEY_INTERVAL);
-	reauth_init(
-	    &connection_find(&net.nodes[0].mesh->connections, CONN)->reauth,
-	    true, UINT32_MAX, net.now);
+	meshes_init(&net);
+	net.nodes[0].conf.reauth_interval = UINT32_MAX;
+	start_pair(REKEY_INTERVAL);
 	meshes_run(&net, REAUTH_INTERVAL + REAUTH_OVERDUE - 2000);
 	ATF_CHECK_EQ(0, net.nodes[1].stopped);
 	meshes_run(&net, 2000);

@@ -110,23 +110,30 @@ TEST(invalid_members_are_refused)
 	mirror_free(mirror);
 }
 
+/* Gives one set as many members as all sets together may have. */
+static void
+fill_set(uint32_t set)
+{
+	struct policy_members full = {.set = set, .n = POLICY_MEMBERS_MAX};
+
+	for (uint32_t i = 0; i < POLICY_TOTAL_MEMBERS_MAX;) {
+		for (uint32_t j = 0; j < POLICY_MEMBERS_MAX; j++, i++)
+			full.members[j].first = full.members[j].last = i + 1;
+		ATF_REQUIRE_EQ(0, mirror_apply(mirror, POLICY_MEMBERS, &full));
+	}
+}
+
 /*
  * The mirror refuses what exceeds its limits. After a member was removed, there
  * is room for another one.
  */
 TEST(limits_are_enforced)
 {
-	struct policy_members full = {.set = 1, .n = POLICY_MEMBERS_MAX};
-
 	mirror = mirror_new();
 	for (uint32_t i = 1; i <= POLICY_SETS_MAX; i++)
 		ATF_REQUIRE_EQ(0, apply(POLICY_SET, i, POLICY_ADDRESSES, 0));
 	ATF_CHECK_EQ(ENOSPC, apply(POLICY_SET, UINT32_MAX, 0, 0));
-	for (uint32_t i = 0; i < POLICY_TOTAL_MEMBERS_MAX;) {
-		for (uint32_t j = 0; j < POLICY_MEMBERS_MAX; j++, i++)
-			full.members[j].first = full.members[j].last = i + 1;
-		ATF_REQUIRE_EQ(0, mirror_apply(mirror, POLICY_MEMBERS, &full));
-	}
+	fill_set(1);
 	ATF_CHECK_EQ(ENOSPC, member(2, 1, 1, 0, false));
 	ATF_CHECK_EQ(0, member(1, 1, 1, 0, true));
 	ATF_CHECK_EQ(0, member(2, 1, 1, 0, false));
@@ -232,6 +239,7 @@ TEST(domain_set_is_used_only_as_such)
 
 TEST(ranges_and_rules_need_their_set_and_room)
 {
+	static const struct policy_rules rules = {.chain = 1, .n = 128};
 	static const struct policy_ranges ranges = {.set = 1, .n = 1};
 
 	mirror = mirror_new();
@@ -239,8 +247,10 @@ TEST(ranges_and_rules_need_their_set_and_room)
 	ATF_CHECK_EQ(EINVAL, mirror_apply(mirror, POLICY_RANGES, &ranges));
 	ATF_CHECK_EQ(EINVAL, chain(1, false, 0, 1));
 	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 1, POLICY_NETWORKS6, 0));
-	mirror->nmembers = POLICY_TOTAL_MEMBERS_MAX;
-	mirror->nrules = POLICY_TOTAL_RULES_MAX;
+	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 3, POLICY_ADDRESSES, 0));
+	fill_set(3);
+	for (uint32_t i = 0; i < POLICY_TOTAL_RULES_MAX; i += rules.n)
+		ATF_REQUIRE_EQ(0, mirror_apply(mirror, POLICY_RULES, &rules));
 	ATF_CHECK_EQ(ENOSPC, mirror_apply(mirror, POLICY_RANGES, &ranges));
 	ATF_CHECK_EQ(ENOSPC, chain(1, false, 0, 0));
 	mirror_free(mirror);

@@ -182,18 +182,36 @@ static unsigned
 dials_for(
     uint32_t ours, uint32_t outer, uint32_t from, uint32_t own, bool reached)
 {
-	struct path peer = {.conn.features.name = 9,
-	    .conn.remote = {ipaddr_from_ipv4(from), 40000},
-	    .addresses = {1, {{ipaddr_from_ipv4(own), MESHES_PORT}}},
-	    .reached_mask = reached};
+	const struct addresses offered = {
+	    1, {{ipaddr_from_ipv4(own), MESHES_PORT}}};
+	uint8_t body[ENDPOINT_LEN];
+	struct node *peer = &net.nodes[0];
+	struct connection *conn;
 	struct mesh *mesh;
 	unsigned dials;
 
-	meshes_start(&net, 2, "password");
+	meshes_init(&net);
+	for (size_t i = 0; i < 2; i++) {
+		net.nodes[i].password = "password";
+		node_protocol(&net, i, "hardened");
+		node_start(&net, i);
+	}
 	mesh = net.nodes[1].mesh;
 	NODE_RECV(&net, 1, IMSG_UPLINKS,
 	    (struct imsg_uplinks){{ipaddr_from_ipv4(ours)}});
-	meshes_run(&net, 100);
+	peer->addr = from;
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	ATF_REQUIRE((conn = mesh_connection_to(mesh, peer->conf.name)) != NULL);
+	/* An empty datagram tells that the peer takes part in checks. */
+	mesh_overlay_send(peer->mesh,
+	    mesh_connection_to(peer->mesh, net.nodes[1].conf.name)->id,
+	    WIRE_DATAGRAM, NULL, 0, net.now);
+	meshes_run(&net, 1000);
+	offer_recv(&mesh->paths, conn, body, offer_write(&offered, body));
+	if (reached)
+		punch_checked(&mesh->paths, conn->id, conn->local.addr,
+		    offered.at[0], ADDRESSES_ASK, net.now);
 	if (outer != 0) {
 		uint8_t answer[ENDPOINT_LEN + 1] = {0};
 
@@ -201,10 +219,12 @@ dials_for(
 		    (struct endpoint){ipaddr_from_ipv4(outer), MESHES_PORT},
 		    answer);
 		offer_recv_reflexive(
-		    &mesh->paths, &peer.conn, answer, sizeof(answer));
+		    &mesh->paths, conn, answer, sizeof(answer));
 		offer_tick(&mesh->paths, net.now);
 	}
-	failover_begin(&mesh->paths, &peer.conn, net.now);
+	addrbook_drop_peer(mesh_addrbook(mesh), peer->conf.name);
+	mesh_address_lost(mesh, conn->local.addr, net.now);
+	node_stop(&net, 0);
 	dials = dials_in(300000);
 	meshes_free(&net);
 	return dials;
@@ -249,27 +269,49 @@ TEST(udp_failure_is_announced_once)
 	meshes_free(&net);
 }
 
-/* A member connects under ever new names, and lets each connection stall. */
+/* A peer connects from this address, which is also its name, and is lost. */
+static void
+connect_and_fail(uint32_t addr)
+{
+	const struct features features = {.name = addr,
+	    .uid = net.raw_uid,
+	    .has_overlays = true,
+	    .overlays = "sleeve"};
+	uint8_t intro[12 + FEATURES_MAX] = "weave\2\2\0";
+	const size_t len = features_encode(&features, intro + 12, FEATURES_MAX);
+	const int fd = node_raw(&net, 0, addr);
+	struct node *node = &net.nodes[0];
+
+	wire_length_put(len, intro + 8);
+	raw_write(fd, intro, 12 + len);
+	meshes_run(&net, 10);
+	ATF_REQUIRE(mesh_connection_to(node->mesh, addr) != NULL);
+	addrbook_drop_peer(mesh_addrbook(node->mesh), addr);
+	mesh_address_lost(node->mesh, ipaddr_from_ipv4(node->addr), net.now);
+	close(fd);
+}
+
+static bool
+is_dialled(uint32_t addr)
+{
+	net.raw_listen = addr;
+	net.raw_accepted = -1;
+	for (int i = 0; i < 300 && net.raw_accepted == -1; i++)
+		meshes_run(&net, 100);
+	net.raw_listen = 0;
+	return net.raw_accepted != -1 && close(net.raw_accepted) == 0;
+}
+
+/* A member connects under ever new names. Only the oldest one is given up. */
 TEST(stalled_failovers_are_bounded)
 {
-	struct path peer = {0};
-	struct mesh *mesh;
+	const uint32_t first = MESHES_NET + 100;
 
-	meshes_start(&net, 1, "password");
-	mesh = net.nodes[0].mesh;
-	for (uint64_t name = 1; name <= FAILOVERS_MAX + 1; name++) {
-		peer.conn.features.name = name;
-		failover_begin(&mesh->paths, &peer.conn, ++net.now);
-	}
-	/* Only the oldest failover has ended, so only that one begins again. */
-	for (uint64_t name = FAILOVERS_MAX + 1; name > 1; name--) {
-		peer.conn.features.name = name;
-		failover_begin(&mesh->paths, &peer.conn, net.now);
-	}
-	ATF_CHECK_EQ(FAILOVERS_MAX + 1, mesh->paths.failovers.last_id);
-	peer.conn.features.name = 1;
-	failover_begin(&mesh->paths, &peer.conn, net.now);
-	ATF_CHECK_EQ(FAILOVERS_MAX + 2, mesh->paths.failovers.last_id);
+	meshes_start(&net, 1, NULL);
+	for (uint32_t i = 0; i <= FAILOVERS_MAX; i++)
+		connect_and_fail(first + i);
+	ATF_CHECK(!is_dialled(first));
+	ATF_CHECK(is_dialled(first + 1));
 	meshes_free(&net);
 }
 
