@@ -34,6 +34,7 @@ daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
 	return 0;
 }
 
+REAL(fflush);
 REAL(poll);
 
 /* Each pause brings the next answer. */
@@ -48,7 +49,7 @@ FAKE(int, poll, struct pollfd *fds, nfds_t n, int ms)
 /* The reader goes away after the last answer. */
 FAKE(int, fflush, FILE *file)
 {
-	return *answer == NULL ? EOF : 0;
+	return file == stdout && *answer == NULL ? EOF : __real_fflush(file);
 }
 
 FAKE(int, ioctl, int fd, unsigned long request, struct winsize *size)
