@@ -35,7 +35,7 @@ static struct {
 	uint16_t
 	    refused; /* changes and dumps of this RTM_ type fail, unless 0 */
 	unsigned spared; /* so many of them succeed first */
-	int unreadable; /* index of a link whose next query fails, or 0 */
+	int unreadable; /* index of a link whose queries fail, or 0 */
 } own;
 
 int __real_netlink_request(struct netlink *, struct nl_msg *);
@@ -73,7 +73,6 @@ FAKE(int, netlink_query, struct netlink *netlink, struct nl_msg *msg,
 	if (own.unreadable != 0 && hdr->nlmsg_type == RTM_GETLINK &&
 	    link->ifi_index == own.unreadable) {
 		nlmsg_free(msg);
-		own.unreadable = 0;
 		errno = EIO;
 		return -1;
 	}
