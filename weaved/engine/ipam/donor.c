@@ -18,6 +18,8 @@
 
 #include "weaved/engine/ipam/allocator_internal.h"
 
+#define SHARED_SUBNET_LEN 16 /* see take_donation() */
+
 static bool
 send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
     struct ip_range range)
@@ -64,7 +66,9 @@ deny(struct ipam *ipam, uint64_t peer, struct ip_range range)
 
 /*
  * A peer that lacks our ipalloc-default-subnet asks for the whole range. It
- * gets addresses of that subnet first, because our pods reach no others.
+ * gets addresses of that subnet first, because our pods reach no others. A
+ * smaller subnet than that of "weavectl init" may be meant for this host alone,
+ * and the peer could use it up.
  */
 static bool
 take_donation(struct ipam *ipam, struct ip_range range, struct ip_range *given)
@@ -72,6 +76,7 @@ take_donation(struct ipam *ipam, struct ip_range range, struct ip_range *given)
 	const struct ip_range subnet = ipam_host_addresses(ipam->conf.subnet);
 
 	if (ipam->conf.subnet.len > ipam->conf.range.len &&
+	    ipam->conf.subnet.len <= SHARED_SUBNET_LEN &&
 	    range.start <= subnet.start && subnet.end <= range.end &&
 	    space_donate(&ipam->space, subnet, given))
 		return true;

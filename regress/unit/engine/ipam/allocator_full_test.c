@@ -128,3 +128,17 @@ TEST(denial_in_another_subnet_is_reported_for_ten_minutes)
 	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_NO_ADDRESS));
 	ipams_free(&net);
 }
+
+TEST(peer_with_the_whole_range_does_not_drain_a_hosts_own_subnet)
+{
+	const struct subnet own = {0x0a200000, 30};
+	char id[16];
+
+	start_with_default_subnet(own);
+	for (unsigned i = 0; i < 140; i++) {
+		snprintf(id, sizeof(id), "c%u", i);
+		ATF_REQUIRE(allocate(1, id, net.nodes[1].conf.range) != 0);
+	}
+	use_up(0, own);
+	ipams_free(&net);
+}
