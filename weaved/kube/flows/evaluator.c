@@ -923,10 +923,29 @@ has_rule(const struct pod *pod, enum direction side, const struct intern *rule)
 	return false;
 }
 
+/*
+ * Returns true if lost labels decide whether a cluster policy that the file
+ * names selects the pod. tier_changes() does not see what such a one accepts.
+ */
+static bool
+subject_is_unknown(
+    const struct dry_run *dry_run, const struct pod *pod, enum direction side)
+{
+	const struct tiered *policy;
+
+	TAILQ_FOREACH(policy, &pod->namespace->cluster->tiers, entry)
+		if (json_object_get(dry_run->policies, policy->name) != NULL &&
+		    policy->spec.rules[side]->nparts > 0 &&
+		    peers_have(policy->spec.maybe, pod) &&
+		    !peers_have(policy->spec.sure, pod))
+			return true;
+	return false;
+}
+
 /* Does evaluator_may_restrict() for one pod of an end. */
 static bool
-may_restrict_pod(
-    struct stand_in *stand_in, const struct pod *pod, enum direction side)
+may_restrict_pod(const struct dry_run *dry_run, struct stand_in *stand_in,
+    const struct pod *pod, enum direction side)
 {
 	struct pod current = *pod, tried = *pod;
 	struct policy *policy;
@@ -944,11 +963,14 @@ may_restrict_pod(
 	}
 	return (is_isolated(&tried, side) && !is_isolated(&current, side)) ||
 	    tier_changes(&current, &tried, side, false) ||
-	    tier_changes(&current, &tried, side, true);
+	    tier_changes(&current, &tried, side, true) ||
+	    subject_is_unknown(dry_run, &current, side) ||
+	    subject_is_unknown(dry_run, &tried, side);
 }
 
 bool
-evaluator_may_restrict(const struct flow *flow)
+evaluator_may_restrict(
+    const struct evaluator *evaluator, const struct flow *flow)
 {
 	for (enum direction side = 0; side < DIRECTIONS; side++) {
 		struct stand_in *stand_in = flow->ends[side]->scratch;
@@ -956,7 +978,8 @@ evaluator_may_restrict(const struct flow *flow)
 		if (flow->ends[side]->kind != END_WORKLOAD)
 			continue;
 		for (size_t i = 0; i < stand_in->npods; i++)
-			if (may_restrict_pod(stand_in, stand_in->pods[i], side))
+			if (may_restrict_pod(evaluator->dry_run, stand_in,
+				stand_in->pods[i], side))
 				return true;
 	}
 	return false;

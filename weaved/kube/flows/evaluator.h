@@ -85,8 +85,9 @@ bool evaluate_listeners(
 bool evaluator_lacks_namespace(const struct flow *flow);
 /*
  * Returns true if the dry run isolates a pod of the flow, takes a rule from it,
- * or changes its rules in a tier.
+ * or may change its rules in a tier.
  */
-bool evaluator_may_restrict(const struct flow *flow);
+bool evaluator_may_restrict(
+    const struct evaluator *evaluator, const struct flow *flow);
 
 #endif

@@ -220,7 +220,7 @@ dry_run_outcome(
 		/* The lost labels might have admitted the flow. */
 		if (outcome != OUTCOME_PASSES &&
 		    evaluator_lacks_namespace(flow) &&
-		    evaluator_may_restrict(flow))
+		    evaluator_may_restrict(evaluator, flow))
 			return OUTCOME_UNCERTAIN;
 	} else if (evaluate_present(evaluator, flow, NULL) ==
 	    OUTCOME_REFUSED_NOW)

@@ -717,6 +717,32 @@ TEST(file_that_keeps_rules_for_deleted_namespace_is_harmless)
 	end();
 }
 
+TEST(cluster_policy_may_have_selected_a_deleted_namespace)
+{
+#define EGRESS_TIER(name, tier, labels, action)                          \
+	TIERED(name,                                                     \
+	    "'spec': {'tier': '" tier "', 'priority': 1, "               \
+	    "'subject': {'namespaces': {'matchLabels': {" labels "}}}, " \
+	    "'egress': [{'action': '" action                             \
+	    "', 'to': [{'namespaces': {}}]}]}")
+	json_t *pod =
+	    parsed("{'metadata': {'namespace': 'y', 'name': 'job-1'}}");
+
+	begin();
+	put_pod("y", "job-1", "job", 3);
+	remember(ADDR(3), ADDR(2), 80, true, NOW);
+	put(&tiers_watch, parsed(EGRESS_TIER("rest", "Baseline", "", "Deny")));
+	put(&tiers_watch,
+	    parsed(EGRESS_TIER("ci", "Admin", "'env': 'ci'", "Accept")));
+	ATF_REQUIRE(pods_watch.remove(cluster, pod));
+	ATF_CHECK_STREQ(
+	    "cannot tell", verdict(TIERED("ci", "'$patch': 'delete'")));
+	ATF_CHECK_STREQ("cannot tell",
+	    verdict(EGRESS_TIER("ci", "Admin", "'env': 'qa'", "Accept")));
+	json_decref(pod);
+	end();
+}
+
 /* The file has the format of weaved 0.3.0. */
 TEST(file_of_0_3_opens)
 {
