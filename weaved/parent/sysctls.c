@@ -226,7 +226,8 @@ warn_of_firewall(void)
 	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
 		reason_set(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
 	finding_set(&not_bridged, &warning);
-	sees_pods = is_gateway() || is_on(BRIDGED, false);
+	sees_pods = is_gateway() || is_on(BRIDGED, false) ||
+	    (sysctls.exposed && is_on(FORWARDING, false));
 	finding_set(&drop, sees_pods ? &sysctls.drop : REASON(NONE));
 }
 

@@ -208,6 +208,17 @@ TEST(nft_advice_keeps_what_the_chain_drops_on_purpose)
 	    "nft", TO_HOST, "x>y x>outside outside>published " TO_HOST);
 }
 
+TEST(gateway_without_pods_or_bridge_netfilter_gets_advice)
+{
+	begin_gateway();
+	net_run(host->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=0");
+	net_run(host->ns, CHAIN("forward", "policy drop;"));
+	host_start(host);
+	NET_WAIT(host_has_cause(host, CAUSE_CHAIN_DROPS));
+	net_run(host->ns, "sysctl -qw net.ipv4.ip_forward=0");
+	NET_WAIT(!host_doctor_says(host, "drops forwarded"));
+}
+
 TEST(nft_advice_says_if_it_precedes_the_chains_rules)
 {
 	begin_gateway();
