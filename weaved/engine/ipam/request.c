@@ -700,17 +700,19 @@ count_offered(const struct ipam *ipam)
 /*
  * The ring does not show whether a peer's free addresses are in the subnet. So
  * the peers' last denial is assumed to hold until their count of free addresses
- * changes.
+ * changes, unless that many do not fit outside the subnet.
  */
 bool
 ipam_subnet_is_full(const struct ipam *ipam)
 {
+	const struct ip_range subnet = ipam_host_addresses(ipam->conf.subnet);
+	const uint32_t outside = ipam->universe.end - ipam->universe.start -
+	    (subnet.end - subnet.start);
 	uint64_t offered = count_offered(ipam);
 
-	return ipam_has_ring(ipam) &&
+	return ipam_has_ring(ipam) && offered <= outside &&
 	    (offered == 0 || offered == ipam->offered_when_full) &&
-	    space_count_free(
-		&ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
+	    space_count_free(&ipam->space, subnet) == 0;
 }
 
 /* Adds up the free addresses of reachable peers' entries in the subnet. */

@@ -142,3 +142,21 @@ TEST(peer_with_the_whole_range_does_not_drain_a_hosts_own_subnet)
 	use_up(0, own);
 	ipams_free(&net);
 }
+
+/* The peer's count of free addresses is too high for a full subnet. */
+TEST(denial_for_another_reason_does_not_make_an_empty_subnet_full)
+{
+	ipams_init(&net, 2, 1);
+	net.nodes[0].conf.count = 1;
+	net.nodes[1].conf.subnet = (struct subnet){0x0a200000, 26};
+	ipams_start(&net, 0);
+	ATF_REQUIRE(ipams_allocate(&net, 0, "a") != 0);
+	ipams_start(&net, 1);
+	ipams_gossip(&net, 0);
+	ipams_converge(&net);
+	net.nodes[0].disk_full = true;
+	ATF_REQUIRE_EQ(0, ipams_allocate(&net, 0, "unsaved"));
+	ATF_REQUIRE_EQ(0, allocate(1, "b", net.nodes[1].conf.subnet));
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 1, CAUSE_SUBNET_FULL));
+	ipams_free(&net);
+}
