@@ -41,12 +41,15 @@ prose, remarks = script.with_suffix(".txt").read_text().split("@ROWS@\n")
 when = dict(line.split(": ", 1) for line in remarks.splitlines())
 
 print(prose.replace("@CLIENT@", spans(int(row[1]) for row in rows if row[3] == "CLIENT")), end="")
-first_with = {}
+first_with, details = {}, []
 for comment, number, severity, _, text, advice in rows:
     says, advice = fill(number, f"{plain(text)}\n{plain(advice)}", comment).split("\n")
     if len(advice.split()) > 5 and first_with.setdefault(advice, number) != number:
         advice = f"as for {first_with[advice]}"
+    label = number
     if number in when:
-        says += f"<br>*{when.pop(number)}*"
-    print(f"| {number}{' (note)' if severity == 'NOTE' else ''} | {says} | {advice} |")
+        label = f"[{number}](#when-a-finding-shows-and-ends)"
+        details.append(f"* **{number}**, *{says}*. {when.pop(number)}")
+    print(f"| {label}{' (note)' if severity == 'NOTE' else ''} | {says} | {advice} |")
 assert not when, f"there are no findings {list(when)}"
+print("\n## When a finding shows and ends\n", *details, sep="\n")
