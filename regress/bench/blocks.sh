@@ -76,7 +76,6 @@ app single 'Redis, one client' requests/s)
 
 On the link of 10 Gbit/s, weaved's two daemons need {weaved-guard ten_cpu} s of CPU time for a gigabyte, and the busier engine {weaved-guard ten_engine} s.
 By calculation, one lane with a core of its own can therefore carry {~weaved-guard ten_engine 8/} Gbit/s.
-This table and the next section's were measured with {machine weaved}.
 == pinned
 ?wireguard-go-new | | weaved | with RPS, divided by that | wireguard-go of {machine wireguard} | with RPS, divided by that | rounds |
 !wireguard-go-new | | weaved | with RPS, divided by that | wireguard-go of 2022 | with RPS, divided by that | rounds |
