@@ -38,6 +38,7 @@
 #include "common/array.h"
 #include "common/sort.h"
 #include "weaved/kube/flows/evaluator.h"
+#include "weaved/kube/flows/rule_diff.h"
 #include "weaved/kube/flows/workload.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/labels.h"
@@ -585,26 +586,6 @@ evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
 	return passes ? PASSES : REFUSED;
 }
 
-/* Returns true if a tier has other rules for a pod in the dry run. */
-static bool
-tier_changes(const struct pod *current, const struct pod *tried,
-    enum direction side, bool baseline)
-{
-	struct tier_walk before = {
-	    current->namespace->cluster, current, side, baseline};
-	struct tier_walk after = {
-	    tried->namespace->cluster, tried, side, baseline};
-	const struct intern *rule;
-
-	/* Equal rules are interned, so they have the same address. */
-	do {
-		rule = tiers_next(&before);
-		if (rule != tiers_next(&after))
-			return true;
-	} while (rule != NULL);
-	return false;
-}
-
 /* Returns true if the dry run changes the client's rules in the tier Admin. */
 static bool
 admin_egress_changes(
@@ -615,7 +596,7 @@ admin_egress_changes(
 
 	sample_conn_end(cluster, sample, EGRESS, CURRENT, &current);
 	sample_conn_end(cluster, sample, EGRESS, DRY_RUN, &tried);
-	return tier_changes(&current, &tried, EGRESS, false);
+	return rule_diff_in_tier(&current, &tried, EGRESS, false);
 }
 
 /* Evaluates a sample with both versions of the policies, and counts it. */
@@ -676,8 +657,8 @@ next_addr(const struct evaluator *evaluator, struct sample *sample)
 	size_t low = addr_interval(evaluator, sample->addr);
 
 	for (; low < evaluator->naddrs &&
-	    ipaddr_compare(evaluator->addrs[low], flow->addr_range.high) <= 0;
-	    low++) {
+	     ipaddr_compare(evaluator->addrs[low], flow->addr_range.high) <= 0;
+	     low++) {
 		sample->addr = evaluator->addrs[low];
 		if (flow->is.zone == ZONE_ANY ||
 		    flow->is.zone ==
@@ -723,7 +704,7 @@ try_pods(
 
 	tally->passing = tally->broken = tally->by_name = 0;
 	for (uint32_t port = flow->port; port <= flow->end_port;
-	    port = next_port(evaluator, &sample)) {
+	     port = next_port(evaluator, &sample)) {
 		sample.port = (uint16_t)port;
 		sample.addr = flow->addr_range.low;
 		do {
@@ -780,7 +761,7 @@ evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
 	enum sample_verdict sample_verdict = REFUSED;
 
 	for (size_t i = 0; sample_verdict == REFUSED && choose_pods(&sample, i);
-	    i++) {
+	     i++) {
 		json_object_clear(deciders);
 		sample_verdict =
 		    evaluate_sample(evaluator, &sample, CURRENT, deciders);
@@ -846,7 +827,7 @@ listener_refuses(const struct evaluator *evaluator, const struct flow *flow,
 	for (size_t i = 0; choose_pods(&sample, i); i++) {
 		sample.pods[INGRESS] = pod;
 		for (uint32_t port = flow->port; port <= flow->end_port;
-		    port = next_port(evaluator, &sample)) {
+		     port = next_port(evaluator, &sample)) {
 			sample.port = (uint16_t)port;
 			admits =
 			    listener_admits(cluster, &sample, pod->namespace);
@@ -896,78 +877,6 @@ evaluator_lacks_namespace(const struct flow *flow)
 	return false;
 }
 
-static bool
-is_isolated(const struct pod *pod, enum direction side)
-{
-	struct policy *policy;
-
-	RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
-		if (policy_isolates(policy, pod, side))
-			return true;
-	return false;
-}
-
-static bool
-has_rule(const struct pod *pod, enum direction side, const struct intern *rule)
-{
-	struct policy *policy;
-
-	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
-		const struct intern *rules = policy->spec.rules[side];
-
-		for (uint32_t i = 0; i < rules->nparts; i++)
-			if (rules->parts[i] == rule &&
-			    policy_isolates(policy, pod, side))
-				return true;
-	}
-	return false;
-}
-
-/*
- * Returns true if lost labels decide whether a cluster policy that the file
- * names selects the pod. tier_changes() does not see what such a one accepts.
- */
-static bool
-subject_is_unknown(
-    const struct dry_run *dry_run, const struct pod *pod, enum direction side)
-{
-	const struct tiered *policy;
-
-	TAILQ_FOREACH(policy, &pod->namespace->cluster->tiers, entry)
-		if (json_object_get(dry_run->policies, policy->name) != NULL &&
-		    policy->spec.rules[side]->nparts > 0 &&
-		    peers_have(policy->spec.maybe, pod) &&
-		    !peers_have(policy->spec.sure, pod))
-			return true;
-	return false;
-}
-
-/* Does evaluator_may_restrict() for one pod of an end. */
-static bool
-may_restrict_pod(const struct dry_run *dry_run, struct stand_in *stand_in,
-    const struct pod *pod, enum direction side)
-{
-	struct pod current = *pod, tried = *pod;
-	struct policy *policy;
-
-	current.namespace = &stand_in->namespaces[CURRENT];
-	tried.namespace = &stand_in->namespaces[DRY_RUN];
-	RB_FOREACH(policy, policy_tree, &current.namespace->policies) {
-		const struct intern *rules = policy->spec.rules[side];
-
-		if (!policy_isolates(policy, &current, side))
-			continue;
-		for (uint32_t i = 0; i < rules->nparts; i++)
-			if (!has_rule(&tried, side, rules->parts[i]))
-				return true;
-	}
-	return (is_isolated(&tried, side) && !is_isolated(&current, side)) ||
-	    tier_changes(&current, &tried, side, false) ||
-	    tier_changes(&current, &tried, side, true) ||
-	    subject_is_unknown(dry_run, &current, side) ||
-	    subject_is_unknown(dry_run, &tried, side);
-}
-
 bool
 evaluator_may_restrict(
     const struct evaluator *evaluator, const struct flow *flow)
@@ -977,10 +886,16 @@ evaluator_may_restrict(
 
 		if (flow->ends[side]->kind != END_WORKLOAD)
 			continue;
-		for (size_t i = 0; i < stand_in->npods; i++)
-			if (may_restrict_pod(evaluator->dry_run, stand_in,
-				stand_in->pods[i], side))
+		for (size_t i = 0; i < stand_in->npods; i++) {
+			struct pod current = *stand_in->pods[i],
+				   tried = current;
+
+			current.namespace = &stand_in->namespaces[CURRENT];
+			tried.namespace = &stand_in->namespaces[DRY_RUN];
+			if (rule_diff_may_restrict(
+				evaluator->dry_run, &current, &tried, side))
 				return true;
+		}
 	}
 	return false;
 }

@@ -83,10 +83,7 @@ bool evaluate_listeners(
     const struct evaluator *evaluator, const struct flow *flow);
 /* Returns true if an end's namespace is deleted, and its labels with it. */
 bool evaluator_lacks_namespace(const struct flow *flow);
-/*
- * Returns true if the dry run isolates a pod of the flow, takes a rule from it,
- * or may change its rules in a tier.
- */
+/* Returns true if rule_diff_may_restrict() holds for a pod of the flow. */
 bool evaluator_may_restrict(
     const struct evaluator *evaluator, const struct flow *flow);
 
