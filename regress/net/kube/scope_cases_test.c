@@ -503,7 +503,7 @@ TEST(forgotten_server_at_a_clients_port_stays_covered)
 /* Host a gives its pod a source port as 0.6 and 0.7 can. */
 TEST(forgotten_server_stays_covered_to_a_pods_low_port)
 {
-	static const int ports[] = {1024, 3000, 8000};
+	static const int ports[] = {445, 1024, 2049, 3000, 3260, 8000};
 	int ends[2];
 
 	start_covered("pod-to-node");

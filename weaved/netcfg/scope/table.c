@@ -33,9 +33,9 @@
  *
  *    prerouting   "arrive"    before DNAT and mangle: note what came by the
  *                             overlay, and drop what should have
- *                 "forward"   after DNAT: remember UDP, and on to "select"
+ *                 "forward"   after DNAT: remember flows, and on to "select"
  *    input        "offered", "admitted"   watch the firewall; see drops.c
- *                 "deliver"   after all NAT: remember UDP again
+ *                 "deliver"   after all NAT: remember flows again
  *    output       "output"    on to "select"
  *                 "select"    mark the packet, or remove the mark; replies go
  *                             on to "replies"
@@ -87,9 +87,13 @@
 /* By default, neither the kernel nor NFS gives these ports to a client. */
 #define SERVER_PORTS "{ 1-599, 1024-32767 }"
 
-/* UDP has no start that conntrack could miss, so we remember its flows. */
+/*
+ * The set "flows" remembers what the rules could not recognize after a flush of
+ * conntrack: UDP, which has no start, and TCP that looks like a mount.
+ */
 #define UDP_TIMEOUT "timeout 10m"
-#define UDP_FLOWS_MAX 65536
+#define TCP_TIMEOUT "timeout 7200m" /* five days, as in conntrack */
+#define FLOWS_MAX 65536
 
 /* After conntrack, and before firewalls check the reverse path by the mark. */
 #define PRIORITY_BEFORE_MANGLE (-160)
@@ -108,7 +112,7 @@ struct side {
 	bool ipv6;
 	const char *ip;
 	char own[IPADDR_STRLEN], pods[IPNET_STRLEN];
-	char nodes[NAME_SIZE], hosts[NAME_SIZE], udp_flows[NAME_SIZE];
+	char nodes[NAME_SIZE], hosts[NAME_SIZE], flows[NAME_SIZE];
 	char disputed[NAME_SIZE];
 	char select[NAME_SIZE], replies[NAME_SIZE], from_node[NAME_SIZE];
 };
@@ -197,7 +201,7 @@ make_side(struct side *side, const struct settings *set,
 	name_of("nodes", own, side->nodes);
 	name_of("hosts", own, side->hosts);
 	name_of("disputed", own, side->disputed);
-	name_of("flows", own, side->udp_flows);
+	name_of("flows", own, side->flows);
 	name_of("select", own, side->select);
 	name_of("replies", own, side->replies);
 	name_of("from_node", own, side->from_node);
@@ -314,8 +318,8 @@ write_sets(struct nft_batch *batch, const struct side *side)
 	nft_add_set(batch, side->disputed, service, 0, 0);
 	/* the other node's address and port, and our port */
 	snprintf(flow, sizeof(flow), "%s . inet_service . inet_service", type);
-	nft_add_set(batch, side->udp_flows, flow,
-	    NFT_SET_TIMEOUT | NFT_SET_EVAL, UDP_FLOWS_MAX);
+	nft_add_set(batch, side->flows, flow, NFT_SET_TIMEOUT | NFT_SET_EVAL,
+	    FLOWS_MAX);
 }
 
 /*
@@ -406,8 +410,8 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	nft_add_rule(batch, chain, "ct direction reply goto %s", side->replies);
 	nft_add_rule(batch, chain, SCOPE_LABELLED " goto cover");
 	nft_add_rule(batch, chain,
-	    "meta l4proto udp %s daddr . th dport . th sport @%s goto cover",
-	    ip, side->udp_flows);
+	    WITH_PORTS " %s daddr . th dport . th sport @%s goto cover", ip,
+	    side->flows);
 
 	write_exempt_ports(batch, side);
 
@@ -437,7 +441,7 @@ write_select(struct nft_batch *batch, const struct settings *set,
 }
 
 static void
-write_remember_udp(struct nft_batch *batch, const char *chain,
+write_remember_flows(struct nft_batch *batch, const char *chain,
     const char *by_overlay, const struct side *side)
 {
 	const char *ip = side->ip;
@@ -446,7 +450,13 @@ write_remember_udp(struct nft_batch *batch, const char *chain,
 	    "%s meta l4proto udp %s saddr @%s "
 	    "%s saddr != @%s "
 	    "update @%s { %s saddr . th sport . th dport " UDP_TIMEOUT " }",
-	    by_overlay, ip, side->nodes, ip, side->hosts, side->udp_flows, ip);
+	    by_overlay, ip, side->nodes, ip, side->hosts, side->flows, ip);
+	/* Version 0.6 can give a pod a port for mounts. */
+	nft_add_rule(batch, chain,
+	    "%s meta l4proto tcp th sport != " POD_PORTS
+	    " ct direction original %s saddr @%s %s saddr != @%s "
+	    "update @%s { %s saddr . th sport . th dport " TCP_TIMEOUT " }",
+	    by_overlay, ip, side->nodes, ip, side->hosts, side->flows, ip);
 }
 
 /*
@@ -470,8 +480,8 @@ write_from_node(struct nft_batch *batch, const struct settings *set,
 	 * socket has seen, and NAT can still change these in the input hook.
 	 * IPVS survives the flush, and restores those from before that hook.
 	 */
-	write_remember_udp(batch, "forward", by_overlay, side);
-	write_remember_udp(batch, "deliver", by_overlay, side);
+	write_remember_flows(batch, "forward", by_overlay, side);
+	write_remember_flows(batch, "deliver", by_overlay, side);
 	nft_add_rule(batch, chain,
 	    "%s ct state new,established ct mark set ct mark | " MARK,
 	    by_overlay);
@@ -552,7 +562,7 @@ write_guard_and_leave(struct nft_batch *batch, const struct side *side)
 	nft_add_rule(batch, "leave",
 	    "meta l4proto udp %s daddr . th dport . th sport @%s "
 	    "update @%s { %s daddr . th dport . th sport " UDP_TIMEOUT " }",
-	    ip, side->udp_flows, side->udp_flows, ip);
+	    ip, side->flows, side->flows, ip);
 }
 
 /*
