@@ -325,6 +325,26 @@ def host_added_by_files_needs_only_the_range(a, b):
     a.must(f'ip netns exec pod ping -c 1 -w 20 {address}')
 
 
+def subnet_of_a_left_mesh_does_not_follow_the_host(a, b):
+    a.must(f'echo "ipalloc-range: 10.32.0.0/12" >>{CONF}')
+    token = mesh(a)
+    b.must('weavectl init && weavectl leave --yes')
+    a.must('systemctl stop weaved')
+    b.refuses('weavectl -w 1 join', token, 'no member answers')
+    a.must('systemctl start weaved')
+    b.must('weavectl join', token)
+    a.must('ip netns add pod && weavectl pod attach 10.40.0.9/12 pod')
+    b.must('ip netns add pod && weavectl pod attach pod && ip netns exec pod ping -c 1 -w 20 10.40.0.9')
+
+
+def only_the_operators_subnet_outlives_its_mesh(a, b):
+    a.must(f'weavectl init && weavectl leave --yes && sed -i /^ipalloc-range/d {CONF}')
+    a.must('weavectl init 10.96.0.0/12')
+    b.must('weavectl join', a.must('weavectl peer token'))
+    b.must(f'weavectl leave --yes && sed -i /^ipalloc-default-subnet/s/96/97/ {CONF}')
+    b.refuses('weavectl join', a.must('weavectl peer token'), '10.97.0.0/16')
+
+
 def repeated_join_keeps_later_settings(a, b):
     token = mesh(a)
     a.must('weavectl join', token)

@@ -74,6 +74,12 @@ join_succeeds_beside_a_dead_host_body() {
 host_added_by_files_needs_only_the_range_body() {
 	run cases.py host_added_by_files_needs_only_the_range
 }
+subnet_of_a_left_mesh_does_not_follow_the_host_body() {
+	run cases.py subnet_of_a_left_mesh_does_not_follow_the_host
+}
+only_the_operators_subnet_outlives_its_mesh_body() {
+	run cases.py only_the_operators_subnet_outlives_its_mesh
+}
 
 repeated_join_keeps_later_settings_body() {
 	run cases.py repeated_join_keeps_later_settings

@@ -73,8 +73,8 @@ choose_range(const char *bridge)
 	struct subnet range;
 
 	for (size_t i = 0; netlink != NULL && found == NULL &&
-	    i < sizeof(ranges) / sizeof(ranges[0]);
-	    i++)
+	     i < sizeof(ranges) / sizeof(ranges[0]);
+	     i++)
 		if (subnet_parse(ranges[i], &range) &&
 		    netcheck(
 			netlink, range, bridge, ignored, sizeof(ignored)) &&
@@ -132,8 +132,8 @@ choose_password(struct service *service)
  * rest to further networks of Docker and podman.
  */
 static bool
-choose_addresses(const struct service *service, const char *given,
-    struct membership_range *chosen)
+choose_addresses(
+    struct service *service, const char *given, struct membership_range *chosen)
 {
 	const char *range = given != NULL
 	    ? given
@@ -148,7 +148,7 @@ choose_addresses(const struct service *service, const char *given,
 	    !service_has_password(service))
 		subnet_format(
 		    (struct subnet){subnet.addr, SUBNET_LEN}, chosen->subnet);
-	return true;
+	return service_drop_subnet(service, chosen->subnet);
 }
 
 /*
@@ -275,7 +275,7 @@ add_own_addresses(struct token *token, const struct report *report,
 	if (getifaddrs(&all) == -1)
 		return;
 	for (const struct ifaddrs *ifa = all;
-	    ifa != NULL && token->naddresses < OWN_MAX; ifa = ifa->ifa_next) {
+	     ifa != NULL && token->naddresses < OWN_MAX; ifa = ifa->ifa_next) {
 		if (ifa->ifa_addr == NULL ||
 		    ifa->ifa_addr->sa_family != family ||
 		    !may_reach_others(ifa, report->status.bridge))

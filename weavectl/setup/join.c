@@ -248,9 +248,11 @@ configure(struct join *join)
 		    join->member && !is_current ? "" : join->token.values[i];
 	if (join->member)
 		keep_own_settings(join, values, &used);
+	else if (!service_drop_subnet(&join->service, values[TOKEN_KEY_SUBNET]))
+		return false;
 	else if (values[TOKEN_KEY_SUBNET][0] == '\0') {
 		values[TOKEN_KEY_SUBNET] = NULL;
-		/* That line may be intended, or left over from an "init". */
+		/* The operator's line may be intended, or left over. */
 		if (service_has_key(token_keys[TOKEN_KEY_SUBNET]))
 			print_error(
 			    "warning: " SERVICE_CONF " sets "
@@ -499,7 +501,7 @@ catch_up(struct join *join)
 	}
 	/* The daemon refuses a step while it takes one itself. */
 	for (end = now_ms() + SETTLE_MS; now_ms() < end;
-	    usleep(POLL_MS * 1000)) {
+	     usleep(POLL_MS * 1000)) {
 		take_rotation_step(join, CTL_ROTATE_COMMIT, error);
 		take_rotation_step(join, CTL_ROTATE_FINISH, error);
 		if (join->relation == PASSWORD_SAME || recheck_caught_up(join))

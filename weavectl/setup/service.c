@@ -1,6 +1,7 @@
 /*
  * Changes the installed service for init and join; see service.h. weaved.conf
- * is only appended to, so that service_undo() can restore it by truncating it.
+ * is never rewritten: we append lines, and change one byte to drop a subnet. So
+ * a crash loses nothing of the operator's, and service_undo() needs no copy.
  */
 #include "weavectl/setup/service.h"
 
@@ -25,6 +26,8 @@
 #define OPTION_MAX (2 * TOKEN_VALUE_MAX) /* bytes of "key=value" */
 /* Bytes of the lines for weaved.conf. Quoting can double a value. */
 #define LINES_MAX (TOKEN_KEYS * 2 * OPTION_MAX)
+/* Stands above a default subnet that is ours, not the operator's. */
+#define SUBNET_COMMENT "# weavectl set %s for one mesh:\n"
 
 const char *
 service_get(const json_t *settings, const char *key)
@@ -188,6 +191,14 @@ add_line(char lines[LINES_MAX], const char *key, const char *value)
 	json_decref(string);
 }
 
+static void
+add_subnet_comment(char lines[LINES_MAX], const char *subnet)
+{
+	const size_t len = strlen(lines);
+
+	snprintf(lines + len, LINES_MAX - len, SUBNET_COMMENT, subnet);
+}
+
 /*
  * Appends the lines, and checks that the daemon then has the wanted settings.
  * It does not if the file is indented, is JSON, or marks the end of its
@@ -252,6 +263,8 @@ service_set(struct service *service, const char *const *keys,
 		    strcmp(service_get(service->settings, keys[i]),
 			values[i]) == 0)
 			continue;
+		if (strcmp(keys[i], token_keys[TOKEN_KEY_SUBNET]) == 0)
+			add_subnet_comment(lines, values[i]);
 		add_line(lines, keys[i], values[i]);
 		snprintf(options[i], OPTION_MAX, "%s=%s", keys[i], values[i]);
 		*next++ = "-o";
@@ -264,6 +277,59 @@ service_set(struct service *service, const char *const *keys,
 	    append(service, lines, wanted);
 	json_decref(wanted);
 	return done;
+}
+
+/*
+ * Looks for a default subnet other than "wanted" that is still as we wrote it.
+ * Returns the offset of the newline between its comment and its line, or 0.
+ */
+static off_t
+find_own_subnet(const char *wanted)
+{
+	FILE *file = fopen(SERVICE_CONF, "re");
+	char line[256], above[sizeof(line)] = "", comment[sizeof(line)];
+	char subnet[32];
+	off_t found = 0;
+
+	if (file == NULL)
+		return 0;
+	while (fgets(line, sizeof(line), file) != NULL) {
+		if (sscanf(line, "ipalloc-default-subnet: %31s", subnet) == 1 &&
+		    strcmp(subnet, wanted) != 0) {
+			snprintf(
+			    comment, sizeof(comment), SUBNET_COMMENT, subnet);
+			if (strcmp(above, comment) == 0)
+				found = ftello(file) - (off_t)strlen(line) - 1;
+		}
+		strlcpy(above, line, sizeof(above));
+	}
+	fclose(file);
+	return found;
+}
+
+/* Opens the file again, because service->conf can only append. */
+static bool
+overwrite_byte(off_t at, char byte)
+{
+	const int fd = open(SERVICE_CONF, O_WRONLY | O_SYNC | O_CLOEXEC);
+	const bool done = fd != -1 && pwrite(fd, &byte, 1, at) == 1;
+
+	if (!done)
+		print_error("%s: %s", SERVICE_CONF, strerror(errno));
+	if (fd != -1)
+		close(fd);
+	return done;
+}
+
+bool
+service_drop_subnet(struct service *service, const char *wanted)
+{
+	if (service_has_password(service))
+		return true;
+	service->dropped_at = find_own_subnet(wanted);
+	/* Without the newline, the setting is a part of its comment. */
+	return service->dropped_at == 0 ||
+	    overwrite_byte(service->dropped_at, ' ');
 }
 
 const char *
@@ -412,6 +478,8 @@ service_undo(struct service *service)
 	if (service->conf_changed &&
 	    ftruncate(service->conf, service->conf_size) == -1)
 		print_error("%s: %s", SERVICE_CONF, strerror(errno));
+	if (service->dropped_at != 0)
+		overwrite_byte(service->dropped_at, '\n');
 	if (service->started && service->was_running)
 		programs_control("restart");
 }

@@ -23,6 +23,7 @@ struct service {
 	const char *state_directory;
 	int conf; /* weaved.conf, locked against another init or join */
 	off_t conf_size; /* its size before the first change */
+	off_t dropped_at; /* where service_drop_subnet() wrote, or 0 */
 	bool conf_changed;
 	bool password_written;
 	bool was_running; /* the daemon was running before any change */
@@ -46,6 +47,11 @@ const char *service_password_file(const struct json_t *settings);
  */
 bool service_set(struct service *service, const char *const *keys,
     const char *const *values, size_t n);
+/*
+ * Comments out a default subnet that init or join wrote for an earlier mesh,
+ * unless it is the wanted one. Does nothing on a host that has a password.
+ */
+bool service_drop_subnet(struct service *service, const char *wanted);
 /* Returns true if weaved.conf has a line that begins with "key:". */
 bool service_has_key(const char *key);
 /* Returns the value, or NULL if it is empty or weaved.conf has the key. */
