@@ -73,8 +73,8 @@ choose_range(const char *bridge)
 	struct subnet range;
 
 	for (size_t i = 0; netlink != NULL && found == NULL &&
-	     i < sizeof(ranges) / sizeof(ranges[0]);
-	     i++)
+	    i < sizeof(ranges) / sizeof(ranges[0]);
+	    i++)
 		if (subnet_parse(ranges[i], &range) &&
 		    netcheck(
 			netlink, range, bridge, ignored, sizeof(ignored)) &&
@@ -275,7 +275,7 @@ add_own_addresses(struct token *token, const struct report *report,
 	if (getifaddrs(&all) == -1)
 		return;
 	for (const struct ifaddrs *ifa = all;
-	     ifa != NULL && token->naddresses < OWN_MAX; ifa = ifa->ifa_next) {
+	    ifa != NULL && token->naddresses < OWN_MAX; ifa = ifa->ifa_next) {
 		if (ifa->ifa_addr == NULL ||
 		    ifa->ifa_addr->sa_family != family ||
 		    !may_reach_others(ifa, report->status.bridge))

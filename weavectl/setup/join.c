@@ -501,7 +501,7 @@ catch_up(struct join *join)
 	}
 	/* The daemon refuses a step while it takes one itself. */
 	for (end = now_ms() + SETTLE_MS; now_ms() < end;
-	     usleep(POLL_MS * 1000)) {
+	    usleep(POLL_MS * 1000)) {
 		take_rotation_step(join, CTL_ROTATE_COMMIT, error);
 		take_rotation_step(join, CTL_ROTATE_FINISH, error);
 		if (join->relation == PASSWORD_SAME || recheck_caught_up(join))

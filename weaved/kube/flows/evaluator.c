@@ -657,8 +657,8 @@ next_addr(const struct evaluator *evaluator, struct sample *sample)
 	size_t low = addr_interval(evaluator, sample->addr);
 
 	for (; low < evaluator->naddrs &&
-	     ipaddr_compare(evaluator->addrs[low], flow->addr_range.high) <= 0;
-	     low++) {
+	    ipaddr_compare(evaluator->addrs[low], flow->addr_range.high) <= 0;
+	    low++) {
 		sample->addr = evaluator->addrs[low];
 		if (flow->is.zone == ZONE_ANY ||
 		    flow->is.zone ==
@@ -704,7 +704,7 @@ try_pods(
 
 	tally->passing = tally->broken = tally->by_name = 0;
 	for (uint32_t port = flow->port; port <= flow->end_port;
-	     port = next_port(evaluator, &sample)) {
+	    port = next_port(evaluator, &sample)) {
 		sample.port = (uint16_t)port;
 		sample.addr = flow->addr_range.low;
 		do {
@@ -761,7 +761,7 @@ evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
 	enum sample_verdict sample_verdict = REFUSED;
 
 	for (size_t i = 0; sample_verdict == REFUSED && choose_pods(&sample, i);
-	     i++) {
+	    i++) {
 		json_object_clear(deciders);
 		sample_verdict =
 		    evaluate_sample(evaluator, &sample, CURRENT, deciders);
@@ -827,7 +827,7 @@ listener_refuses(const struct evaluator *evaluator, const struct flow *flow,
 	for (size_t i = 0; choose_pods(&sample, i); i++) {
 		sample.pods[INGRESS] = pod;
 		for (uint32_t port = flow->port; port <= flow->end_port;
-		     port = next_port(evaluator, &sample)) {
+		    port = next_port(evaluator, &sample)) {
 			sample.port = (uint16_t)port;
 			admits =
 			    listener_admits(cluster, &sample, pod->namespace);
