@@ -519,3 +519,19 @@ TEST(definition_of_a_slice_has_no_third_field)
 	ATF_REQUIRE_EQ(-1, gob_decode_next(&dec, &gob_uint, &ref));
 	ATF_CHECK_STREQ("field out of range", dec.error);
 }
+
+TEST(definitions_of_structs_and_opaque_types_have_no_third_field)
+{
+	static const uint8_t kinds[] = {3, 5};
+
+	for (size_t i = 0; i < sizeof(kinds); i++) {
+		const uint8_t stream[] = {
+		    7, 0xff, 0x81, kinds[i], 3, 0, 0, 0, 3, 6, 0, 7};
+		struct gob_decoder dec;
+		struct gob_ref ref;
+
+		gob_decode_init(&dec, stream, sizeof(stream));
+		ATF_REQUIRE_EQ(-1, gob_decode_next(&dec, &gob_uint, &ref));
+		ATF_CHECK_STREQ("field out of range", dec.error);
+	}
+}

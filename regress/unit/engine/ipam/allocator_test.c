@@ -620,6 +620,24 @@ TEST(cancelled_request_frees_address)
 	ipams_free(&net);
 }
 
+TEST(cancelling_all_requests_frees_only_undelivered_addresses)
+{
+	struct subnet none = {0};
+
+	start(1);
+	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
+	ipam_allocate(net.nodes[0].ipam, 1, IPAM_POD, "y", none,
+	    net.now + 60000, net.now);
+	ipam_allocate(net.nodes[0].ipam, 2, IPAM_POD, "x", none,
+	    net.now + 60000, net.now);
+	ipam_cancel_all(net.nodes[0].ipam, net.now);
+	ipams_converge(&net);
+	ATF_CHECK(ipams_answer(&net, 0, 1) == NULL);
+	ATF_CHECK_EQ(1, ipams_status(&net, 0).active);
+	ATF_CHECK_EQ(A(2), ipams_allocate(&net, 0, "z"));
+	ipams_free(&net);
+}
+
 /*
  * A container runtime may repeat a request before the first one is answered. If
  * one of the two is cancelled, the other still gets the address.
