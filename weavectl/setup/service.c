@@ -27,7 +27,7 @@
 /* Bytes of the lines for weaved.conf. Quoting can double a value. */
 #define LINES_MAX (TOKEN_KEYS * 2 * OPTION_MAX)
 /* Stands above a default subnet that is ours, not the operator's. */
-#define SUBNET_COMMENT "# weavectl set %s for one mesh:\n"
+#define SUBNET_COMMENT "# init or join set %s for one mesh:\n"
 
 const char *
 service_get(const json_t *settings, const char *key)
