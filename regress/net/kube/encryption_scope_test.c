@@ -267,14 +267,6 @@ TEST(booting_node_gets_no_connection_in_clear)
 }
 
 static void
-restart_with(struct host *host, const char *scope)
-{
-	host_stop(host);
-	host_option(host, "encryption-scope", "%s", scope);
-	host_start(host);
-}
-
-static void
 check_removed(struct host *host)
 {
 	net_run(host->ns,

@@ -12,6 +12,7 @@
 #include "regress/net/kube/scope_fixture.h"
 
 #define UPLINK "u0"
+#define TABLE "inet weaved-weave-encryption-scope"
 #define FLOATING "10.77.0.50"
 #define PROTO_VRRP 112
 #define TWO_ADDRESSES(n)                                            \
@@ -500,23 +501,117 @@ TEST(forgotten_server_at_a_clients_port_stays_covered)
 	ROW(6, HIDDEN, stream(ends[1], ends[0]));
 }
 
-/* Host a gives its pod a source port as 0.6 and 0.7 can. */
+/* Host a gives its pod's connection to host b any source port, as 0.6 can. */
+static void
+open_from_port(int source, int port, int ends[2])
+{
+	net_run(a->ns,
+	    "nft 'table ip old { chain source { "
+	    "type nat hook postrouting priority 90; "
+	    "tcp dport %d snat to %s:%d; }; }'",
+	    port, a->address, source);
+	/* A second attempt must reuse the NAT entry, which holds that port. */
+	source_port = 20000 + source;
+	open_tcp(pa->ns, port, ends);
+	source_port = 0;
+}
+
 TEST(forgotten_server_stays_covered_to_a_pods_low_port)
 {
-	static const int ports[] = {445, 1024, 2049, 3000, 3260, 8000};
+	static const int ports[] = {1024, 3000, 8000, 2049, 445, 3260};
 	int ends[2];
 
 	start_covered("pod-to-node");
 	for (int i = 0; i < (int)(sizeof(ports) / sizeof(*ports)); i++) {
-		net_run(a->ns,
-		    "nft 'table ip old { chain source { "
-		    "type nat hook postrouting priority 90; "
-		    "tcp dport %d snat to %s:%d; }; }'",
-		    50051 + i, a->address, ports[i]);
-		open_tcp(pa->ns, 50051 + i, ends);
+		open_from_port(ports[i], 50051 + i, ends);
 		flush_conntrack(b);
 		ROW(6, HIDDEN, stream(ends[1], ends[0]));
 	}
+}
+
+/* Waits until the new daemon has replaced the table, and so the chain. */
+static void
+restart_b(void)
+{
+	host_stop(b);
+	net_run(b->ns, "nft add chain " TABLE " old");
+	host_start(b);
+	NET_WAIT(net_try(b->ns, "nft list chain " TABLE " old") != 0);
+	await_covered();
+	NET_WAIT(pod_pings(pa, pb, 56));
+}
+
+TEST(pod_that_looks_like_a_mount_stays_covered_through_restarts)
+{
+	int first[2], second[2];
+
+	start_covered("pod-to-node");
+	open_from_port(2049, 50051, first);
+	open_from_port(445, 800, second);
+	restart_b();
+	flush_conntrack(b);
+	ROW(6, HIDDEN, stream(first[1], first[0]));
+	restart_b();
+	ROW(6, HIDDEN, stream(second[1], second[0]));
+}
+
+TEST(pod_that_looks_like_a_mount_stays_covered_after_an_upgrade)
+{
+	int ends[2];
+
+	prepare("pod-to-node");
+	host_start_release(b, "d4e3c984");
+	start();
+	await_covered();
+	open_from_port(2049, 50051, ends);
+	restart_b();
+	flush_conntrack(b);
+	ROW(6, HIDDEN, stream(ends[1], ends[0]));
+}
+
+/* Only the routing rules show that this is no boot. */
+TEST(pod_that_looks_like_a_mount_stays_covered_if_the_table_was_lost)
+{
+	int ends[2];
+
+	start_covered("pod-to-node");
+	open_from_port(2049, 50051, ends);
+	host_stop(b);
+	net_run(b->ns, "nft flush ruleset && ip link del weave");
+	host_start(b);
+	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
+	flush_conntrack(b);
+	ROW(6, HIDDEN, stream(ends[1], ends[0]));
+}
+
+TEST(pod_that_looks_like_a_mount_stays_covered_if_the_scope_was_off)
+{
+	int ends[2];
+
+	start_covered("pod-to-node");
+	open_from_port(2049, 50051, ends);
+	restart_with(b, "pod-to-pod");
+	NET_WAIT(says(a, "status", "with 1 of 2 other nodes"));
+	NET_WAIT(net_try(b->ns, "ip rule | grep -q 6783") != 0);
+	restart_with(b, "pod-to-node");
+	await_covered();
+	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
+	flush_conntrack(b);
+	ROW(6, HIDDEN, stream(ends[1], ends[0]));
+}
+
+/* A server's usual port shows that the pod's connection is no mount. */
+TEST(forgotten_mount_stays_outside_after_a_restart)
+{
+	int mount[2], of_pod[2];
+
+	start_covered("pod-to-node");
+	NET_WAIT(connects(b->ns, a->address, 2049, a->ns, 2049, mount));
+	open_from_port(2049, 443, of_pod);
+	restart_b();
+	flush_conntrack(b);
+	ROW(7, CLEAR, exchange(mount));
+	ROW(6, HIDDEN, stream(of_pod[1], of_pod[0]));
 }
 
 /* Without its NAT entry, the server sends from its own port. */
@@ -597,7 +692,7 @@ restart_without_list(void)
 	kubeapi_pause(it.api);
 	host_stop(b);
 	net_run(b->ns,
-	    "nft delete table inet weaved-weave-encryption-scope && "
+	    "nft delete table " TABLE " && "
 	    "sysctl -qw net.ipv4.conf.all.rp_filter=2");
 	host_start(b);
 	NET_WAIT(pod_pings(pa, pb, 56));

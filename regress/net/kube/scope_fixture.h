@@ -210,6 +210,14 @@ await_covered(void)
 		NET_WAIT(says(host, "status", "with 2 of 2 other nodes"));
 }
 
+static inline void
+restart_with(struct host *host, const char *scope)
+{
+	host_stop(host);
+	host_option(host, "encryption-scope", "%s", scope);
+	host_start(host);
+}
+
 static struct pod *
 add_pod(struct host *host)
 {

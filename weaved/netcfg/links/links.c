@@ -89,6 +89,12 @@ links_netlink(void)
 	return links.netlink;
 }
 
+bool
+links_made_bridge(void)
+{
+	return links.made_bridge;
+}
+
 int
 links_fd(void)
 {
@@ -341,6 +347,7 @@ get_or_make_bridge(struct netlink_link *bridge, char *error)
 	if (netlink_make_bridge(links.netlink, name, mac) == -1)
 		return fail(error, "cannot create bridge %s: %s", name,
 		    strerror(errno));
+	links.made_bridge = true;
 	return get_link(name, bridge, error);
 }
 

@@ -42,6 +42,8 @@ struct links_conf {
 /* Opens netlink sockets. Call this before the sandbox forbids it. */
 bool links_open(void);
 struct netlink *links_netlink(void);
+/* Returns true if this process had to create the bridge, as after a boot. */
+bool links_made_bridge(void);
 /*
  * Returns a descriptor that becomes readable when links or addresses may have
  * changed.

@@ -25,6 +25,7 @@ struct links {
 	struct nl_sock *monitor;
 	struct links_conf conf;
 	int bridge; /* interface index of the bridge */
+	bool made_bridge;
 	/* links_setup() has succeeded, so any difference is now damage */
 	bool setup_done;
 	/* the bridge's routes may have an MTU of their own */

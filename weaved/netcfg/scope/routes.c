@@ -150,6 +150,12 @@ scope_rules_place(struct netlink *netlink, bool ipv6, const char *bridge)
 }
 
 bool
+scope_rules_exist(struct netlink *netlink)
+{
+	return list_rules(netlink, false).n + list_rules(netlink, true).n > 0;
+}
+
+bool
 scope_rules_delete(struct netlink *netlink, bool ipv6)
 {
 	const struct rules found = list_rules(netlink, ipv6);

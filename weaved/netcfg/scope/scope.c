@@ -65,6 +65,7 @@ static struct {
 	struct imsg_conf conf;
 	char table[NFT_TABLE_MAXNAMELEN];
 	bool configured; /* the bridge is up, and "conf" is valid */
+	bool applied; /* apply() has run */
 	bool on; /* configured, and is_wanted() */
 	bool owned; /* other programs cannot change the table */
 	bool has_list; /* kube has sent a whole list */
@@ -262,6 +263,36 @@ has_table(void)
 	return nft_has_set(NFPROTO_INET, scope.table, "exempt");
 }
 
+/* Returns true if the kernel has no trace of an earlier run or scope. */
+static bool
+is_first_since_boot(void)
+{
+	return !scope.applied && links_made_bridge() && !has_table() &&
+	    !scope_rules_exist(links_netlink());
+}
+
+static void
+note_element(const struct nft_element *element, void *found)
+{
+	*(bool *)found = true;
+}
+
+/*
+ * Returns true if no connection of a pod to this node can look like a mount;
+ * see write_mounts(). That is certain only if our tables have watched for such
+ * connections ever since the boot. The tables of 0.7 lack the set.
+ */
+static bool
+may_exempt_mounts(void)
+{
+	bool found = false;
+
+	if (nft_each_element(NFPROTO_INET, scope.table, SCOPE_LOOKALIKES,
+		note_element, &found))
+		return !found;
+	return is_first_since_boot();
+}
+
 /* Fails closed until kube has sent a list, unless an earlier table does so. */
 static void
 wait_for_list(void)
@@ -272,7 +303,7 @@ wait_for_list(void)
 	if (has_table())
 		return;
 	begin_table(&batch);
-	scope_table_write_waiting(&batch, &scope.conf.set);
+	scope_table_write_waiting(&batch, &scope.conf.set, may_exempt_mounts());
 	commit(&batch);
 }
 
@@ -280,13 +311,15 @@ wait_for_list(void)
 static void
 write_all(void)
 {
+	/* Ask before set_up_rules() leaves its trace. */
+	const bool exempt_mounts = may_exempt_mounts();
 	struct nft_batch batch;
 
 	set_up_links();
 	set_up_rules();
 	add_routes();
 	begin_table(&batch);
-	scope_table_write(&batch, &scope.conf.set, &scope.list);
+	scope_table_write(&batch, &scope.conf.set, &scope.list, exempt_mounts);
 	scope.written = commit(&batch);
 	if (scope.written)
 		scope_routes_sweep(links_netlink(), &scope.list);
@@ -492,6 +525,7 @@ apply(void)
 			wait_for_list();
 	} else
 		remove_all();
+	scope.applied = true;
 	update_status(true);
 }
 

@@ -17,6 +17,8 @@
  */
 #define SCOPE_LABEL "0x10"
 #define SCOPE_LABELLED "ct label & " SCOPE_LABEL " != 0"
+/* This set is empty while no pod's connection can be taken for a mount. */
+#define SCOPE_LOOKALIKES "lookalikes"
 
 /* What kube has sent; see struct policy_nodes. */
 struct scope_list {
@@ -27,10 +29,10 @@ struct scope_list {
 
 /* table.c: these only add to the transaction. */
 void scope_table_write(struct nft_batch *batch, const struct settings *set,
-    const struct scope_list *list);
+    const struct scope_list *list, bool exempt_mounts);
 /* Writes the table for the time before the first list. */
 void scope_table_write_waiting(
-    struct nft_batch *batch, const struct settings *set);
+    struct nft_batch *batch, const struct settings *set, bool exempt_mounts);
 void scope_table_add(struct nft_batch *batch, const struct settings *set,
     const struct policy_node *node);
 void scope_table_delete(struct nft_batch *batch, const struct settings *set,
@@ -49,6 +51,7 @@ void scope_drops_check(const char *table, struct reason *why);
  * or -1 with errno.
  */
 int scope_rules_place(struct netlink *netlink, bool ipv6, const char *bridge);
+bool scope_rules_exist(struct netlink *netlink);
 /* Returns true if there were any. */
 bool scope_rules_delete(struct netlink *netlink, bool ipv6);
 /* Returns 0, or -1 with errno, which is EEXIST if the route was not missing. */

@@ -13,7 +13,8 @@
  *    6 reply to a pod, TCP or UDP  has forgotten it        overlay   overlay
  *    7 node: TCP                   has forgotten it        overlay   overlay
  *      but from a client's port    has forgotten it        clear     overlay
- *      to a port for mounts
+ *      to a port for mounts, while
+ *      write_mounts() allows it
  *    8 node: anything              untracked or invalid    overlay   overlay
  *    9 request to an exempt port   any                     clear     clear
  *   10 reply from an exempt port   any                     clear     clear
@@ -66,7 +67,8 @@
 #define WITH_PORTS "meta l4proto { tcp, udp }"
 /* The byte at bit 104 has TCP's flags: 0x02 is SYN, 0x10 is ACK. */
 #define TCP_SYN "meta l4proto tcp @th,104,8 & 0x02 != 0"
-/* any segment but the one that opens a connection */
+/* the segment that opens a connection, and any other */
+#define TCP_FIRST "meta l4proto tcp @th,104,8 & 0x12 == 0x02"
 #define TCP_LATER "meta l4proto tcp @th,104,8 & 0x12 != 0x02"
 #define UNKNOWN "ct state invalid,untracked"
 
@@ -87,13 +89,9 @@
 /* By default, neither the kernel nor NFS gives these ports to a client. */
 #define SERVER_PORTS "{ 1-599, 1024-32767 }"
 
-/*
- * The set "flows" remembers what the rules could not recognize after a flush of
- * conntrack: UDP, which has no start, and TCP that looks like a mount.
- */
+/* UDP has no start that conntrack could miss, so we remember its flows. */
 #define UDP_TIMEOUT "timeout 10m"
-#define TCP_TIMEOUT "timeout 7200m" /* five days, as in conntrack */
-#define FLOWS_MAX 65536
+#define UDP_FLOWS_MAX 65536
 
 /* After conntrack, and before firewalls check the reverse path by the mark. */
 #define PRIORITY_BEFORE_MANGLE (-160)
@@ -112,7 +110,7 @@ struct side {
 	bool ipv6;
 	const char *ip;
 	char own[IPADDR_STRLEN], pods[IPNET_STRLEN];
-	char nodes[NAME_SIZE], hosts[NAME_SIZE], flows[NAME_SIZE];
+	char nodes[NAME_SIZE], hosts[NAME_SIZE], udp_flows[NAME_SIZE];
 	char disputed[NAME_SIZE];
 	char select[NAME_SIZE], replies[NAME_SIZE], from_node[NAME_SIZE];
 };
@@ -201,7 +199,7 @@ make_side(struct side *side, const struct settings *set,
 	name_of("nodes", own, side->nodes);
 	name_of("hosts", own, side->hosts);
 	name_of("disputed", own, side->disputed);
-	name_of("flows", own, side->flows);
+	name_of("flows", own, side->udp_flows);
 	name_of("select", own, side->select);
 	name_of("replies", own, side->replies);
 	name_of("from_node", own, side->from_node);
@@ -296,13 +294,41 @@ write_hooks(struct nft_batch *batch, const struct settings *set)
 	nft_add_rule(batch, "leave", "oifname != \"%s\" return", set->bridge);
 }
 
+/*
+ * Writes the chain for TCP whose start conntrack has missed. This may be a
+ * reply to a pod, or a file system that was mounted before conntrack began. The
+ * ports tell them apart, until a pod's connection looks like a mount: version
+ * 0.6 gives pods any port. The set "lookalikes" then gets an element, which
+ * ends the exception for mounts. Later tables inherit that; see scope.c.
+ */
+static void
+write_mounts(struct nft_batch *batch, bool exempt_mounts)
+{
+	const uint8_t tcp = IPPROTO_TCP;
+	struct nft_element element = {0};
+
+	nft_add_set(batch, SCOPE_LOOKALIKES, "inet_proto", NFT_SET_EVAL, 0);
+	nft_key_add(&element.key, &tcp, sizeof(tcp));
+	if (!exempt_mounts)
+		nft_add_element(batch, SCOPE_LOOKALIKES, &element);
+
+	nft_add_chain(batch, "midstream");
+	nft_add_rule(batch, "midstream", "th dport " POD_PORTS " goto cover");
+	nft_add_rule(
+	    batch, "midstream", "th sport " SERVER_PORTS " goto cover");
+	nft_add_rule(batch, "midstream",
+	    "meta l4proto @" SCOPE_LOOKALIKES " goto cover");
+}
+
 /* Writes what does not depend on an address. */
 static void
-write_common(struct nft_batch *batch, const struct settings *set)
+write_common(
+    struct nft_batch *batch, const struct settings *set, bool exempt_mounts)
 {
 	write_exempt_set(batch, set);
 	scope_drops_write(batch, set->bridge);
 	write_marking(batch);
+	write_mounts(batch, exempt_mounts);
 	write_hooks(batch, set);
 }
 
@@ -318,8 +344,8 @@ write_sets(struct nft_batch *batch, const struct side *side)
 	nft_add_set(batch, side->disputed, service, 0, 0);
 	/* the other node's address and port, and our port */
 	snprintf(flow, sizeof(flow), "%s . inet_service . inet_service", type);
-	nft_add_set(batch, side->flows, flow, NFT_SET_TIMEOUT | NFT_SET_EVAL,
-	    FLOWS_MAX);
+	nft_add_set(batch, side->udp_flows, flow,
+	    NFT_SET_TIMEOUT | NFT_SET_EVAL, UDP_FLOWS_MAX);
 }
 
 /*
@@ -410,8 +436,8 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	nft_add_rule(batch, chain, "ct direction reply goto %s", side->replies);
 	nft_add_rule(batch, chain, SCOPE_LABELLED " goto cover");
 	nft_add_rule(batch, chain,
-	    WITH_PORTS " %s daddr . th dport . th sport @%s goto cover", ip,
-	    side->flows);
+	    "meta l4proto udp %s daddr . th dport . th sport @%s goto cover",
+	    ip, side->udp_flows);
 
 	write_exempt_ports(batch, side);
 
@@ -425,23 +451,14 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	 */
 	nft_add_rule(batch, chain, "%s saddr != %s return", ip, side->own);
 	nft_add_rule(batch, chain, UNKNOWN " goto cover");
-	/*
-	 * Conntrack has missed the start of this connection. It stays outside
-	 * only if both ports show that this node is the client, as of a file
-	 * system that was mounted before conntrack began. The destination alone
-	 * does not show that, because version 0.6 gives pods any port.
-	 */
-	nft_add_rule(batch, chain,
-	    "ct state new " TCP_LATER " th dport " POD_PORTS " goto cover");
-	nft_add_rule(batch, chain,
-	    "ct state new " TCP_LATER " th sport " SERVER_PORTS " goto cover");
+	nft_add_rule(batch, chain, "ct state new " TCP_LATER " goto midstream");
 
 	nft_add_rule(batch, "output", "%s daddr @%s goto %s", ip, side->nodes,
 	    side->select);
 }
 
 static void
-write_remember_flows(struct nft_batch *batch, const char *chain,
+write_remember_udp(struct nft_batch *batch, const char *chain,
     const char *by_overlay, const struct side *side)
 {
 	const char *ip = side->ip;
@@ -450,13 +467,23 @@ write_remember_flows(struct nft_batch *batch, const char *chain,
 	    "%s meta l4proto udp %s saddr @%s "
 	    "%s saddr != @%s "
 	    "update @%s { %s saddr . th sport . th dport " UDP_TIMEOUT " }",
-	    by_overlay, ip, side->nodes, ip, side->hosts, side->flows, ip);
-	/* Version 0.6 can give a pod a port for mounts. */
+	    by_overlay, ip, side->nodes, ip, side->hosts, side->udp_flows, ip);
+}
+
+/*
+ * Ends the exception of write_mounts(). The first such SYN is dropped, because
+ * netcfg may just have read the set for its next table. That table then gets
+ * the retransmission.
+ */
+static void
+write_note_lookalike(struct nft_batch *batch, const char *chain,
+    const char *by_overlay, const struct side *side)
+{
 	nft_add_rule(batch, chain,
-	    "%s meta l4proto tcp th sport != " POD_PORTS
-	    " ct direction original %s saddr @%s %s saddr != @%s "
-	    "update @%s { %s saddr . th sport . th dport " TCP_TIMEOUT " }",
-	    by_overlay, ip, side->nodes, ip, side->hosts, side->flows, ip);
+	    "%s " TCP_FIRST " %s saddr @%s th sport != " POD_PORTS
+	    " th dport != " SERVER_PORTS " meta l4proto != @" SCOPE_LOOKALIKES
+	    " update @" SCOPE_LOOKALIKES " { meta l4proto } drop",
+	    by_overlay, side->ip, side->nodes);
 }
 
 /*
@@ -480,8 +507,10 @@ write_from_node(struct nft_batch *batch, const struct settings *set,
 	 * socket has seen, and NAT can still change these in the input hook.
 	 * IPVS survives the flush, and restores those from before that hook.
 	 */
-	write_remember_flows(batch, "forward", by_overlay, side);
-	write_remember_flows(batch, "deliver", by_overlay, side);
+	write_remember_udp(batch, "forward", by_overlay, side);
+	write_remember_udp(batch, "deliver", by_overlay, side);
+	write_note_lookalike(batch, "forward", by_overlay, side);
+	write_note_lookalike(batch, "deliver", by_overlay, side);
 	nft_add_rule(batch, chain,
 	    "%s ct state new,established ct mark set ct mark | " MARK,
 	    by_overlay);
@@ -562,7 +591,7 @@ write_guard_and_leave(struct nft_batch *batch, const struct side *side)
 	nft_add_rule(batch, "leave",
 	    "meta l4proto udp %s daddr . th dport . th sport @%s "
 	    "update @%s { %s daddr . th dport . th sport " UDP_TIMEOUT " }",
-	    ip, side->flows, side->flows, ip);
+	    ip, side->udp_flows, side->udp_flows, ip);
 }
 
 /*
@@ -602,7 +631,7 @@ write_forward(struct nft_batch *batch, const struct settings *set,
 
 void
 scope_table_write(struct nft_batch *batch, const struct settings *set,
-    const struct scope_list *list)
+    const struct scope_list *list, bool exempt_mounts)
 {
 	struct side sides[POLICY_OWN_MAX];
 	size_t n = 0;
@@ -610,7 +639,7 @@ scope_table_write(struct nft_batch *batch, const struct settings *set,
 	for (size_t i = 0; i < POLICY_OWN_MAX; i++)
 		if (ipaddr_is_set(list->own[i]))
 			make_side(&sides[n++], set, list, i);
-	write_common(batch, set);
+	write_common(batch, set, exempt_mounts);
 	for (size_t i = 0; i < n; i++) {
 		write_sets(batch, &sides[i]);
 		write_replies(batch, &sides[i]);
@@ -637,14 +666,15 @@ scope_table_write(struct nft_batch *batch, const struct settings *set,
  * own, so their connections pass, but must not leave by an uplink.
  */
 void
-scope_table_write_waiting(struct nft_batch *batch, const struct settings *set)
+scope_table_write_waiting(
+    struct nft_batch *batch, const struct settings *set, bool exempt_mounts)
 {
 	struct ipnet pods[2];
 	const size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
 	    set->ipalloc_range.len, pods);
 	char net[IPNET_STRLEN];
 
-	write_common(batch, set);
+	write_common(batch, set, exempt_mounts);
 	nft_add_rule(batch, "arrive", "iifname != \"%s\" return", set->bridge);
 	nft_add_rule(batch, "arrive", "fib daddr type != local return");
 	nft_add_rule(batch, "arrive", "ip6 saddr fe80::/10 return");
