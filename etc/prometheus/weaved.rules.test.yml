@@ -121,6 +121,31 @@ tests:
             exp_annotations:
               summary: "The mesh is split, and its smallest part has 2 of the hosts"
               description: "weavectl doctor on a host with the lowest weaved_known_peers says why."
+  - name: WeavedConnectionsFlap
+    interval: 1m
+    input_series:
+      # A connection ends each minute, and one other daemon keeps restarting.
+      - {series: 'weave_connection_terminations_total{job="flaps",instance="a"}', values: '0+1x60'}
+      - {series: 'weaved_uptime_seconds{job="flaps",instance="a"}', values: '9000+60x60'}
+      - {series: 'weaved_uptime_seconds{job="flaps",instance="b"}', values: '30x60'}
+      # Duplicate connections end while the daemon starts.
+      - {series: 'weave_connection_terminations_total{job="start",instance="a"}', values: '0x30 50x30'}
+      - {series: 'weaved_uptime_seconds{job="start",instance="a"}', values: '9000+60x30 0+60x30'}
+      # Two nodes restart, and two are taken away.
+      - {series: 'weave_connection_terminations_total{job="churn",instance="a"}', values: '0+1x60'}
+      - {series: 'weaved_uptime_seconds{job="churn",instance="a"}', values: '9000+60x60'}
+      - {series: 'weaved_uptime_seconds{job="churn",instance="b"}', values: '9000+60x25 0+60x35'}
+      - {series: 'weaved_uptime_seconds{job="churn",instance="c"}', values: '9000+60x25 0+60x35'}
+      - {series: 'weaved_uptime_seconds{job="churn",instance="d"}', values: '9000+60x25 stale'}
+      - {series: 'weaved_uptime_seconds{job="churn",instance="e"}', values: '9000+60x25 stale'}
+    alert_rule_test:
+      - eval_time: 38m
+        alertname: WeavedConnectionsFlap
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: flaps}
+            exp_annotations:
+              summary: "Connections of a come and go"
+              description: "15 connections ended in a quarter of an hour."
   - name: WeavedWrongPassword
     interval: 1m
     input_series:

@@ -52,6 +52,19 @@ groups:
           summary: "The mesh is split, and its smallest part has {{ $value }} of the hosts"
           description: "weavectl doctor on a host with the lowest weaved_known_peers says why."
 
+      - alert: WeavedConnectionsFlap
+        # Updates and scale-downs end connections, too. No daemon can tell, so this
+        # is quiet if more than three daemons have recently started or gone.
+        expr: >-
+          increase(weave_connection_terminations_total[15m]) > 10 and weaved_uptime_seconds > 900
+          unless on (job) count by (job) (count by (job, instance) (weaved_uptime_seconds < 900
+          or (max_over_time(weaved_uptime_seconds[15m]) unless weaved_uptime_seconds))) > 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Connections of {{ $labels.instance }} come and go"
+          description: "{{ $value | humanize }} connections ended in a quarter of an hour."
+
       - alert: WeavedWrongPassword
         expr: increase(weaved_handshake_failures_total{cause="password"}[10m]) > 0
         labels: {severity: warning}
