@@ -337,6 +337,18 @@ def subnet_of_a_left_mesh_does_not_follow_the_host(a, b):
     b.must('ip netns add pod && weavectl pod attach pod && ip netns exec pod ping -c 1 -w 20 10.40.0.9')
 
 
+def subnet_of_a_left_mesh_yields_in_a_file_with_crlf(a):
+    a.must(f"weavectl init && weavectl leave --yes && sed -i '/^ipalloc-range/d; s/$/\\r/' {CONF}")
+    a.must('weavectl init 10.96.0.0/12')
+    a.must('weavectl ip expose | grep ^10.96.')
+
+
+def subnet_of_a_left_mesh_yields_to_an_edited_range(a):
+    a.must(f'weavectl init && weavectl leave --yes && sed -i /^ipalloc-range/s/32/96/ {CONF}')
+    a.must('weavectl init')
+    a.must('weavectl ip expose | grep ^10.96.')
+
+
 def only_the_operators_subnet_outlives_its_mesh(a, b):
     a.must(f'weavectl init && weavectl leave --yes && sed -i /^ipalloc-range/d {CONF}')
     a.must('weavectl init 10.96.0.0/12')

@@ -77,6 +77,12 @@ host_added_by_files_needs_only_the_range_body() {
 subnet_of_a_left_mesh_does_not_follow_the_host_body() {
 	run cases.py subnet_of_a_left_mesh_does_not_follow_the_host
 }
+subnet_of_a_left_mesh_yields_in_a_file_with_crlf_body() {
+	run cases.py subnet_of_a_left_mesh_yields_in_a_file_with_crlf
+}
+subnet_of_a_left_mesh_yields_to_an_edited_range_body() {
+	run cases.py subnet_of_a_left_mesh_yields_to_an_edited_range
+}
 only_the_operators_subnet_outlives_its_mesh_body() {
 	run cases.py only_the_operators_subnet_outlives_its_mesh
 }

@@ -168,6 +168,11 @@ set_addresses(struct service *service, const char *given)
 	    !membership_has_saved_hosts(state);
 	struct membership_range used;
 
+	/* The settings lack our subnet if it does not fit an edited range. */
+	if (configured[0] != '\0' &&
+	    !service_drop_subnet(
+		service, service_get(service->settings, keys[1])))
+		return false;
 	if (!membership_load_range(state, &used) && configured[0] == '\0' &&
 	    needs_range && !choose_addresses(service, given, &used))
 		return false;
