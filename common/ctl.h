@@ -872,7 +872,7 @@ struct ctl_expose {
 	uint8_t len; /* 1 to 32 */
 	uint8_t no_masquerade;
 	uint8_t origin; /* enum ctl_origin; clients send 0 */
-	uint8_t pad;
+	uint8_t subnet_only; /* route only its subnet, not the whole range */
 };
 
 enum ctl_origin {
