@@ -891,7 +891,7 @@ jq_rotate_behind='# Reads the DaemonSet and its pods. Lists the nodes that are u
 # pod from before the last change of the password, also one that is ending.
 # Variables: cluster
 
-def checksum: .metadata.annotations["checksum/password"];
+def checksum: [.metadata.annotations["checksum/password", "weaved/rotated"]];
 (.[0].spec.template | checksum) as $wanted |
 [.[1].items[] | select(checksum != $wanted).spec.nodeName] as $behind |
 $cluster[0].nodes[] | select(.up).node | select(IN($behind[]))
@@ -2037,15 +2037,7 @@ restart_stale() {
 	done
 }
 
-# Starts an update with the checksum that the chart computes (_password.tpl), so
-# that the next "helm upgrade" changes nothing. The checksum is salted and public.
-begin_update() {
-	checksum=$(of_secret '(.data["checksum-salt"] // .metadata.uid) + .data[$key]' |
-	    tr -d '\n' | sha256)
-	patch_daemonset '{"spec": {"template": {"metadata": {"annotations":
-	    {"checksum/password": "'"$checksum"'"}}}}}'
-}
-
+# Writes daemonset.json, and lists the nodes with an outdated pod in "behind".
 list_behind() {
 	find_nodes
 	kube -n kube-system get daemonset weave-net -o json >"$work/daemonset.json"
@@ -2053,23 +2045,44 @@ list_behind() {
 	    "$work/daemonset.json" "$work/pods.json" >"$work/behind"
 }
 
+template_has_checksum() {
+	holds --arg checksum "$checksum" 'any(.spec.template.metadata.annotations[]?; . == $checksum)' \
+	    "$work/daemonset.json"
+}
+
+# Starts an update with the checksum that the chart computes (_password.tpl), so
+# that the next "helm upgrade" changes nothing. The checksum is salted and public.
+# Drift correction restores the chart's annotation, but leaves the second one, so
+# the old pods stay outdated.
+begin_update() {
+	checksum=$(of_secret '(.data["checksum-salt"] // .metadata.uid) + .data[$key]' |
+	    tr -d '\n' | sha256)
+	list_behind
+	template_has_checksum || patch_daemonset '{"spec": {"template": {"metadata": {"annotations":
+	    {"checksum/password": "'"$checksum"'", "weaved/rotated": "'"$checksum"'"}}}}}'
+}
+
 # Waits until the old pods are gone, because one that took over again would bring
-# the old password back.
+# the old password back. After a drift correction, a node may get a second new pod.
 await_update() {
 	list_behind
+	cp "$work/behind" "$work/unreported"
 	count=$(($(wc -l <"$work/behind"))) restarted=0
 	end=$(($(date +%s) + START_SECONDS))
 	while [ -s "$work/behind" ]; do
 		mv "$work/behind" "$work/before"
 		sleep 2
 		list_behind
+		[ -z "$checksum" ] || template_has_checksum || give_up "something has undone the" \
+		    "update of the DaemonSet; suspend what manages it, then run this command again"
+		! grep -qvxFf "$work/behind" "$work/before" || end=$(($(date +%s) + START_SECONDS + 1))
+		mv "$work/unreported" "$work/before"
 		while read -r name; do
-			! grep -qxF "$name" "$work/behind" || continue
-			echo "$name: has a new pod ($((restarted += 1)) of $count)"
-			end=$(($(date +%s) + START_SECONDS + 1))
-		done <"$work/before"
-		[ "$(date +%s)" -lt $end ] || give_up "no new pod has taken over for" \
-		    "$START_SECONDS s; see kubectl weave status, then run this command again"
+			grep -xF "$name" "$work/behind" >&3 ||
+			    echo "$name: has a new pod ($((restarted += 1)) of $count)"
+		done <"$work/before" 3>"$work/unreported"
+		[ ! -s "$work/behind" ] || [ "$(date +%s)" -lt $end ] || give_up "no new pod has taken" \
+		    "over for $START_SECONDS s; see kubectl weave status, then run this command again"
 	done
 }
 
@@ -2085,6 +2098,7 @@ spread_password() {
 		esac
 		survey
 		if [ "$surge" = true ] && [ "$round" = 1 ]; then
+			checksum=
 			[ -z "$(names_of .stale)" ] || begin_update
 			await_update
 			survey

@@ -11,11 +11,12 @@ A node has "password", which its pod was started with, "step" of its rotation an
   hiccup   weavectl fails once
   slow     the next pod still gets the former password
   keeps    weaved refuses to finish
-  checksum the annotation of its pod; an update replaces one pod at each look
+  marks    the annotations of its pod; an update replaces one pod at each look
   former   it has a connection with the old password at so many more looks
 
 The cluster's "failures" is how many requests for a node's pods get no answer.
 With "reordered", the DaemonSet's managers change between its two patches.
+The annotations in "drift" are undone once the first node has a new pod.
 """
 import base64, fcntl, json, os, subprocess, sys
 
@@ -32,7 +33,7 @@ print(line, file=open('calls', 'a'))
 def pod(name, node):
     state = 'waiting' if node.get('crashed') else 'running'
     return {'metadata': {'name': f'{name}-{node["starts"]}',
-                         'annotations': {'checksum/password': node.get('checksum')}},
+                         'annotations': node.get('marks', {})},
             'spec': {'nodeName': name},
             'status': {'containerStatuses': [{
                 'name': 'weave', 'state': {state: {}}, 'started': state == 'running',
@@ -47,13 +48,15 @@ def restart(node):
 
 
 def update():
-    wanted = cluster['daemonset']['spec']['template'].get('metadata', {}).get(
-        'annotations', {}).get('checksum/password')
+    wanted = cluster['daemonset']['spec']['template'].get('metadata', {}).get('annotations', {})
+    if nodes['a']['starts']:
+        for key in cluster.pop('drift', []):
+            wanted.pop(key, None)
     for node in nodes.values():
-        if node.get('checksum') != wanted and not node.get('down'):
+        if node.get('marks', {}) != wanted and not node.get('down'):
             if not node.get('breaks'):
                 restart(node)
-                node['checksum'] = wanted
+                node['marks'] = dict(wanted)
             return
 
 
