@@ -692,6 +692,7 @@ def resolved: . + {Client: .Client | workload, Server: .Server | workload};
 	index_by([.spec.selector | to_entries[] | tojson] | min_by($sharing[.] | length) // empty)) as $by_rarest_label |
 ($near | map(select(.kind == "NetworkPolicy" and (.suggested | not))) | index_by(.name)) as $taken |
 [$context[0][].calls[]?] as $calls |
+[$context[0][] | select(.selector and .namespace == "kube-system" and .name == "konnectivity-agent")] as $agents |
 [$context[0][] | select(.kind == "Service" and .namespace == "kube-system" and .name == "kube-dns") |
 	.spec.ports[]? | select(.port == 53) | {port: (.targetPort // 53), protocol: (.protocol // "TCP")}] as $dns_targets |
 ([$cluster[0].nodes[].internal[], ($flows[].Client | select(.Node).Address)] |
@@ -733,19 +734,26 @@ def service_ports: . as $self | ([.Labels, .pods[].labels | to_entries[]] | uniq
 		any($self.Labels, $self.pods[].labels; . as $labels | $selector | contained_in($labels))) |
 	. as $service | .spec.ports[]? | . as $port | $self | numbers($port.targetPort // $port.port) |
 	{service: $service, number: $port.port, port: {port: ., protocol: ($port.protocol // "TCP")}};
+# With konnectivity, the API server'\''s calls come from the pods of its agent.
+def api_server: nodes(null), ($agents[] | {peer: {Namespace: .namespace, selector} | pods}),
+	(select($agents == []) | {note: "The API server is admitted only from the nodes'\'' network, not from elsewhere or through a pod."});
 def webhooks: service_ports | . as $it | select(any($calls[];
 	.namespace == $only and .name == $it.service.name and (.port // 443) == $it.number)) |
-	{port} + (nodes(null), {note: "The API server calls the Service \(.service.name)."});
-def published($flow): [service_ports | select(.port == ($flow | port_of)).service |
-	select(.spec.type == "NodePort" or .spec.type == "LoadBalancer")];
-# kube-proxy shows a client'\''s address only on the node where the client arrives.
-def from_outside($flow): published($flow) as $services |
-	($services[] | select(.spec.externalTrafficPolicy != "Local") | nodes($flow.IPv6),
-		if .spec.loadBalancerSourceRanges then .spec.loadBalancerSourceRanges[] |
-			{peer: gsub(" "; "") | block($pod_ranges[])}
-		else outside($flow.IPv6; "The Service \(.name) is open to the outside") end),
+	{port} + (api_server, {note: "The API server calls the Service \(.service.name)."});
+def published_ports: service_ports |
+	select(.service.spec | (.type | IN("NodePort", "LoadBalancer")) or .externalIPs[0]);
+def published($flow): [published_ports | select(.port == ($flow | port_of)).service];
+# Takes a Service. With the policy Cluster, kube-proxy masquerades its clients.
+def visitors($flow): ((.spec.ipFamilies[]? == "IPv6"), $flow.IPv6) as $six |
+	(select(.spec.externalTrafficPolicy != "Local") | nodes($six)),
+	if .spec.loadBalancerSourceRanges then .spec.loadBalancerSourceRanges[] |
+		{peer: gsub(" "; "") | block($pod_ranges[])}
+	else outside($six; "The Service \(.name) is open to the outside") end;
+def from_outside($flow): published($flow) as $services | ($services[] | visitors($flow)),
 	(select($services == [] and ($flow.Client | .Node or .Unlisted | not)) | nodes($flow.IPv6),
-		{note: "Clients from outside can also come through another node."});
+		{note: "Of the clients from outside, only the recorded ones are admitted, and those that come through another node."});
+def unvisited: [.ingress[] | select(.peer.ipBlock).port] as $open | published_ports | select(.port | IN($open[]) | not) |
+	"The Service \(.service.name) publishes port \(.number)/\(.port.protocol), but no client from outside was recorded, so none is admitted.";
 def from_own_node: . as $self | ($from_own_node[.id] // [])[] | . as $flow |
 	select($self.pods != [] and all($self | numbers(.pods[].probes[]); . != $flow.Port)) |
 	{port: port_of} + (nodes(.IPv6), ($self | select(published($flow) != []) | from_outside($flow)));
@@ -806,7 +814,7 @@ def selectable: .selector.matchLabels or .pods[0].controller or is_job or .Runs;
 	group_by(title)[] | to_entries[] | .key as $number | .value |
 	"---",
 	("\(.Name) may use DNS, and its pods may talk to each other.",
-		([.notes[], (.ingress[], .egress[] | .note // empty,
+		([.notes[], unvisited, (.ingress[], .egress[] | .note // empty,
 			(select(.port.endPort) | "A range of ports stands for many that were seen."))] |
 		unique[]) | comment),
 	({apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy",
@@ -2332,9 +2340,13 @@ read_context() {
 		get_objects "$name" pods,deployments.apps,statefulsets.apps,daemonsets.apps,cronjobs.batch
 	done <"$work/namespaces" >"$work/objects"
 	get_objects "$only" "services,networkpolicies.networking.k8s.io,$CALLERS" >>"$work/objects"
-	# Most users may not read this Service, and most have its usual ports.
-	[ "$only" = kube-system ] ||
-	    kube -n kube-system get -o json services </dev/null >>"$work/objects" 2>/dev/null || :
+	# Most users may not read these. Most name servers have the usual ports, and a
+	# comment says if no agent of konnectivity is admitted.
+	if [ "$only" != kube-system ]; then
+		kube -n kube-system get -o json services || :
+		kube -n kube-system get -o json --field-selector=metadata.name=konnectivity-agent \
+		    deployments.apps,daemonsets.apps || :
+	fi </dev/null >>"$work/objects" 2>/dev/null
 	jq -c -s "$jq_policy_context" "$work/objects" >"$work/context.json"
 }
 

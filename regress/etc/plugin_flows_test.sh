@@ -297,6 +297,31 @@ suggestions_survive_moving_pods_body() {
 	atf_check -o not-match:'8081|probed|10.32.0.9|local from 10' cat rules
 }
 
+suggestion_admits_the_next_visitor_or_says_so_body() {
+	cluster
+	change objects.json '. += [deployment("fixed", "few", "port"), service("fixed"; {externalIPs: ["192.0.2.1"], ports: [{port: 80}]}),
+	    ({type: "LoadBalancer", externalTrafficPolicy: "Local", ports: [{port: 80}]} |
+		service("few"; .loadBalancerSourceRanges = ["203.0.113.0/24"]),
+		service("web"; .ipFamilies = ["IPv4", "IPv6"] | .ports += [{port: 443}]))]'
+	change a.flows '.Flows += [flow({Name: "out", Address: "203.0.113.9"}; app("web", "fixed", "few", "port"); 80)]'
+	suggest_rules
+	has_rules 'deployment-web from 0.0.0.0/0-10.32.0.0/12 80/TCP' 'deployment-web from ::/0 80/TCP' \
+	    'deployment-fixed from 0.0.0.0/0-10.32.0.0/12 80/TCP' 'deployment-few from 203.0.113.0/24 80/TCP'
+	atf_check -o not-match:'443|(few|port) from 0' cat rules
+	atf_check -o match:'^# The Service web publishes port 443/TCP, .* none is admitted' \
+	    -o not-match:'publishes port 80' -o match:'^# .* only the recorded ones' cat out.yaml
+}
+
+suggestion_admits_a_webhook_call_through_konnectivity_body() {
+	cluster
+	change objects.json '. += [service("db"; {ports: [{port: 443}]}), {kind: "ValidatingWebhookConfiguration",
+	    webhooks: [{clientConfig: {service: {namespace: "shop", name: "db"}}}]}]'
+	weave_says 0 '^# The API server is admitted only from' policy suggest -n shop
+	change objects.json '. += [deployment("konnectivity-agent") | .metadata.namespace = "kube-system"]'
+	suggest_rules
+	has_rules 'deployment-db from pods(app=konnectivity-agent) 443/TCP'
+}
+
 suggestion_warns_of_a_node_port_body() {
 	cluster
 	change a.flows '.Flows += [flow(app("web"); node("b"; "10.0.2.7"); 30672),

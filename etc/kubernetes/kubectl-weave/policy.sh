@@ -108,9 +108,13 @@ read_context() {
 		get_objects "$name" pods,deployments.apps,statefulsets.apps,daemonsets.apps,cronjobs.batch
 	done <"$work/namespaces" >"$work/objects"
 	get_objects "$only" "services,networkpolicies.networking.k8s.io,$CALLERS" >>"$work/objects"
-	# Most users may not read this Service, and most have its usual ports.
-	[ "$only" = kube-system ] ||
-	    kube -n kube-system get -o json services </dev/null >>"$work/objects" 2>/dev/null || :
+	# Most users may not read these. Most name servers have the usual ports, and a
+	# comment says if no agent of konnectivity is admitted.
+	if [ "$only" != kube-system ]; then
+		kube -n kube-system get -o json services || :
+		kube -n kube-system get -o json --field-selector=metadata.name=konnectivity-agent \
+		    deployments.apps,daemonsets.apps || :
+	fi </dev/null >>"$work/objects" 2>/dev/null
 	jq -c -s "$jq_policy_context" "$work/objects" >"$work/context.json"
 }
 
