@@ -62,9 +62,14 @@ def guard_findings: select(.status) | .status.Guard |
 		"set guard=true in the chart"
 	elif .InForce == false then "the guard is not in force" else empty end;
 def node_is_down: $cluster[0].down[. // ""];
+def unreachable: .running and .unreachable;
 def absence: select(.status | not) | if .up | not then "the node is down: \(.unready)"
-	else "weaved \(.state)" + ([if .running then .error else .logged, .waiting end |
-		select(. != null and . != "") | ": " + .][0] // "") end;
+	else "weaved \(if unreachable then "cannot be asked" else .state end)" +
+		([if .running then .error else .logged, .last_words, .waiting end |
+		select(. != null and . != "") | ": " + .][0] // "") end,
+	(select(.running and (.ready | not)).probe // empty | "weaved is not ready: " + rtrimstr("\n")),
+	(select(unreachable) | "kubectl exec and logs fail, as they do with konnectivity while the pod network " +
+		"is down; on the node, run curl 127.0.0.1:6784/status, and read /var/log/containers/weave-net-*");
 def unconnected: .node as $self | [established[] | peer_node] as $good |
 	[.connections[]? | peer_node as $peer |
 		select($peer != null and $peer != $self and
@@ -98,7 +103,7 @@ def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) |
 # Helm does not undo a change that kubectl has made.
 def rollback: "if helm began it, by helm rollback \(.release) REVISION -n \($cluster[0].helm_namespace), " +
 	"with the last good revision of helm history; otherwise by kubectl -n kube-system rollout undo daemonset weave-net";
-def pods_network: select(.status) |
+def pods_network: select(.status or unreachable) |
 	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready" +
 		(.stuck_because | if . then " (\(.))" else "" end) + "; " +
 		"the old one still runs; see kubectl -n kube-system describe pod \(.stuck); " +
@@ -510,9 +515,10 @@ def by_node: map({(.spec.nodeName // .spec.affinity.nodeAffinity
     .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {};
 def serves: .metadata.deletionTimestamp == null and
     any(.status.containerStatuses[]?; .name == "weave" and .ready);
-# The last line of a failed container'\''s log, or what keeps the pod from starting.
-def obstacle: [(.status.containerStatuses[]? | select(.ready | not) |
-	((.state, .lastState).terminated.message // empty | split("\n") | map(select(. != "")) | last // empty),
+# The first error in the log of a failed container, or else its last line.
+def last_words: (.state, .lastState).terminated.message // empty | split("\n") | map(select(. != "")) |
+    first(.[] | capture("^[0-9T:.-]*Z error [a-z]*: (?<text>.*)").text) // last // empty;
+def obstacle: [(.status.containerStatuses[]? | select(.ready | not) | last_words,
 	(.state.waiting | .message // .reason // empty)),
     (.status.conditions[]? | select(.type == "PodScheduled").message // empty)][0];
 (.[1].items | sort_by(.metadata.creationTimestamp) | by_node) as $newest |
@@ -538,6 +544,7 @@ def obstacle: [(.status.containerStatuses[]? | select(.ready | not) |
 	    pod: $pod.metadata.name,
 	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
 		$c.state.waiting | .message // empty][0] // ""),
+	    last_words: ([$c | last_words][0]),
 	    stuck: ($newest[$node].metadata.name | if . == $pod.metadata.name then null else . end),
 	    stuck_because: ($newest[$node] | obstacle),
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
@@ -971,6 +978,14 @@ name: "WEAVE_PASSWORD", value: null,
 valueFrom: {secretKeyRef: {name: $name, key: $key, optional: true}}}]}]}}}}
 '
 
+jq_silence='# Makes the entry of a node that has not answered. The input has the events of its
+# pod'\''s failed probes.
+# Variables: error logged node unreachable
+
+{($node): {$error, $logged, $unreachable,
+    probe: [.[].items[]?] | max_by(.lastTimestamp).message}}
+'
+
 jq_status='# Prints the warnings, and a line for each node.
 # Variables: cluster json
 
@@ -987,7 +1002,7 @@ if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [notes],
 	(established | map(select(.Attrs.encrypted)) | length),
 	(if .status.Guard.On then "on" else "off" end),
 	.status.Policy.State // "off", scope.InForce // "pod-to-pod"]
-    else ["down", "-", "-", "-", "-", "-", "-"] end)) |
+    else [if unreachable then "unknown" else "down" end, "-", "-", "-", "-", "-", "-"] end)) |
     (.[0] | length) as $columns | map(.[:$columns]) | table) end
 '
 
@@ -1349,7 +1364,8 @@ ask_cni() {		# pod
 }
 
 # Writes the node's answer as one JSON object. If weaved does not answer, the
-# first error near the end of its log usually says why.
+# first error near the end of its log usually says why. If the log cannot be read
+# either, the node is "unreachable", and weaved itself may be well.
 ask_node() {		# node pod more
 	file=$work/answer/$1
 	in_daemon "$2" "weavectl -j status && weavectl -j status connections && { $3 :; }" \
@@ -1358,10 +1374,13 @@ ask_node() {		# node pod more
 	    "$file.out" >"$file.daemon" 2>>"$file.error" && [ -s "$file.daemon" ] &&
 	    ask_cni "$2" | jq -s --arg node "$1" '{($node): add}' "$file.daemon" - \
 	    >"$file.json" && return
-	logged=$(kube -n kube-system logs "$2" -c weave --tail=30 2>/dev/null |
-	    sed -n 's/^weaved: //p; s/^[0-9T:.-]*Z error [a-z]*: //p' | head -n 1)
-	jq -n --arg node "$1" --arg error "$(last_error "$file.error")" --arg logged "$logged" \
-	    '{($node): {error: $error, logged: $logged}}' >"$file.json"
+	unreachable=false
+	kube -n kube-system logs "$2" -c weave --tail=30 >"$file.log" 2>/dev/null || unreachable=true
+	logged=$(sed -n 's/^weaved: //p; s/^[0-9T:.-]*Z error [a-z]*: //p' "$file.log" | head -n 1)
+	kube -n kube-system get events -o json \
+	    --field-selector "reason=Unhealthy,involvedObject.name=$2" 2>/dev/null |
+	    jq -s --arg node "$1" --arg error "$(last_error "$file.error")" --arg logged "$logged" \
+	    --argjson unreachable $unreachable "$jq_silence" >"$file.json"
 }
 
 # Adds to cluster.json how an update is getting on. A user who may not read these

@@ -30,7 +30,9 @@ cluster() {
 	#!/bin/sh
 	echo "$*" >>calls
 	pod=$(echo "$*" | sed -n 's/.*\(exec\|logs\) pod-\([a-z]\).*/\2/p')
+	[ ! -e "$pod.silent" ] || { echo 'error: No agent available' >&2; exit 1; }
 	case $* in
+	*reason=Unhealthy*) cat probes.json ;;
 	*'--as system:node:'*) case $(cat) in *podCIDR*) said=range ;; *) said=other ;; esac
 		! cat "$said.refusal" 2>/dev/null ;;
 	*'-o name') case $* in *nodeName=[abc]\ *) echo pod/it ;; esac ;;
@@ -449,6 +451,24 @@ silent_node_is_named_body() {
 	atf_check -o not-match:pod-e cat calls
 	echo '{"items": []}' >pods.json
 	weave_says 2 'is it installed' status
+}
+
+# With konnectivity, exec and logs need the pod network.
+cause_is_found_without_exec_and_logs_body() {
+	cluster
+	touch a.silent b.silent c.silent
+	jq -n '{items: [{lastTimestamp: "2", message: "10.0.0.2:6783: timeout\n"},
+	    {lastTimestamp: "1", message: "on trial"}]}' >probes.json
+	change pods.json '.items[0, 1].status.containerStatuses[0].ready = false |
+	    .items[1].status.containerStatuses[0] += {state: {waiting: {message: "back-off"}},
+		lastState: {terminated: {message: "1Z error parent: bad range\n2Z info parent: stopped\n"}}}'
+	change nodes.json '.items[0].status.conditions = [{type: "Ready", status: "False", message: "no cni"}]'
+	for command in doctor status; do
+		weave_says 1 ' a: weaved is not ready: 10.0.0.2:6783: timeout$' $command
+		atf_check -o match:' b: weaved is not running .*: bad range$' -o match:' a: .*NotReady: no cni' \
+		    -o match:' a, c: .* curl 127.0.0.1:6784/status' cat out
+	done
+	atf_check -o match:'^b  *down' -o match:'^c  *unknown' cat out
 }
 
 report_has_no_password_body() {

@@ -95,7 +95,8 @@ ask_cni() {		# pod
 }
 
 # Writes the node's answer as one JSON object. If weaved does not answer, the
-# first error near the end of its log usually says why.
+# first error near the end of its log usually says why. If the log cannot be read
+# either, the node is "unreachable", and weaved itself may be well.
 ask_node() {		# node pod more
 	file=$work/answer/$1
 	in_daemon "$2" "weavectl -j status && weavectl -j status connections && { $3 :; }" \
@@ -104,10 +105,13 @@ ask_node() {		# node pod more
 	    "$file.out" >"$file.daemon" 2>>"$file.error" && [ -s "$file.daemon" ] &&
 	    ask_cni "$2" | jq -s --arg node "$1" '{($node): add}' "$file.daemon" - \
 	    >"$file.json" && return
-	logged=$(kube -n kube-system logs "$2" -c weave --tail=30 2>/dev/null |
-	    sed -n 's/^weaved: //p; s/^[0-9T:.-]*Z error [a-z]*: //p' | head -n 1)
-	jq -n --arg node "$1" --arg error "$(last_error "$file.error")" --arg logged "$logged" \
-	    '{($node): {error: $error, logged: $logged}}' >"$file.json"
+	unreachable=false
+	kube -n kube-system logs "$2" -c weave --tail=30 >"$file.log" 2>/dev/null || unreachable=true
+	logged=$(sed -n 's/^weaved: //p; s/^[0-9T:.-]*Z error [a-z]*: //p' "$file.log" | head -n 1)
+	kube -n kube-system get events -o json \
+	    --field-selector "reason=Unhealthy,involvedObject.name=$2" 2>/dev/null |
+	    jq -s --arg node "$1" --arg error "$(last_error "$file.error")" --arg logged "$logged" \
+	    --argjson unreachable $unreachable "$jq_silence" >"$file.json"
 }
 
 # Adds to cluster.json how an update is getting on. A user who may not read these

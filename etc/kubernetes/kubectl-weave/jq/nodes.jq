@@ -7,9 +7,10 @@ def by_node: map({(.spec.nodeName // .spec.affinity.nodeAffinity
     .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {};
 def serves: .metadata.deletionTimestamp == null and
     any(.status.containerStatuses[]?; .name == "weave" and .ready);
-# The last line of a failed container's log, or what keeps the pod from starting.
-def obstacle: [(.status.containerStatuses[]? | select(.ready | not) |
-	((.state, .lastState).terminated.message // empty | split("\n") | map(select(. != "")) | last // empty),
+# The first error in the log of a failed container, or else its last line.
+def last_words: (.state, .lastState).terminated.message // empty | split("\n") | map(select(. != "")) |
+    first(.[] | capture("^[0-9T:.-]*Z error [a-z]*: (?<text>.*)").text) // last // empty;
+def obstacle: [(.status.containerStatuses[]? | select(.ready | not) | last_words,
 	(.state.waiting | .message // .reason // empty)),
     (.status.conditions[]? | select(.type == "PodScheduled").message // empty)][0];
 (.[1].items | sort_by(.metadata.creationTimestamp) | by_node) as $newest |
@@ -35,6 +36,7 @@ def obstacle: [(.status.containerStatuses[]? | select(.ready | not) |
 	    pod: $pod.metadata.name,
 	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
 		$c.state.waiting | .message // empty][0] // ""),
+	    last_words: ([$c | last_words][0]),
 	    stuck: ($newest[$node].metadata.name | if . == $pod.metadata.name then null else . end),
 	    stuck_because: ($newest[$node] | obstacle),
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),

@@ -14,5 +14,5 @@ if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [notes],
 	(established | map(select(.Attrs.encrypted)) | length),
 	(if .status.Guard.On then "on" else "off" end),
 	.status.Policy.State // "off", scope.InForce // "pod-to-pod"]
-    else ["down", "-", "-", "-", "-", "-", "-"] end)) |
+    else [if unreachable then "unknown" else "down" end, "-", "-", "-", "-", "-", "-"] end)) |
     (.[0] | length) as $columns | map(.[:$columns]) | table) end

@@ -18,9 +18,14 @@ def guard_findings: select(.status) | .status.Guard |
 		"set guard=true in the chart"
 	elif .InForce == false then "the guard is not in force" else empty end;
 def node_is_down: $cluster[0].down[. // ""];
+def unreachable: .running and .unreachable;
 def absence: select(.status | not) | if .up | not then "the node is down: \(.unready)"
-	else "weaved \(.state)" + ([if .running then .error else .logged, .waiting end |
-		select(. != null and . != "") | ": " + .][0] // "") end;
+	else "weaved \(if unreachable then "cannot be asked" else .state end)" +
+		([if .running then .error else .logged, .last_words, .waiting end |
+		select(. != null and . != "") | ": " + .][0] // "") end,
+	(select(.running and (.ready | not)).probe // empty | "weaved is not ready: " + rtrimstr("\n")),
+	(select(unreachable) | "kubectl exec and logs fail, as they do with konnectivity while the pod network " +
+		"is down; on the node, run curl 127.0.0.1:6784/status, and read /var/log/containers/weave-net-*");
 def unconnected: .node as $self | [established[] | peer_node] as $good |
 	[.connections[]? | peer_node as $peer |
 		select($peer != null and $peer != $self and
@@ -54,7 +59,7 @@ def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) |
 # Helm does not undo a change that kubectl has made.
 def rollback: "if helm began it, by helm rollback \(.release) REVISION -n \($cluster[0].helm_namespace), " +
 	"with the last good revision of helm history; otherwise by kubectl -n kube-system rollout undo daemonset weave-net";
-def pods_network: select(.status) |
+def pods_network: select(.status or unreachable) |
 	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready" +
 		(.stuck_because | if . then " (\(.))" else "" end) + "; " +
 		"the old one still runs; see kubectl -n kube-system describe pod \(.stuck); " +
