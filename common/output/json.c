@@ -639,6 +639,8 @@ json_ipam_object(const struct report *report, bool ring)
 	if (prefix->family != 0)
 		json_object_set_new(object, "Range6",
 		    json_string(ipnet_format(prefix, range6)));
+	if (report_ip6map(report)->only)
+		json_object_set_new(object, "IPv6Only", json_true());
 	return object;
 }
 

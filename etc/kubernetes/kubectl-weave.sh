@@ -78,6 +78,8 @@ def unconnected: .node as $self | [established[] | peer_node] as $good |
 		((map(select(.Cause != "")) | sort_by(.Outbound) | last.Cause) //
 		if any(.State == "pending") then "no UDP packet has passed yet"
 		else "still connecting" end);
+def apart($nodes): .status.Router.PeerCount | values | select(. < $nodes) |
+	"its mesh has only \(.) of \($nodes) nodes";
 # The list of weavectl, without what follows from a node that is down. The numbers
 # are those of common/cause_table.h. Versions up to 0.3 have no "Findings".
 def follows: (.Peer // "" | sub(".* at "; "") | node_at | node_is_down) or
@@ -97,6 +99,12 @@ def cleartext: select(.status) |
 		"the connection to \(peer_node) is not encrypted" end;
 def scope: .status.Router.EncryptionScope;
 def scoped: any(scope.Setting // "pod-to-pod" | . != "pod-to-pod");
+def pod_families: .status.IPAM | (select(.IPv6Only | not) | "IPv4"), (select(.Range6) | "IPv6");
+# A family of the node'\''s addresses that the scope leaves out, although it has senders.
+def clear_family: scope as $scope | select($scope.InForce | IN("pod-to-node", "node-to-node")) |
+	(.internal | map(if contains(":") then "IPv6" else "IPv4" end) | unique[]) as $family |
+	select($scope[$family] == false and ($scope.InForce == "node-to-node" or any(pod_families; . == $family))) |
+	$family;
 # A node with a wider scope than another one names that node in a finding.
 def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) | sentence) //
 	(scope | select(.InForce != .Setting) | "\(.Setting) is not in force");
@@ -121,7 +129,10 @@ def pods_network: select(.status or unreachable) |
 def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_network,
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
-def notes: listed("note"), ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
+def limits: (clear_family | "\(.) traffic to the node'\''s own address is not encrypted, despite encryptionScope"),
+	(select(.status and .foreign == null and .installer == null) |
+		"the CNI configuration was not checked, because the container weave-cni did not answer");
+def notes: listed("note"), limits, ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
 def warnings: beside(listed("warning"));
 def exit($status): "" | halt_error($status);
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];
@@ -350,7 +361,7 @@ def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.diff
 	"a node off; restore it, or give all nodes a new password: kubectl weave password rotate"
     else "weaved was started with another password than the Secret \($secret.name) has; " +
 	"run: kubectl weave password finish" end;
-def notes: told("note"), (select($kubelets | .other == null or .range == null) |
+def notes: told("note"), limits, (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 any(refused) as $split |
 all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |
@@ -1024,7 +1035,8 @@ if index("pod-to-pod") then "Traffic to the nodes'\'' own addresses (hostNetwork
     "NodePort) is not encrypted; see the value encryptionScope."
 elif index("pod-to-node") then "Traffic from a node or hostNetwork pod to another " +
     "node'\''s own address is not encrypted; see the value encryptionScope."
-else empty end)
+else empty end),
+([.[] | clear_family] | unique[] | "\(.) traffic to the nodes'\'' own addresses is not encrypted.")
 '
 
 jq_test_namespace='# Prints the namespace of the test. Its clients need NET_ADMIN.
@@ -1304,6 +1316,10 @@ query() {		# program [option...]
 	    "$jq_findings $program" "$work/answers.json"
 }
 
+names_of() {		# condition
+	query "map(select($1).node) | names"
+}
+
 # Writes cluster.json: the nodes with their pods of weaved, and which node has
 # which address. Like the daemon, it leaves out nodes that cannot run weaved.
 find_nodes() {
@@ -1356,7 +1372,7 @@ in_installer() {	# pod script
 ask_cni() {		# pod
 	if said=$(in_installer "$1" "$pod_foreign$pod_plugins" 2>/dev/null)
 	then
-		jq -n --arg said "$said" '$said | split("\n") | {foreign: .[0], misfits: .[1:]}'
+		jq -n --arg said "$said" '$said | split("\n") | {foreign: (.[0] // ""), misfits: .[1:]}'
 	else
 		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
 		    jq -R '{installer_log: .}'
@@ -1740,7 +1756,8 @@ begin_line() {
 	printf '%-44s' "$1"
 }
 
-# Runs a command that prints faults, one a line, and shows the verdict.
+# Runs a command that prints faults, one a line, and shows the verdict. Without
+# a fault, that is "$passed" if the step has covered all nodes.
 step() {		# title command...
 	begin_line "$1"
 	shift
@@ -1749,9 +1766,24 @@ step() {		# title command...
 		echo FAILED
 		sed 's/^/    /' "$work/faults"
 		: >"$work/failed"
+	elif [ -n "$unchecked" ]; then
+		echo "unknown: not checked on $unchecked"
+		: >"$work/failed"
 	else
-		echo ok
+		echo "$passed"
 	fi
+}
+
+# Says that the next steps cover only the nodes for which the condition holds.
+cover() {		# condition [option...]
+	condition=$1
+	shift
+	unchecked=$(query "map(select($condition | not).node) | names" "$@")
+}
+
+cover_nodes_with() {	# role of a pod
+	cover '.node | IN($running[0][] | select(.metadata.labels.role == $role).spec.nodeName)' \
+	    --arg role "$1" --slurpfile running "$work/running.json"
 }
 
 # Lists the clients that run in the file "clients".
@@ -1832,11 +1864,18 @@ lacks_dns() {
 	    'all(.items[]; .spec.clusterIP == "None" or all(.spec.ports[]?; .port != 53))'
 }
 
+try_scope() (
+	cover_nodes_with host
+	passed=$(query '[.[] | clear_family] | if . == [] then "ok" else "ok, but not by " + names end')
+	step "pod to node, through the overlay" try_nodes client
+	! has_scope node-to-node || step "node to node, through the overlay" try_nodes host
+)
+
 try_pods() {
+	cover_nodes_with client
 	step "pod to pod, on and between all nodes" try 'all reach'
 	step "large packets" try 'all large'
-	[ "$(query scoped)" = false ] || step "pod to node, through the overlay" try_nodes client
-	! has_scope node-to-node || step "node to node, through the overlay" try_nodes host
+	[ "$(query scoped)" = false ] || try_scope
 	step Services try services
 	after_policy=admitted
 	[ ! -s "$work/faults" ] || after_policy=:
@@ -1859,13 +1898,31 @@ remove_pods() {
 	namespace=
 }
 
+# With konnectivity, "kubectl exec" works only some time after the nodes are Ready.
+await_answers() {
+	end=$(($(date +%s) + START_SECONDS)) awaited=
+	while :; do
+		find_nodes
+		ask_nodes
+		silent=$(names_of '.up and .ready and .status == null')
+		[ -n "$silent" ] && [ "$(date +%s)" -lt $end ] || return 0
+		[ -n "$awaited" ] || echo "waiting up to $START_SECONDS s for an answer from $silent" >&2
+		awaited=yes
+		sleep 2
+	done
+}
+
 command_test() {
-	find_nodes
-	ask_nodes
+	passed=ok
+	await_answers
+	cover .status
 	step "weaved runs on all $(query length) nodes" query 'findings(absence) | grouped'
-	step "the nodes are connected" query 'findings(unconnected) | grouped'
+	step "the nodes are connected" query '(map(.status | values) | length) as $answers |
+	    findings(unconnected // apart($answers)) | grouped'
 	step "the connections are encrypted" query 'findings(cleartext) | grouped'
+	cover .foreign
 	step "new pods get the network of weaved" query 'findings(pods_network) | grouped'
+	cover .status
 	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
 	step "start pods in $namespace" start_pods
 	[ ! -s "$work/clients" ] || try_pods
@@ -1937,7 +1994,8 @@ sha256() {
 # take over ("surge"). "overwritten" is true after the "kubectl set env" of
 # guides, which leaves the reference as text.
 find_secret() {
-	kube -n kube-system get daemonset weave-net -o json | jq -r "$jq_rotate_secret" >"$work/secret"
+	kube -n kube-system get daemonset weave-net -o json >"$work/daemonset.json" || exit 1
+	jq -r "$jq_rotate_secret" "$work/daemonset.json" >"$work/secret"
 	read -r secret key overwritten budget surge <"$work/secret" || exit 1
 	[ -n "$key" ] || case $secret in
 	moving) give_up "a restart would also update pods that wait to be deleted;" \
@@ -2018,10 +2076,6 @@ survey() {		# [command;]
 	    >"$work/answers.json"
 }
 
-names_of() {		# condition
-	query "map(select($1).node) | names"
-}
-
 await_pod() {		# node former-pod ready|idle
 	until kube -n kube-system get pods -l name=weave-net -o json \
 	    --field-selector "spec.nodeName=$1" | holds --arg old "$2" --arg was "$3" "$jq_rotate_started"
@@ -2064,7 +2118,7 @@ restart_stale() {
 	done
 }
 
-# Writes daemonset.json, and lists the nodes with an outdated pod in "behind".
+# Renews daemonset.json, and lists the nodes with an outdated pod in "behind".
 list_behind() {
 	find_nodes
 	kube -n kube-system get daemonset weave-net -o json >"$work/daemonset.json"
@@ -2084,7 +2138,6 @@ template_has_checksum() {
 begin_update() {
 	checksum=$(of_secret '(.data["checksum-salt"] // .metadata.uid) + .data[$key]' |
 	    tr -d '\n' | sha256)
-	list_behind
 	template_has_checksum || patch_daemonset '{"spec": {"template": {"metadata": {"annotations":
 	    {"checksum/password": "'"$checksum"'", "weaved/rotated": "'"$checksum"'"}}}}}'
 }
@@ -2246,7 +2299,7 @@ command_denied() {	# [--follow]
 	for_each "$work/daemons" ask_denied
 	merge_answers denied
 	query "$jq_denied" --argjson json "$json" --arg only "$only"
-	query '.[] | select(.pod and .denied == null) | "warning: no answer from \(.node) \(.error)"' >&2
+	query '.[] | select(.denied == null) | "warning: no answer from \(.node) \(.error)"' >&2
 }
 
 # "policy try" and "policy suggest", which work on the recorded flows.

@@ -43,6 +43,9 @@ cluster() {
 	*'get daemonset weave-net -o json') cat daemonset.json 2>/dev/null ;;
 	*'rotate-key status'*) echo '[] []'; base64 <"$pod.password" | tr -d '\n' | sha256sum | sed 's/ .*/"/; s/^/"/' ;;
 	*'get secret login'*) cat login.json ;;
+	*weave-test-*'get pods'*) jq -s '{items: [.[].items[]? | select(.kind == "Pod" and env.PODS_START) |
+		.status = {phase: "Running", podIP: "10.32.0.9", podIPs: []}]}' created ;;
+	*weave-test-*exec*) ;;
 	*weave-test-*'get '*) echo '{"items": []}' ;;
 	*'-o json -- '*) for word; do kind=${name:-} name=$word; done
 		[ ! -e "$name.$kind" ] || cat "$name.$kind" ;;
@@ -469,6 +472,50 @@ cause_is_found_without_exec_and_logs_body() {
 		    -o match:' a, c: .* curl 127.0.0.1:6784/status' cat out
 	done
 	atf_check -o match:'^b  *down' -o match:'^c  *unknown' cat out
+}
+
+# Makes a cluster that passes the test.
+tested_cluster() {
+	cluster
+	export PODS_START=yes
+	for node in a b c; do
+		change $node.status '.Policy = {} | .Router.EncryptionScope =
+		    {Setting: "pod-to-node", InForce: "pod-to-node", IPv4: true, IPv6: false}'
+	done
+}
+
+test_waits_until_exec_works_body() {
+	tested_cluster
+	touch b.silent
+	printf '#!/bin/sh\nrm b.silent\n' >bin/sleep
+	chmod +x bin/sleep
+	weave_says 0 '^waiting .* from b$' test
+}
+
+test_finds_a_node_that_dials_nobody_body() {
+	tested_cluster
+	change c.status '.Router.PeerCount = 1'
+	echo '[]' >c.connections
+	weave_says 1 'c: its mesh has only 1 of 3 nodes' test
+}
+
+unread_cni_configuration_is_not_ok_body() {
+	tested_cluster
+	rm -r b.cni
+	weave_says 1 '^new pods get .* unknown: not checked on b$' test
+	weave_says 0 '^note: b: the CNI configuration was not checked' status
+}
+
+family_outside_the_scope_is_named_if_pods_have_it_body() {
+	tested_cluster
+	change nodes.json '.items[].status.addresses[].type = "InternalIP"'
+	weave_says 0 '^a  *ok' status
+	atf_check -o not-match:IPv6 cat out
+	change a.status '.IPAM.Range6 = "fd00:32::/64"'
+	for command in status doctor test; do
+		weave_says 0 'IPv6 traffic to .* is not encrypted' $command
+	done
+	atf_check -o match:'^pod to node.* ok, but not by IPv6$' cat out
 }
 
 report_has_no_password_body() {

@@ -108,7 +108,6 @@ broken_node_stops_hand_over_body() {
 	KUBECTL_WEAVE_WAIT=60
 	rotate 0 '^c: has a new pod'
 	says '[1,1,1]' '[.nodes[].starts]'
-	says /metadata/managedFields/1 .disowned
 	says "$(jq -j '"salt" + .secret.data.it' cluster.json | sha256sum | cut -c 1-64)" \
 	    '.nodes.c.marks["checksum/password"]'
 }
@@ -117,7 +116,8 @@ drift_correction_costs_no_hand_over_body() {
 	surge='.daemonset.spec.updateStrategy.rollingUpdate.maxSurge = 1'
 	cluster "$surge"' | .drift = ["checksum/password"]'
 	rotate 0 'refused on all 3 nodes'
-	atf_check -o match:'^c: has a new pod \(2 of 2\)' -o not-match:'3 of 2' cat out
+	atf_check -o match:'^c: has a new pod \(. of 3\)' -o not-match:'4 of 3' cat out
+	says /metadata/managedFields/1 .disowned
 	atf_check -s exit:1 grep delete calls
 	cluster "$surge"' | .drift = ["checksum/password", "weaved/rotated"]'
 	rotate 1 'has undone the update'

@@ -35,6 +35,10 @@ query() {		# program [option...]
 	    "$jq_findings $program" "$work/answers.json"
 }
 
+names_of() {		# condition
+	query "map(select($1).node) | names"
+}
+
 # Writes cluster.json: the nodes with their pods of weaved, and which node has
 # which address. Like the daemon, it leaves out nodes that cannot run weaved.
 find_nodes() {
@@ -87,7 +91,7 @@ in_installer() {	# pod script
 ask_cni() {		# pod
 	if said=$(in_installer "$1" "$pod_foreign$pod_plugins" 2>/dev/null)
 	then
-		jq -n --arg said "$said" '$said | split("\n") | {foreign: .[0], misfits: .[1:]}'
+		jq -n --arg said "$said" '$said | split("\n") | {foreign: (.[0] // ""), misfits: .[1:]}'
 	else
 		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
 		    jq -R '{installer_log: .}'

@@ -26,5 +26,5 @@ command_denied() {	# [--follow]
 	for_each "$work/daemons" ask_denied
 	merge_answers denied
 	query "$jq_denied" --argjson json "$json" --arg only "$only"
-	query '.[] | select(.pod and .denied == null) | "warning: no answer from \(.node) \(.error)"' >&2
+	query '.[] | select(.denied == null) | "warning: no answer from \(.node) \(.error)"' >&2
 }

@@ -17,7 +17,8 @@ sha256() {
 # take over ("surge"). "overwritten" is true after the "kubectl set env" of
 # guides, which leaves the reference as text.
 find_secret() {
-	kube -n kube-system get daemonset weave-net -o json | jq -r "$jq_rotate_secret" >"$work/secret"
+	kube -n kube-system get daemonset weave-net -o json >"$work/daemonset.json" || exit 1
+	jq -r "$jq_rotate_secret" "$work/daemonset.json" >"$work/secret"
 	read -r secret key overwritten budget surge <"$work/secret" || exit 1
 	[ -n "$key" ] || case $secret in
 	moving) give_up "a restart would also update pods that wait to be deleted;" \
@@ -98,10 +99,6 @@ survey() {		# [command;]
 	    >"$work/answers.json"
 }
 
-names_of() {		# condition
-	query "map(select($1).node) | names"
-}
-
 await_pod() {		# node former-pod ready|idle
 	until kube -n kube-system get pods -l name=weave-net -o json \
 	    --field-selector "spec.nodeName=$1" | holds --arg old "$2" --arg was "$3" "$jq_rotate_started"
@@ -144,7 +141,7 @@ restart_stale() {
 	done
 }
 
-# Writes daemonset.json, and lists the nodes with an outdated pod in "behind".
+# Renews daemonset.json, and lists the nodes with an outdated pod in "behind".
 list_behind() {
 	find_nodes
 	kube -n kube-system get daemonset weave-net -o json >"$work/daemonset.json"
@@ -164,7 +161,6 @@ template_has_checksum() {
 begin_update() {
 	checksum=$(of_secret '(.data["checksum-salt"] // .metadata.uid) + .data[$key]' |
 	    tr -d '\n' | sha256)
-	list_behind
 	template_has_checksum || patch_daemonset '{"spec": {"template": {"metadata": {"annotations":
 	    {"checksum/password": "'"$checksum"'", "weaved/rotated": "'"$checksum"'"}}}}}'
 }

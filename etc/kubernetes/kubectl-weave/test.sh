@@ -29,7 +29,8 @@ begin_line() {
 	printf '%-44s' "$1"
 }
 
-# Runs a command that prints faults, one a line, and shows the verdict.
+# Runs a command that prints faults, one a line, and shows the verdict. Without
+# a fault, that is "$passed" if the step has covered all nodes.
 step() {		# title command...
 	begin_line "$1"
 	shift
@@ -38,9 +39,24 @@ step() {		# title command...
 		echo FAILED
 		sed 's/^/    /' "$work/faults"
 		: >"$work/failed"
+	elif [ -n "$unchecked" ]; then
+		echo "unknown: not checked on $unchecked"
+		: >"$work/failed"
 	else
-		echo ok
+		echo "$passed"
 	fi
+}
+
+# Says that the next steps cover only the nodes for which the condition holds.
+cover() {		# condition [option...]
+	condition=$1
+	shift
+	unchecked=$(query "map(select($condition | not).node) | names" "$@")
+}
+
+cover_nodes_with() {	# role of a pod
+	cover '.node | IN($running[0][] | select(.metadata.labels.role == $role).spec.nodeName)' \
+	    --arg role "$1" --slurpfile running "$work/running.json"
 }
 
 # Lists the clients that run in the file "clients".
@@ -121,11 +137,18 @@ lacks_dns() {
 	    'all(.items[]; .spec.clusterIP == "None" or all(.spec.ports[]?; .port != 53))'
 }
 
+try_scope() (
+	cover_nodes_with host
+	passed=$(query '[.[] | clear_family] | if . == [] then "ok" else "ok, but not by " + names end')
+	step "pod to node, through the overlay" try_nodes client
+	! has_scope node-to-node || step "node to node, through the overlay" try_nodes host
+)
+
 try_pods() {
+	cover_nodes_with client
 	step "pod to pod, on and between all nodes" try 'all reach'
 	step "large packets" try 'all large'
-	[ "$(query scoped)" = false ] || step "pod to node, through the overlay" try_nodes client
-	! has_scope node-to-node || step "node to node, through the overlay" try_nodes host
+	[ "$(query scoped)" = false ] || try_scope
 	step Services try services
 	after_policy=admitted
 	[ ! -s "$work/faults" ] || after_policy=:
@@ -148,13 +171,31 @@ remove_pods() {
 	namespace=
 }
 
+# With konnectivity, "kubectl exec" works only some time after the nodes are Ready.
+await_answers() {
+	end=$(($(date +%s) + START_SECONDS)) awaited=
+	while :; do
+		find_nodes
+		ask_nodes
+		silent=$(names_of '.up and .ready and .status == null')
+		[ -n "$silent" ] && [ "$(date +%s)" -lt $end ] || return 0
+		[ -n "$awaited" ] || echo "waiting up to $START_SECONDS s for an answer from $silent" >&2
+		awaited=yes
+		sleep 2
+	done
+}
+
 command_test() {
-	find_nodes
-	ask_nodes
+	passed=ok
+	await_answers
+	cover .status
 	step "weaved runs on all $(query length) nodes" query 'findings(absence) | grouped'
-	step "the nodes are connected" query 'findings(unconnected) | grouped'
+	step "the nodes are connected" query '(map(.status | values) | length) as $answers |
+	    findings(unconnected // apart($answers)) | grouped'
 	step "the connections are encrypted" query 'findings(cleartext) | grouped'
+	cover .foreign
 	step "new pods get the network of weaved" query 'findings(pods_network) | grouped'
+	cover .status
 	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
 	step "start pods in $namespace" start_pods
 	[ ! -s "$work/clients" ] || try_pods

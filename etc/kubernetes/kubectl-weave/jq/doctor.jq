@@ -20,7 +20,7 @@ def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.diff
 	"a node off; restore it, or give all nodes a new password: kubectl weave password rotate"
     else "weaved was started with another password than the Secret \($secret.name) has; " +
 	"run: kubectl weave password finish" end;
-def notes: told("note"), (select($kubelets | .other == null or .range == null) |
+def notes: told("note"), limits, (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 any(refused) as $split |
 all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |

@@ -16,4 +16,5 @@ if index("pod-to-pod") then "Traffic to the nodes' own addresses (hostNetwork, h
     "NodePort) is not encrypted; see the value encryptionScope."
 elif index("pod-to-node") then "Traffic from a node or hostNetwork pod to another " +
     "node's own address is not encrypted; see the value encryptionScope."
-else empty end)
+else empty end),
+([.[] | clear_family] | unique[] | "\(.) traffic to the nodes' own addresses is not encrypted.")

@@ -34,6 +34,8 @@ def unconnected: .node as $self | [established[] | peer_node] as $good |
 		((map(select(.Cause != "")) | sort_by(.Outbound) | last.Cause) //
 		if any(.State == "pending") then "no UDP packet has passed yet"
 		else "still connecting" end);
+def apart($nodes): .status.Router.PeerCount | values | select(. < $nodes) |
+	"its mesh has only \(.) of \($nodes) nodes";
 # The list of weavectl, without what follows from a node that is down. The numbers
 # are those of common/cause_table.h. Versions up to 0.3 have no "Findings".
 def follows: (.Peer // "" | sub(".* at "; "") | node_at | node_is_down) or
@@ -53,6 +55,12 @@ def cleartext: select(.status) |
 		"the connection to \(peer_node) is not encrypted" end;
 def scope: .status.Router.EncryptionScope;
 def scoped: any(scope.Setting // "pod-to-pod" | . != "pod-to-pod");
+def pod_families: .status.IPAM | (select(.IPv6Only | not) | "IPv4"), (select(.Range6) | "IPv6");
+# A family of the node's addresses that the scope leaves out, although it has senders.
+def clear_family: scope as $scope | select($scope.InForce | IN("pod-to-node", "node-to-node")) |
+	(.internal | map(if contains(":") then "IPv6" else "IPv4" end) | unique[]) as $family |
+	select($scope[$family] == false and ($scope.InForce == "node-to-node" or any(pod_families; . == $family))) |
+	$family;
 # A node with a wider scope than another one names that node in a finding.
 def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) | sentence) //
 	(scope | select(.InForce != .Setting) | "\(.Setting) is not in force");
@@ -77,7 +85,10 @@ def pods_network: select(.status or unreachable) |
 def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_network,
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
-def notes: listed("note"), ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
+def limits: (clear_family | "\(.) traffic to the node's own address is not encrypted, despite encryptionScope"),
+	(select(.status and .foreign == null and .installer == null) |
+		"the CNI configuration was not checked, because the container weave-cni did not answer");
+def notes: listed("note"), limits, ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
 def warnings: beside(listed("warning"));
 def exit($status): "" | halt_error($status);
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];
