@@ -876,7 +876,7 @@ FINDING(508, PODS_ELSEWHERE, WARNING, BY_KUBE, NONE,
     "pods are not on weaved's network, so they are neither encrypted nor "
     "isolated: %s",
     "remove any other network's file from the node's CNI directory "
-    "(/etc/cni/net.d), then delete these pods")
+    "(/etc/cni/net.d), then drain and reboot the node")
 /* %s: SUBNET | RANGE */
 FINDING(509, POD_CIDR, NOTE, BY_KUBE, CLUSTER,
     "this node's podCIDR %s is outside ipalloc-range %s",
