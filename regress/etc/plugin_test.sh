@@ -518,6 +518,16 @@ family_outside_the_scope_is_named_if_pods_have_it_body() {
 	atf_check -o match:'^pod to node.* ok, but not by IPv6$' cat out
 }
 
+covered_port_of_metallb_is_a_note_body() {
+	cluster
+	jq -n '{spec: {nodeName: ("a", "b"), hostNetwork: true}}' >speaker.pod
+	for node in a b c; do
+		change $node.status '.Router.EncryptionScope = {InForce: "node-to-node", ExemptPorts: [22]}'
+	done
+	change b.status '.Router.EncryptionScope.ExemptPorts += [7946]'
+	weave_says 0 '^note: a: MetalLB.* 7946' status
+}
+
 report_has_no_password_body() {
 	cluster
 	change pods.json '.items[0].metadata.annotations = {applied: "hunter1"} |

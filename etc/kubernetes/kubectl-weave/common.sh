@@ -131,6 +131,16 @@ find_update() {
 	mv "$work/updated.json" "$work/cluster.json"
 }
 
+# Adds to cluster.json the nodes on which a speaker of MetalLB runs. Its manifest
+# and its chart use different labels.
+find_speakers() {
+	for label in component app.kubernetes.io/component; do
+		kube get pods -A -l $label=speaker -o json 2>/dev/null || :
+	done | jq -s '.[0] + {speakers: [.[1:][].items[]?.spec | select(.hostNetwork).nodeName]}' \
+	    "$work/cluster.json" - >"$work/updated.json"
+	mv "$work/updated.json" "$work/cluster.json"
+}
+
 # Writes answers.json, with an object for each node.
 ask_nodes() {		# [command;]
 	find_update
@@ -138,6 +148,7 @@ ask_nodes() {		# [command;]
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_node "${1:-}"
 	merge_answers status
+	[ -z "$(names_of covers_memberlist)" ] || find_speakers
 }
 
 merge_answers() {	# the field that each good answer has
