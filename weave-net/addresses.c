@@ -19,12 +19,12 @@ struct garbage {
 	bool no_memory;
 };
 
-/* For CHECK: which addresses of prevResult IPAM has under this id. */
+/* For CHECK: which addresses of prevResult IPAM has under another id. */
 struct owned {
 	const char *id;
 	const struct ip6map *ip6map;
 	const struct result *prev;
-	bool has[POD_ADDRESSES_MAX];
+	bool taken[POD_ADDRESSES_MAX];
 };
 
 static int delegate(struct call *, enum cni_command, struct cni_error *);
@@ -226,14 +226,16 @@ match_owned(void *arg, const struct ctl_address *row)
 {
 	struct owned *owned = arg;
 
-	if (strcmp(row->id, owned->id) != 0)
+	/* IPAM names the port as the owner while it does not know the pod. */
+	if (strcmp(row->id, owned->id) == 0 ||
+	    strncmp(row->id, CTL_PORT_ID, strlen(CTL_PORT_ID)) == 0)
 		return;
 	for (size_t i = 0; i < owned->prev->nips; i++) {
 		struct ipnet ipv4 = owned->prev->ips[i].address;
 
 		ip6_unmap(owned->ip6map, &ipv4);
 		if (ipv4.family == AF_INET && ipnet_ipv4(&ipv4) == row->addr)
-			owned->has[i] = true;
+			owned->taken[i] = true;
 	}
 }
 
@@ -247,12 +249,11 @@ addresses_check(
 
 	if (call->conf.ipam_type != NULL)
 		return delegate(call, COMMAND_CHECK, error);
-	if (require_ipam(call, error) == -1)
-		return -1;
-	if (ctlip_list(call->daemon, match_owned, &owned, why) == -1)
-		return cni_fail(error, CNI_AGAIN, NULL, "%s", why);
+	if (call->daemon == NULL || !call->status.has_ipam ||
+	    ctlip_list(call->daemon, match_owned, &owned, why) == -1)
+		return 0;
 	for (size_t i = 0; i < prev->nips; i++)
-		if (!owned.has[i])
+		if (owned.taken[i])
 			return cni_fail(error, CNI_CHECK, NULL,
 			    "the address %s is not allocated to this "
 			    "container",

@@ -16,7 +16,10 @@ int addresses_add(struct call *call, struct result *result, json_t **held,
     struct cni_error *error);
 /* Releases the attachment's addresses. Having none is not an error. */
 int addresses_del(struct call *call, struct cni_error *error);
-/* Checks that the attachment still owns the addresses in prev. */
+/*
+ * Fails if an address in prev belongs to another attachment. Asks weaved only
+ * if the call is connected to it.
+ */
 int addresses_check(
     struct call *call, const struct result *prev, struct cni_error *error);
 /* Returns 0 if addresses can be assigned. */

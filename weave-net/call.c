@@ -15,12 +15,13 @@
 
 /*
  * How long to wait for a daemon that is starting, ms. At a boot, podman leaves
- * a container down if ADD fails, and Nomad ends a job if CHECK fails. The other
- * commands wait only as long as a restart takes; for STATUS see
- * status_wait_ms().
+ * a container down if ADD fails. DEL and GC wait only as long as a restart
+ * takes; for STATUS see status_wait_ms(). CHECK does not wait, because CRI-O
+ * checks each pod before it starts any container, also that of the daemon.
  */
 #define START_MS 15000
 #define RESTART_MS 1000
+#define CHECK_MS 1000 /* how long CHECK waits for a daemon that hangs */
 #define PAUSE_MS 50
 #define STATUS_EVERY_MS 5000 /* how often the kubelet causes a STATUS */
 
@@ -58,19 +59,21 @@ static int
 connect_daemon(struct call *call, const char *path, char *why)
 {
 	const enum cni_command command = call->env.command;
+	const int timeout =
+	    command == COMMAND_CHECK ? CHECK_MS : CTLCLIENT_TIMEOUT_MS;
 	uint64_t end = clock_ms(CLOCK_MONOTONIC);
 	char stamp[PATH_MAX];
 
 	snprintf(stamp, sizeof(stamp), "%s.status", path);
 	if (command == COMMAND_STATUS)
 		end += (uint64_t)status_wait_ms(stamp);
-	else if (command == COMMAND_ADD || command == COMMAND_CHECK)
+	else if (command == COMMAND_ADD)
 		end += START_MS;
-	else
+	else if (command != COMMAND_CHECK)
 		end += RESTART_MS;
 	for (;;) {
-		call->daemon = ctlclient_open(
-		    path, "weave-net " VERSION, CTLCLIENT_TIMEOUT_MS, why);
+		call->daemon =
+		    ctlclient_open(path, "weave-net " VERSION, timeout, why);
 		if (call->daemon != NULL &&
 		    ctlip_status(call->daemon, &call->status, why) == 0)
 			break;

@@ -546,28 +546,45 @@ filter_own_ips(const struct call *call, struct result *prev)
 }
 
 /*
- * Checks only what this plugin made, because other plugins in the list may have
- * changed the rest. If one has changed the MAC address, updates the guard.
+ * Gives the guard the MAC address of prevResult, which a later plugin may have
+ * set. Fails if the pod has another one, and the guard drops its frames.
+ */
+static int
+check_mac(const struct pod *pod, const struct pod_links *links,
+    struct cni_error *error)
+{
+	char why[POD_ERROR_MAX];
+	bool guarded = false;
+
+	if (pod_update_label_mac(pod, links, &guarded, why) == -1)
+		fprintf(stderr, "weave: %s\n", why);
+	if (guarded && pod->has_mac &&
+	    memcmp(links->inside.mac, pod->mac, sizeof(pod->mac)) != 0)
+		return cni_fail(error, CNI_CHECK, NULL,
+		    "%s of the pod has another MAC address", pod->ifname);
+	return 0;
+}
+
+/*
+ * CRI-O and Nomad end a pod whose CHECK fails. So it fails only if the pod has
+ * lost its network, and does not need the daemon.
  */
 static int
 net_check(struct call *call, json_t **output, struct cni_error *error)
 {
 	const struct result_interface *inside;
 	char why[POD_ERROR_MAX];
+	struct cni_error ignored;
 	struct pod_links links;
 	struct result prev = {0};
-	struct pod pod;
-	int ns, status;
+	struct pod pod = {.id = call->id, .ifname = call->env.ifname};
+	int status;
 
 	if (parse_prev(call, &prev, error) == -1 ||
-	    call_open(call, error) == -1 || open_ns(call, &ns, error) == -1)
+	    open_ns(call, &pod.ns, error) == -1)
 		return -1;
-	init_pod(&pod, call, ns);
-	/*
-	 * Check the MTU only if the configuration sets one. The daemon's
-	 * default MTU may have changed since ADD.
-	 */
-	pod.mtu = call->conf.mtu;
+	if (call_open(call, &ignored) == 0)
+		init_pod(&pod, call, pod.ns);
 	inside = filter_own_ips(call, &prev);
 	for (size_t i = 0; i < prev.nips; i++)
 		pod.addresses[pod.naddresses++] = prev.ips[i].address;
@@ -578,13 +595,12 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 		    "prevResult has no interface %s", pod.ifname);
 	else {
 		pod.has_mac = netconf_parse_mac(inside->mac, pod.mac);
-		if (pod_check(&pod, &links, why) == 0 &&
-		    pod_update_label_mac(&pod, &links, why) == 0)
-			status = addresses_check(call, &prev, error);
-		else
+		if (pod_check(&pod, &links, why) == -1)
 			status = cni_fail(error, CNI_CHECK, NULL, "%s", why);
+		else if ((status = check_mac(&pod, &links, error)) == 0)
+			status = addresses_check(call, &prev, error);
 	}
-	close(ns);
+	close(pod.ns);
 	return status;
 }
 
@@ -654,10 +670,12 @@ ipam_del(struct call *call, json_t **output, struct cni_error *error)
 static int
 ipam_check(struct call *call, json_t **output, struct cni_error *error)
 {
+	struct cni_error ignored;
 	struct result prev;
 
 	if (parse_prev(call, &prev, error) == -1)
 		return -1;
+	call_open(call, &ignored);
 	return addresses_check(call, &prev, error);
 }
 

@@ -680,7 +680,7 @@ pod_attach(
 
 int
 pod_update_label_mac(const struct pod *pod, const struct pod_links *links,
-    char error[POD_ERROR_MAX])
+    bool *guarded, char error[POD_ERROR_MAX])
 {
 	struct netlink *host = netlink_open(-1);
 	int port = links->port.index, result = 0;
@@ -694,7 +694,7 @@ pod_update_label_mac(const struct pod *pod, const struct pod_links *links,
 	netlink_close(host);
 	if (result == -1)
 		return -1;
-	return ask_guard(pod, port, NULL, error);
+	return ask_guard(pod, port, guarded, error);
 }
 
 int

@@ -115,17 +115,19 @@ int pod_configure(
 int pod_detach(
     const char *id, int ns, const char *ifname, char error[POD_ERROR_MAX]);
 /*
- * Returns 0 if the pod's links are as *pod describes them. Otherwise returns -1
- * and writes the first difference to the buffer "error".
+ * Returns 0 if the pod is connected to its bridge, and has its addresses and
+ * routes. Otherwise returns -1 and writes what is missing to "error". If
+ * pod->bridge is NULL, any bridge will do.
  */
 int pod_check(
     const struct pod *pod, struct pod_links *links, char error[POD_ERROR_MAX]);
 /*
  * Updates the guard with the pod's MAC address, pod->mac, which another CNI
- * plugin may have changed. On failure returns -1 with the reason in error.
+ * plugin may have changed. Sets *guarded if the pod may use no other one. On
+ * failure returns -1 with the reason in error.
  */
 int pod_update_label_mac(const struct pod *pod, const struct pod_links *links,
-    char error[POD_ERROR_MAX]);
+    bool *guarded, char error[POD_ERROR_MAX]);
 /*
  * If Weave Net made the pod's link pod->ifname, gives the link's port the alias
  * that pod_attach() would give it. Returns 1 if it did so, 0 if Weave Net did

@@ -1,7 +1,7 @@
 /*
- * Checks that a pod is attached as its configuration says, and changes nothing;
- * see pod.h. "host" is a netlink socket in the caller's namespace, and "inside"
- * is one in the pod's.
+ * Checks that a pod still has its network, and changes nothing; see pod.h.
+ * "host" is a netlink socket in the caller's namespace, and "inside" is one in
+ * the pod's.
  */
 #include <errno.h>
 #include <string.h>
@@ -42,21 +42,19 @@ check_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 {
 	const struct netlink_link *port = &links->port;
 
-	if (netlink_get_link(host, pod->bridge, &links->bridge) == -1)
+	if (pod->bridge != NULL &&
+	    netlink_get_link(host, pod->bridge, &links->bridge) == -1)
 		return pod_fail(error, "cannot find the bridge %s: %s",
 		    pod->bridge, strerror(errno));
 	if (pod_find_port(host, pod->id, &links->port) == -1)
 		return pod_fail(error, "the host's end of the veth is missing");
-	if (port->master != links->bridge.index)
+	if (port->master == 0)
+		return pod_fail(error, "%s is in no bridge", port->name);
+	if (pod->bridge != NULL && port->master != links->bridge.index)
 		return pod_fail(
 		    error, "%s is not a port of %s", port->name, pod->bridge);
 	if ((port->flags & IFF_UP) == 0)
 		return pod_fail(error, "%s is down", port->name);
-	if (port->hairpin != pod->hairpin)
-		return pod_fail(error,
-		    "the hairpin mode of %s is %s, unlike in the network "
-		    "configuration",
-		    port->name, port->hairpin ? "on" : "off");
 	return 0;
 }
 
@@ -76,12 +74,6 @@ check_inside(struct netlink *inside, const struct pod *pod,
 		    pod->ifname, links->port.name);
 	if ((link->flags & IFF_UP) == 0)
 		return pod_fail(error, "%s of the pod is down", pod->ifname);
-	if (pod->mtu != 0 && link->mtu != pod->mtu)
-		return pod_fail(error, "%s of the pod has the MTU %u, not %u",
-		    pod->ifname, link->mtu, pod->mtu);
-	if (pod->has_mac && memcmp(link->mac, pod->mac, 6) != 0)
-		return pod_fail(error, "%s of the pod has another MAC address",
-		    pod->ifname);
 	for (size_t i = 0; i < pod->naddresses; i++) {
 		wanted = (struct wanted){.address = &pod->addresses[i]};
 		if (netlink_list_addresses(inside, NETLINK_NSID_NONE,

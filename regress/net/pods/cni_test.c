@@ -396,7 +396,7 @@ TEST(add_gives_bridge_a_gateway_address)
 	ATF_CHECK_MSG(strstr(out, "10.32.0.2/24") != NULL, "%s", out);
 }
 
-TEST(check_notices_each_change)
+TEST(check_fails_if_the_network_is_lost)
 {
 	static const struct {
 		bool host;
@@ -412,18 +412,12 @@ TEST(check_notices_each_change)
 		"ip addr add 10.32.0.9/24 dev eth0; "
 		"ip route del default",
 		"the pod has no route to 0.0.0.0/0"},
-	    {false, "ip link set eth0 address 0a:00:00:00:00:01",
-		"eth0 of the pod has another MAC"},
 	    /* The daemon would take back a port that is in no bridge. */
 	    {true,
 		"ip link add other type bridge; "
 		"ip link set $(ip -o link | sed -n "
 		"'s/.*\\(vethwepl[a-z0-9]*\\).*/\\1/p') master other",
 		"is not a port of weave"},
-	    {true,
-		"bridge link set dev $(ip -o link | sed -n "
-		"'s/.*\\(vethwepl[a-z0-9]*\\).*/\\1/p') hairpin off",
-		"is off"},
 	};
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -441,12 +435,6 @@ TEST(check_notices_each_change)
 		net_run(cases[i].host ? host->ns : ns, "%s", cases[i].corrupt);
 		refused(&call, 102, cases[i].text);
 	}
-	/*
-	 * CHECK must report that the pod's address was released. For that,
-	 * CHECK needs the result of the latest ADD: each ADD gives the pod a
-	 * new MAC, and with an older result, CHECK would report the wrong MAC
-	 * instead.
-	 */
 	prev = json_dumps(cni_run(&add)->root, 0);
 	snprintf(conf, sizeof(conf), "\"prevResult\": %s", prev);
 	free(prev);
@@ -462,6 +450,31 @@ TEST(check_notices_each_change)
 	    "the address 10.32.0.1/24 is not allocated to this container");
 	call.conf = conf_of("1.0.0", "");
 	refused(&call, 7, "the container runtime sent no prevResult");
+}
+
+TEST(check_passes_while_the_pod_has_its_network)
+{
+	struct host *host = one_host();
+	int ns = net_namespace(host->net);
+	struct cni_call call = call_of(host, "ADD", ns);
+	char conf[8192], *prev;
+
+	call.conf = conf_of("1.0.0", "\"guard\": false");
+	prev = json_dumps(cni_run(&call)->root, 0);
+	snprintf(conf, sizeof(conf),
+	    "\"hairpinMode\": false, \"mtu\": 1300, \"prevResult\": %s", prev);
+	free(prev);
+	call.command = "CHECK";
+	call.conf = conf_of("1.0.0", conf);
+	net_run(ns, "ip link set eth0 address 0a:00:00:00:00:01");
+	require_ok(&call);
+	host_stop(host);
+	require_ok(&call);
+	call.program = "weave-ipam";
+	require_ok(&call);
+	call.program = "weave-net";
+	net_run(host->ns, "ip link del weave");
+	refused(&call, 102, "is in no bridge");
 }
 
 /*

@@ -136,9 +136,6 @@ TEST(check_names_the_first_difference)
 	pod.addresses[0].len = 24;
 	check_failure(
 	    pod_check(&pod, &links, error), "no address 10.32.0.7/24");
-	pod.mtu = 1400;
-	check_failure(
-	    pod_check(&pod, &links, error), "has the MTU 1376, not 1400");
 	pod.ifname = "lo";
 	check_failure(pod_check(&pod, &links, error), "not a veth to");
 	pod.ifname = "eth1";

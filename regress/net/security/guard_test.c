@@ -468,6 +468,8 @@ TEST(mac_from_chained_plugin_is_accepted)
 	    net_try(host->ns,
 		"test $(bridge fdb | grep -v vlan | grep -c 'vethwe.*sticky') = 2") ==
 	    0);
+	net_run(web->ns, "ip link set eth0 address 02:00:00:00:00:44");
+	ATF_CHECK_EQ(102, cni_run(&call)->code);
 	/* "tuning" also takes the address from CNI_ARGS. */
 	call.command = "ADD";
 	call.conf = CNI_CONF;
