@@ -49,3 +49,15 @@ podid_is_of(const char *id, const char *network)
 		return strcmp(network, WEAVE_NETWORK) == 0;
 	return strncmp(id, network, len) == 0 && id[len] == '/';
 }
+
+bool
+podid_is_interface(const char *id, const char *ifname, const char *container)
+{
+	char network[CTL_IP_ID_MAX] = WEAVE_NETWORK, made[CTL_IP_ID_MAX];
+
+	if (!is_container(id))
+		snprintf(network, sizeof(network), "%.*s",
+		    (int)strcspn(id, "/"), id);
+	return podid_make(network, ifname, container, made) == 0 &&
+	    strcmp(made, id) == 0;
+}

@@ -26,6 +26,9 @@ int podid_make(const char *network, const char *ifname, const char *container,
     char id[CTL_IP_ID_MAX]);
 /* Returns true if an attachment to the network can have this id. */
 bool podid_is_of(const char *id, const char *network);
+/* Returns true if the id is that of this interface, in whichever network. */
+bool podid_is_interface(
+    const char *id, const char *ifname, const char *container);
 /*
  * Returns true if the id has the form of a container's id, as the CNI plugin or
  * "weavectl pod attach" makes it, or if it names a bridge port (CTL_PORT_ID).

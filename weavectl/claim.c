@@ -24,7 +24,7 @@ struct claim {
 	bool failed; /* IPAM has refused a claim; "error" says why */
 	char *error;
 	struct netlink *netlink;
-	struct pod_row *pods; /* the bridge's ports, for name_pod() */
+	struct pod_row *pods; /* the bridge's ports */
 	size_t npods;
 };
 
@@ -37,6 +37,23 @@ keep_pod(void *arg, const struct pod_row *row)
 
 	if (kept != NULL)
 		*kept = *row;
+}
+
+/*
+ * Prefers the id that the pod's port has, because behind Multus the runtime
+ * knows the network by another name. Returns -1 if the id is too long.
+ */
+static int
+find_id(const struct claim *claim, const struct cni_cache_address *row,
+    char id[CTL_IP_ID_MAX])
+{
+	for (size_t i = 0; i < claim->npods; i++)
+		if (podid_is_interface(
+			claim->pods[i].id, row->ifname, row->container)) {
+			strlcpy(id, claim->pods[i].id, CTL_IP_ID_MAX);
+			return 0;
+		}
+	return podid_make(row->network, row->ifname, row->container, id);
 }
 
 /*
@@ -80,7 +97,7 @@ claim_address(void *arg, const struct cni_cache_address *row)
 
 	if (claim->ip6map->only)
 		ip6_unmap(claim->ip6map, address);
-	if (podid_make(row->network, row->ifname, row->container, id) == -1)
+	if (find_id(claim, row, id) == -1)
 		return;
 	name_pod(claim, row, id);
 	if (address->family != AF_INET ||

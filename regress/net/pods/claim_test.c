@@ -13,6 +13,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define RANGE "10.32.0.0/24"
@@ -278,6 +279,22 @@ TEST(claim_reads_owners_from_cni_cache)
 	snprintf(line, sizeof(line), "claim %s", path);
 	ATF_CHECK_EQ(1, host_ctl(host, output, sizeof(output), line));
 	ATF_CHECK_MSG(strstr(output, path) != NULL, "%s", output);
+}
+
+TEST(claim_knows_a_pod_behind_multus)
+{
+	struct host *host = new_host();
+	char path[192];
+
+	host_start(host);
+	ATF_REQUIRE_EQ(2, add(host, OLD));
+	snprintf(path, sizeof(path), "%s/result", host->directory);
+	net_write_file(path,
+	    "{\"kind\":\"cniCacheV1\",\"containerId\":\"" OLD "\","
+	    "\"ifName\":\"eth0\",\"networkName\":\"multus-cni-network\","
+	    "\"result\":{\"ips\":[{\"address\":\"10.32.0.2/24\"}]}}");
+	ATF_CHECK_EQ(0, weavectl_format(host, "claim %s", host->directory));
+	ATF_CHECK_STREQ(OLD " 10.32.0.2\n", printed);
 }
 
 /*
