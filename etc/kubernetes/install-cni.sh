@@ -32,6 +32,9 @@ new_plugin=$bin/.weave-$unique
 from=${CNI_FROM:-/opt/cni/bin}
 others=${CNI_OTHERS:-/usr/lib/cni}
 conflist=${CNI_CONFLIST:-/usr/lib/weaved/10-weave.conflist}
+node=${WATCH_NODE:-}
+runtime= # such as containerd://2.1.0; empty until the API server has answered
+s='[[:space:]]*'
 
 # As process 1 of a container the shell ignores SIGTERM unless it has a trap.
 [ "${1:-}" != stay ] || trap 'kill ${!:-} 2>/dev/null || :; exit 0' TERM
@@ -153,26 +156,57 @@ fit_plugins() {
 	done
 }
 
-# With version 1.1.0, a runtime asks weave-net whether the daemon runs, and makes
-# the node NotReady if not. It then uses that version with all plugins.
-offer_status() {
-	s='[[:space:]]*'
-	for name in $(values type | grep -v '^weave-'); do
-		[ -e "$bin/$name" ] || continue
-		! versions "$bin/$name" | grep -qF '"1.1.0"' || continue
-		edit "s/$s\"cniVersions\":$s\\[$s\"1.0.0\",$s\"1.1.0\"$s],//"
-		return
-	done
-	grep -q cniVersions "$ours" ||
-	    edit 's/"cniVersion": *"1.0.0",/& "cniVersions": ["1.0.0", "1.1.0"],/'
+# weaved may list Nodes, but not get one.
+own_node() {
+	[ -n "$node" ] &&
+	    "${0%/*}/call-api.sh" "api/v1/nodes?resourceVersion=0&fieldSelector=metadata.name%3D$node" -q
 }
 
-# Changes when the configuration or a plugin does.
+find_runtime() {
+	[ -n "$runtime" ] ||
+	    runtime=$(own_node | grep -o '"containerRuntimeVersion": *"[^"]*' | cut -d '"' -f 4)
+}
+
+# With version 1.1.0, containerd 2 asks weave-net whether the daemon runs, and
+# makes the node NotReady if not. It then uses that version with all plugins.
+# Multus takes the offer for any runtime, also for one that cannot read the result.
+offer_status() {
+	offer=true
+	case $runtime in
+	'') grep -q cniVersions "$ours" || offer=false ;;
+	containerd://[2-9].*) ;;
+	*) offer=false ;;
+	esac
+	for name in $(values type | grep -v '^weave-'); do
+		[ ! -e "$bin/$name" ] || versions "$bin/$name" | grep -qF '"1.1.0"' || offer=false
+	done
+	if ! $offer; then
+		edit "s/$s\"cniVersions\":$s\\[$s\"1.0.0\",$s\"1.1.0\"$s],//"
+	elif ! grep -q cniVersions "$ours"; then
+		edit 's/"cniVersion": *"1.0.0",/& "cniVersions": ["1.0.0", "1.1.0"],/'
+	fi
+}
+
+# When CRI-O restarts behind Multus, its GC detaches all pods, and its CHECK fails
+# for those that are older than Multus. weaved frees the addresses of lost pods
+# by itself. It needs CHECK only if a chained plugin may set the MAC address.
+decline_gc_and_check() {
+	grep -q disableGC "$ours" || edit 's/{/{"disableGC": true,/'
+	if values type | grep -qvxE 'weave-.*|portmap|bandwidth'; then
+		edit "s/\(\"disableGC\":${s}true,\)$s\"disableCheck\":${s}true,/\1/"
+	elif ! grep -q disableCheck "$ours"; then
+		edit "s/\"disableGC\":${s}true,/& \"disableCheck\": true,/"
+	fi
+}
+
+# Changes when the configuration or a plugin does, or the runtime becomes known.
 fingerprint() {
+	echo "$runtime"
 	stat -L -c '%n %i %s %z' "$ours" "$bin"/* 2>&1 || :
 }
 
 fit_chain() {
+	decline_gc_and_check
 	share_bandwidth
 	fit_plugins
 	offer_status
@@ -203,11 +237,13 @@ if [ ! -s "$ours" ]; then
 	case ${HAIRPIN_MODE:-} in
 	false | no | 0) hairpin=false ;;
 	esac
-	sed "s/\"hairpinMode\": true/\"hairpinMode\": $hairpin/" "$conflist" \
-	    >"$new"
+	# Multus may copy the file as soon as it exists.
+	sed -e "s/\"hairpinMode\": true/\"hairpinMode\": $hairpin/" \
+	    -e '1a\    "disableGC": true, "disableCheck": true,' "$conflist" >"$new"
 	mv -f "$new" "$ours"
 fi
 ask_for_bandwidth
+find_runtime
 fit_chain
 name_first_configuration
 
@@ -222,6 +258,7 @@ if [ "${1:-}" = stay ]; then
 		if [ "$now" != "$placed" ] || [ ! -s "$bin/weave-net" ]; then
 			! place_ours || placed=$now
 		fi
+		find_runtime
 		now=$(fingerprint)
 		[ "$now" = "$seen" ] || [ ! -s "$ours" ] || fit_chain || :
 		seen=$now

@@ -270,7 +270,7 @@ older_configuration_gets_bandwidth_body() {
 		atf_check sh "$install"
 		atf_check sh "$install"
 		atf_check -o inline:"$(jq -S '.plugins[0].capabilities.bandwidth = true' \
-		    before)\n" jq -S . $conf
+		    before)\n" jq -S 'del(.disableGC, .disableCheck)' $conf
 	done
 }
 
@@ -331,9 +331,51 @@ plugin() {		# file versions
 	chmod +x "$1"
 }
 
+# The API server answers with the file "node".
+node_runs() {		# runtime
+	echo the-token >token
+	printf '#!/bin/sh\ncat node 2>/dev/null\n' >bin/wget
+	chmod +x bin/wget
+	jq -cn --arg it "$1" '{items: [{status: {nodeInfo: {containerRuntimeVersion: $it}}}]}' >node
+	export WATCH_NODE=a ACCOUNT="$PWD"
+}
+
+only_containerd_2_is_offered_cni_1_1_body() {
+	fake_host
+	plugin host/opt/cni/bin/portmap '"1.0.0","1.1.0"'
+	for row in containerd://1.7.27=null containerd://2.0.5-k3s1=1.1.0 cri-o://1.34.11=null; do
+		node_runs "${row%=*}"
+		atf_check sh "$install"
+		atf_check -o inline:"${row#*=}\n" jq -r '.cniVersions[1]' $conf
+		# Without the API server, nothing changes.
+		rm node
+		atf_check sh "$install"
+		atf_check -o inline:"${row#*=}\n" jq -r '.cniVersions[1]' $conf
+	done
+}
+
+declines() {		# [disableGC,disableCheck]
+	atf_check sh "$install"
+	atf_check -o inline:"$1\n" jq -c '[.disableGC, .disableCheck]' "$conf"
+}
+
+configuration_declines_gc_and_check_body() {
+	fake_host
+	declines '[true,true]'
+	# as an earlier release has left it
+	cp "$CNI_CONFLIST" $conf
+	declines '[true,true]'
+	jq '.plugins += [{type: "tuning"}]' $conf >changed
+	mv changed $conf
+	declines '[true,null]'
+	jq '.disableGC = false | .disableCheck = false' "$CNI_CONFLIST" >$conf
+	declines '[false,false]'
+}
+
 # Another network has left plugins that lack the configuration's version.
 outdated_plugins_are_replaced_body() {
 	fake_host
+	node_runs containerd://2.3.4
 	mkdir others
 	export CNI_OTHERS="$PWD/others"
 	plugin others/portmap '"0.4.0","1.0.0"'
@@ -346,7 +388,7 @@ outdated_plugins_are_replaced_body() {
 	plugin host/opt/cni/bin/portmap '"0.4.0"'
 	atf_check -o match:"replaced the host's portmap" sh "$install"
 	atf_check cmp others/portmap host/opt/cni/bin/portmap
-	atf_check -o inline:"$(jq -c . "$CNI_CONFLIST")\n" jq -c . $conf
+	atf_check -o inline:"$(jq -c . "$CNI_CONFLIST")\n" jq -c 'del(.disableGC, .disableCheck)' $conf
 	plugin host/opt/cni/bin/tuning '"0.4.0"'
 	jq '.plugins += [{type: "tuning"}]' "$CNI_CONFLIST" >$conf
 	atf_check -o match:'^warning: the plugin tuning lacks version 1.0.0' sh "$install"
@@ -366,7 +408,6 @@ chained_bandwidth_plugin_is_kept_body() {
 	fake_host
 	sh "$install" stay &
 	limited_by weave-net
-	atf_check timeout 60 sh -c "until grep -q cniVersions $conf; do sleep 0.1; done"
 	jq -c '.plugins += [{type: "bandwidth", capabilities: {bandwidth: true}}]' $conf >changed
 	mv changed $conf
 	limited_by bandwidth
@@ -421,13 +462,13 @@ absent_daemon_marks_node_once_body() {
 	#!/bin/sh
 	case $* in
 	*healthz) [ "$(wc -l <looks)" = 8 ] ;;
-	*) echo "after $(wc -l <looks):" $* >>patches ;;
+	*) cat "${1#*=}" >input; echo "after $(wc -l <looks):" $* >>patches ;;
 	esac
 	END
 	# shellcheck disable=SC2016 # for the other shell
 	printf '#!/bin/sh\necho >>looks; [ "$(wc -l <looks)" -lt 30 ]\n' >bin/sleep
 	chmod +x bin/*
-	atf_check -o match:NetworkUnavailable env PATH="$PWD/bin:$PATH" ACCOUNT="$PWD" SETTINGS=input \
+	atf_check -o match:NetworkUnavailable env PATH="$PWD/bin:$PATH" ACCOUNT="$PWD" \
 	    KUBERNETES_SERVICE_HOST=fd00::1 "$WEAVED_SRCDIR/etc/kubernetes/watch-daemon.sh" a
 	atf_check -o inline:'1\n' grep -c . patches
 	atf_check -o not-match:the-token \
