@@ -367,6 +367,90 @@ new_release_gets_pod_to_node_body() {
 	done
 }
 
+# From now on the chart is a copy that reads the cluster as the real one does, but
+# finds these objects, by kind or by KIND/NAME. Its notes are the object "Notes".
+among() {		# program of jq that changes a cluster without nodes
+	if [ ! -d chart ]; then
+		cp -r "$chart" chart
+		chart=$PWD/chart
+		sed -Ei 's/lookup "[^"]*" "([A-Za-z]*)" "[^"]*" ("[^"]*"|\([^)]*\))/dig (print "\1\/" \2 | trimSuffix "\/") dict ($.Files.Get "objects.json" | fromJson)/' \
+		    chart/templates/_cluster.tpl
+		cp chart/templates/NOTES.txt chart/notes
+		printf '%s\n' 'kind: Notes' 'text: {{ tpl (.Files.Get "notes") . | toJson }}' >chart/templates/notes.yaml
+		touch out.json
+	fi
+	jq -n --slurpfile out out.json '{"Service/kubernetes": {spec: {clusterIP: "10.96.0.1"}}} |
+	    def installed: .["DaemonSet/weave-net"] = $out[0].DaemonSet; '"$1" >chart/objects.json
+}
+
+notes() {		# check of atf_check...
+	atf_check "$@" jq -r .Notes.text out.json
+}
+
+exempts() {		# ports
+	atf_check_equal "$1" "$(configuration | sed -n 's/,/, /g; s/^encryption-exempt-ports: //p' | tr -d "\"'")"
+	notes -o match:"ports $1\$"
+}
+
+only_a_new_release_exempts_memberlist_and_konnectivity_body() {
+	find_helm
+	render --set encryptionScope=pod-to-node
+	among installed
+	render --is-upgrade --set encryptionScope=node-to-node
+	exempts '22, 2379, 2380, 6443, 10250'
+	among .
+	render
+	exempts '22, 2379, 2380, 6443, 7946, 8132, 10250'
+	among installed
+	render --is-upgrade --set encryptionScope=node-to-node
+	exempts '22, 2379, 2380, 6443, 7946, 8132, 10250'
+	render --is-upgrade --set 'encryptionExemptPorts={22,6443}'
+	exempts '22, 6443'
+	render --is-upgrade --set-json 'encryptionExemptPorts=[]'
+	among installed
+	render --is-upgrade
+	exempts '22, 2379, 2380, 6443, 10250'
+}
+
+notes_name_what_stays_in_clear_body() {
+	find_helm
+	among .
+	render --set 'range={10.32.0.0/12,fd00:32::/64}'
+	notes -o not-match:IPv -o match:'from a node'
+	render --set 'range={10.32.0.0/12,fd00:32::/64},hostRanges=true'
+	notes -o match:"nodes' IPv6 addresses" -o not-match:IPv4
+	render --set range=fd00:32::/64,encryptionScope=node-to-node
+	notes -o match:"nodes' IPv4 addresses" -o not-match:'IPv6|from a node'
+	render --set 'settings.trusted-subnets={10.1.0.0/16}'
+	notes -o match:'trusted subnets 10.1.0.0/16'
+	render --set encryption=false
+	notes -o match:'Encryption is off' -o not-match:scope
+}
+
+notes_say_what_an_empty_cluster_hides_body() {
+	find_helm
+	among .
+	render
+	notes -o match:unchecked -o match:'set range=' -o match:settings.policy-dns
+	render --set range=10.244.0.0/16,settings.policy-dns=10.96.0.10/32
+	notes -o not-match:'unchecked|policy-dns'
+	among '.Node.items = [{metadata: {name: "a"}}] | .["Service/kube-dns"].spec.clusterIPs = ["10.96.0.10"]'
+	render
+	notes -o not-match:'unchecked|policy-dns'
+}
+
+flux_is_not_asked_for_the_log_of_the_check_body() {
+	find_helm
+	policy='.Pod.metadata.annotations | [.["helm.sh/hook", "helm.sh/hook-output-log-policy"]]'
+	render
+	among installed
+	render --skip-tests --is-upgrade
+	says '["pre-upgrade","hook-failed"]' "$policy"
+	among 'installed | .["DaemonSet/weave-net"].metadata.labels["helm.toolkit.fluxcd.io/name"] = "a"'
+	render --skip-tests --is-upgrade
+	says '["pre-upgrade",null]' "$policy"
+}
+
 # Argo CD replaces the command, but keeps a variable that its own text lacks.
 chosen_options_outlive_an_adoption_body() {
 	find_helm

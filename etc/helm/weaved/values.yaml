@@ -41,7 +41,8 @@ hairpin: true
 # keep that; "helm template" takes pod-to-pod. See docs/guides/encryption-scope.md.
 #encryptionScope: pod-to-node
 # Ports of nodes that stay outside, so that a node without weaved can be started
-# and repaired. Empty means those of SSH, etcd, API server and kubelet.
+# and repaired. Empty means those of SSH, etcd, API server and kubelet. Without
+# this value, "helm install" adds those of MetalLB and konnectivity.
 #encryptionExemptPorts: []
 password:
   # An existing Secret in kube-system. If empty, the Secret is weave-passwd, and

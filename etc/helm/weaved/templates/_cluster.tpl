@@ -15,6 +15,7 @@ no cluster, and then "service" is empty.
   snooping   whether this is a first installation, or the running pods have
              multicast-snooping; an update must not switch that on
   podToNode  the same for encryption-scope=pod-to-node
+  morePorts  the same for the exempt ports of "weaved.newExemptPorts"
   apiPort    with "listNodes" and "findApi", the API server's port if a node has it
   secret     the Secret that has the password
 */}}
@@ -87,6 +88,7 @@ no cluster, and then "service" is empty.
   "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
   "snooping" (or $first (toJson $running | contains "multicast-snooping=yes"))
   "podToNode" (or $first (toJson $running | contains "encryption-scope=pod-to-node"))
+  "morePorts" (or $first (toJson $running | contains (print "-o encryption-exempt-ports=" (include "weaved.newExemptPorts" .) `"`)))
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}
 {{- end }}

@@ -40,6 +40,27 @@
 {{ get (include "weaved.settings" . | fromJson) "encryption-scope" | default "pod-to-pod" }}
 {{- end }}
 
+{{/*
+A new release also exempts MetalLB's memberlist and konnectivity, which must work
+while weaved is down. An update must not uncover these ports.
+*/}}
+{{- define "weaved.newExemptPorts" -}}
+22,2379,2380,6443,7946,8132,10250
+{{- end }}
+
+{{/* The exempt ports that the chart has chosen, if it has. */}}
+{{- define "weaved.chosenExemptPorts" -}}
+{{- if and (include "weaved.cluster" . | fromJson).morePorts
+  (not (or (has "encryptionExemptPorts" .Values.given) (hasKey .Values.settings "encryption-exempt-ports"))) }}
+{{- include "weaved.newExemptPorts" . }}
+{{- end }}
+{{- end }}
+
+{{- define "weaved.exemptPorts" -}}
+{{- $default := include "weaved.chosenExemptPorts" . | default "22,2379,2380,6443,10250" }}
+{{- include "weaved.settings" . | fromJson | dig "encryption-exempt-ports" $default | include "weaved.value" | nospace }}
+{{- end }}
+
 {{/* Options and variables that the daemon shares with the check before an upgrade. */}}
 {{- define "weaved.options" -}}
 {{- $settings := include "weaved.settings" . | fromJson }}
@@ -86,6 +107,8 @@ that it does not have itself. An option of the command overrides the variable.
 {{- $chosen = append $chosen (print "-o " .) }}
 {{- end }}
 {{- end }}
+{{- /* "weaved.readCluster" looks for this at the end. */}}
+{{- with include "weaved.chosenExemptPorts" . }}{{ $chosen = append $chosen (print "-o encryption-exempt-ports=" .) }}{{ end }}
 {{- join " " $chosen }}
 {{- end }}
 

@@ -10,8 +10,15 @@ kind: Pod
 metadata:
   name: weave-net-check
   {{- /* Its weight puts it before the hook that stores a new password. */}}
-  {{- include "weaved.hookMetadata" (dict "root" . "hook" (dict "helm.sh/hook" "pre-upgrade"
-    "helm.sh/hook-weight" "-1" "helm.sh/hook-output-log-policy" "hook-failed")) | nindent 2 }}
+  {{- $hook := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-weight" "-1" }}
+  {{- /*
+  Flux crashes if it has to print a hook's log. When it adopts a release, its labels
+  are not there yet; but programs that embed Helm do not know Helm's commit.
+  */}}
+  {{- if and .Capabilities.HelmVersion.GitCommit (not (dig "daemonSet" "metadata" "labels" "helm.toolkit.fluxcd.io/name" "" $cluster)) }}
+  {{- $_ := set $hook "helm.sh/hook-output-log-policy" "hook-failed" }}
+  {{- end }}
+  {{- include "weaved.hookMetadata" (dict "root" . "hook" $hook) | nindent 2 }}
   {{- with dig "daemonSet" "metadata" "uid" "" $cluster }}
   # So that an uninstall removes a check that has failed.
   ownerReferences:
