@@ -60,6 +60,9 @@ metrics:
   # A ServiceMonitor and a PrometheusRule for the Prometheus operator.
   serviceMonitor: false
   alerts: false
+  # With alerts: the group weaved-named-warnings, whose alerts repeat some of
+  # WeavedWarning.
+  namedWarnings: true
   # A ConfigMap that Grafana's sidecar loads.
   dashboard: false
   # Labels for these three, such as those by which Prometheus selects them.
