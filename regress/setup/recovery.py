@@ -17,9 +17,8 @@ from machines import PATIENCE, Host, begin, check, here, run_seeds, wait
 HOSTS, EVENTS = 6, 5
 RECOVERY = 3 * PATIENCE
 REST = WINDOW = 30  # seconds before the dials are counted, and for which they are
-# In a window, a host without neighbours makes a round of dials every 4 s. Others make one every 30 s, and have
-# backed off to pauses of at least 5 s.
-DIALS_ALONE, DIALS = 11, 7
+# In a window, a host of so small a mesh makes a round of dials every 4 s.
+DIALS = 11
 NAT = '''
 ip link add lan up type bridge
 ip address add 192.168.1.1/24 dev lan
@@ -151,7 +150,7 @@ class World:
         time.sleep(WINDOW)
         for host in self.hosts:
             dials = collections.Counter(re.findall(r'([0-9.]+) \. ', host.must('nft list set ip count dials')))
-            most = (DIALS if host.neighbours() else DIALS_ALONE) * (time.monotonic() - begun) / WINDOW
+            most = DIALS * (time.monotonic() - begun) / WINDOW
             self.say(host, 'has dialled', dict(dials))
             check(all(count <= most for count in dials.values()), f'{host} has no backoff')
 

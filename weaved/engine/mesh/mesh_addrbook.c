@@ -5,12 +5,30 @@
  */
 #include "weaved/engine/mesh/mesh_internal.h"
 
+/* In a larger part of a mesh, the slow dials of its many hosts add up. */
+#define SITE_MAX (ADDRBOOK_ROUND / ADDRBOOK_ROUND_CUT_OFF + 1)
+
 static addrbook_absent is_absent;
 
 static bool
 is_absent(const void *mesh, uint64_t peer)
 {
 	return !mesh_peer_known(mesh, peer);
+}
+
+bool
+mesh_is_cut_off(const struct mesh *mesh)
+{
+	const struct addrbook *book = &mesh->addrbook;
+
+	if (mesh->nneighbours == 0)
+		return true;
+	if (topology_count(mesh->topology) > SITE_MAX)
+		return false;
+	for (size_t i = 0; i < book->count; i++)
+		if (is_absent(mesh, book->entries[i].peer))
+			return true;
+	return false;
 }
 
 struct addrbook *
@@ -107,7 +125,7 @@ mesh_addrbook_tick(struct mesh *mesh, uint64_t now)
 {
 	uint64_t due;
 	const struct addrbook_entry *entry =
-	    addrbook_next(&mesh->addrbook, mesh->nneighbours == 0,
+	    addrbook_next(&mesh->addrbook, mesh_is_cut_off(mesh),
 		mesh->conf.discovery, is_absent, mesh, now, &due);
 
 	if (entry == NULL)

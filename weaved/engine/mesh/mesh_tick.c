@@ -290,7 +290,7 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	held = list_connections(mesh, &view.nheld);
 	discovery_due = discovery_list(mesh, now);
 	view.held = held;
-	view.alone = mesh->nneighbours == 0;
+	view.cut_off = mesh_is_cut_off(mesh);
 	view.found = mesh->found;
 	view.nfound = mesh->nfound;
 	view.seek = discovery_conns_wanted(mesh);

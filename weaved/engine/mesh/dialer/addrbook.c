@@ -189,11 +189,12 @@ addrbook_reset_backoff(struct addrbook *book)
  * book->next equals book->count between two rounds, and is 0 when one begins.
  */
 const struct addrbook_entry *
-addrbook_next(struct addrbook *book, bool alone, bool discovery,
+addrbook_next(struct addrbook *book, bool cut_off, bool discovery,
     addrbook_absent *absent, const void *arg, uint64_t now, uint64_t *due)
 {
-	const uint64_t step = alone ? ADDRBOOK_STEP_ALONE : ADDRBOOK_STEP;
-	const uint64_t round = alone ? ADDRBOOK_ROUND_ALONE : ADDRBOOK_ROUND;
+	const uint64_t step = cut_off ? ADDRBOOK_STEP_CUT_OFF : ADDRBOOK_STEP;
+	const uint64_t round =
+	    cut_off ? ADDRBOOK_ROUND_CUT_OFF : ADDRBOOK_ROUND;
 
 	*due = book->count == 0 ? UINT64_MAX : book->dial_at + step;
 	if (book->count == 0 || (book->dial_at != 0 && now < *due))

@@ -34,9 +34,9 @@
 /* Shortest times between two dials and between two rounds, ms. */
 #define ADDRBOOK_STEP 1000
 #define ADDRBOOK_ROUND 30000
-/* The same for a host without neighbours. */
-#define ADDRBOOK_STEP_ALONE 200
-#define ADDRBOOK_ROUND_ALONE 4000
+/* The same for a host that is cut off; see mesh_is_cut_off(). */
+#define ADDRBOOK_STEP_CUT_OFF 200
+#define ADDRBOOK_ROUND_CUT_OFF 4000
 /*
  * Pause after a refusal by either side, ms. It spares an outsider, and keeps a
  * member from locking us out for a wrong password.
@@ -98,7 +98,7 @@ void addrbook_reset_backoff(struct addrbook *book);
  * Returns the entry to dial now, or NULL. Sets *due to the time of the next
  * call. Without "discovery", returns only joined entries.
  */
-const struct addrbook_entry *addrbook_next(struct addrbook *book, bool alone,
+const struct addrbook_entry *addrbook_next(struct addrbook *book, bool cut_off,
     bool discovery, addrbook_absent *absent, const void *arg, uint64_t now,
     uint64_t *due);
 

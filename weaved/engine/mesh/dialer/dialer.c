@@ -26,8 +26,8 @@
  * 5. A name collision causes no backoff; see attempt_await_name().
  * 6. An address that turns out to be our own (conn->no_redial) is not retried.
  * 7. If no UDP came on the connection, DIALER_NO_UDP_WAIT is added.
- * 8. While we have no neighbour, the pause of targets at which nobody answered
- *    is capped (DIALER_ALONE). dialer_retry_unanswered() ends such pauses.
+ * 8. While we are cut off, the pause of targets at which nobody answered
+ *    is capped (DIALER_CUT_OFF). dialer_retry_unanswered() ends such pauses.
  * 9. If an address's last peer is connected at another address, we dial only to
  *    identify its present peer: after DIALER_IDENTIFY_FIRST ms for a target, or
  *    else DIALER_BACKOFF_FIRST, and then with a pause that doubles up to
@@ -611,14 +611,14 @@ run_due_dials(struct dialer *dialer, const struct dialer_view *view,
 }
 
 /*
- * For a host without neighbours: caps the backoff of targets that were not
+ * For a host that is cut off: caps the backoff of targets that were not
  * reached or not resolved.
  */
 static void
 cap_backoff(struct dialer *dialer, uint64_t now)
 {
-	uint32_t cap =
-	    (uint32_t)MAX(DIALER_ALONE, dialer->ntargets * DIALER_ALONE_EACH);
+	uint32_t cap = (uint32_t)MAX(
+	    DIALER_CUT_OFF, dialer->ntargets * DIALER_CUT_OFF_EACH);
 	struct dialer_target *target;
 	struct attempt *attempt;
 
@@ -642,7 +642,7 @@ dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 
 	dialer_mark_wanted(dialer, view, now);
 	dialer_drop_unwanted(dialer);
-	if (view->alone)
+	if (view->cut_off)
 		cap_backoff(dialer, now);
 	next = dialer_lookup_unresolved(dialer, now);
 	if (dialer->invitations > 0)

@@ -29,12 +29,12 @@
 /* longest retry interval after dialer_recall(), ms */
 #define DIALER_BACKOFF_RECALLED 30000
 /*
- * Longest backoff of a host without a neighbour, whose uplink may come up at
- * any time, ms: DIALER_ALONE, or DIALER_ALONE_EACH for each target if that is
+ * Longest backoff of a host that is cut off, whose uplink may come up at
+ * any time, ms: DIALER_CUT_OFF, or DIALER_CUT_OFF_EACH for each target if that is
  * more.
  */
-#define DIALER_ALONE 4000
-#define DIALER_ALONE_EACH 100
+#define DIALER_CUT_OFF 4000
+#define DIALER_CUT_OFF_EACH 100
 /* the ids of the dialer's own dials are lower than this */
 #define DIALER_IDS 0x80000000u
 /*
@@ -143,7 +143,7 @@ struct dialer_view {
 	 * we can give up another connection for it
 	 */
 	bool may_shed;
-	bool alone; /* this host has no neighbour */
+	bool cut_off; /* see mesh_is_cut_off() */
 };
 
 /* An address that has no connection, as dialer_show() reports it. */

@@ -50,7 +50,7 @@
  */
 #define STALL_LOSSY 30000
 #define FAST_RETRY_AGE 60000
-/* a failover ends at this age, unless we have no neighbour */
+/* a failover ends at this age, unless we are cut off */
 #define FAILOVER_MAX_AGE 600000
 /*
  * Maximum number of concurrent dials, and their rate limit. These leave most of
@@ -261,7 +261,7 @@ is_over(
 	if (conn != NULL)
 		return path_of(conn)->stalled == 0;
 	return now >= failover->began + FAILOVER_MAX_AGE &&
-	    !RB_EMPTY(paths->neighbours);
+	    !paths->calls->cut_off(paths->mesh);
 }
 
 static bool

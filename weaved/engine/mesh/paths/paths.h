@@ -174,6 +174,7 @@ struct paths_calls {
 	void (*wake)(struct mesh *); /* the paths or the dialer have work */
 	void (*changed)(void *, struct connection *);
 	bool (*crowded)(const struct mesh *);
+	bool (*cut_off)(const struct mesh *);
 	void (*stalled)(void *);
 	struct connection *(*open)(struct mesh *, int, struct endpoint,
 	    struct endpoint, bool, uint64_t);

@@ -65,9 +65,9 @@ TEST(few_dead_hosts_are_dialled_once_a_round)
 	book.dial_at = book.round_at = 0;
 	addrbook_failed(&book, AT(3), 3, REASON(PASSWORD), 0);
 	run_hour(true, alone);
-	ATF_CHECK_EQ(HOUR / ADDRBOOK_ROUND_ALONE, alone[1]);
+	ATF_CHECK_EQ(HOUR / ADDRBOOK_ROUND_CUT_OFF, alone[1]);
 	ATF_CHECK_EQ(
-	    ADDRBOOK_REFUSED / ADDRBOOK_ROUND_ALONE, alone[1] - alone[3]);
+	    ADDRBOOK_REFUSED / ADDRBOOK_ROUND_CUT_OFF, alone[1] - alone[3]);
 }
 
 TEST(no_refusal_ends_the_dials)
@@ -162,7 +162,7 @@ reinstall_joined_host(bool discovery)
 	sim_run(&sim, HOUR);
 	sim.hosts[0].conf.name += 100;
 	sim_start(&sim, 0);
-	sim_run(&sim, 2 * ADDRBOOK_ROUND_ALONE);
+	sim_run(&sim, 2 * ADDRBOOK_ROUND_CUT_OFF);
 	ATF_CHECK(sim_is_formed(&sim));
 	sim_free(&sim);
 }
@@ -231,6 +231,28 @@ TEST(long_partition_heals_without_first_host)
 	sim_divide(&sim, 0);
 	sim_run(&sim, ADDRBOOK_ROUND + 15000);
 	ATF_CHECK(sim_is_formed(&sim));
+	sim_free(&sim);
+}
+
+/* The restarted server knows no address, as if the site were behind NAT. */
+TEST(site_of_two_hosts_finds_its_server_as_fast_as_one_host)
+{
+	log_set_level(LOGLEVEL_ERROR);
+	sim_init(&sim, 3, 1);
+	for (size_t i = 0; i < 3; i++) {
+		if (i > 0)
+			sim_target(&sim, i, 0);
+		sim_start(&sim, i);
+	}
+	for (uint64_t outage = 11000; outage < HOUR; outage *= 3) {
+		sim_run(&sim, 60000);
+		sim_stop(&sim, 0);
+		sim_run(&sim, outage);
+		ATF_REQUIRE_EQ(1, sim_hops(&sim, 1, 2));
+		sim_start(&sim, 0);
+		sim_run(&sim, ADDRBOOK_ROUND_CUT_OFF + 2000);
+		ATF_CHECK(sim_hops(&sim, 1, 0) > 0);
+	}
 	sim_free(&sim);
 }
 

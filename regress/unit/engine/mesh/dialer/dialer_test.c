@@ -34,22 +34,22 @@ TEST(isolated_host_retries_often)
 	uint64_t next, waited = 0;
 
 	setup();
-	view.alone = true;
+	view.cut_off = true;
 	add(1, "peer.example");
 	for (unsigned i = 1; i < 30; i++) {
 		run();
 		ATF_REQUIRE_EQ(i, seen.lookups);
 		dialer_resolved(dialer, 1, NULL, 0, "no answer", now);
-		ATF_REQUIRE((next = run()) <= now + DIALER_ALONE);
+		ATF_REQUIRE((next = run()) <= now + DIALER_CUT_OFF);
 		now = next;
 	}
 	dialer_target_remove(dialer, 1);
 	add(2, "10.0.0.1");
 	for (unsigned i = 0; i < 30; i++) {
-		ATF_REQUIRE((waited = wait_for_dial()) <= DIALER_ALONE);
+		ATF_REQUIRE((waited = wait_for_dial()) <= DIALER_CUT_OFF);
 		dialer_ended(dialer, seen.dial, &unanswered, false, now);
 	}
-	ATF_CHECK(waited >= DIALER_ALONE / 2);
+	ATF_CHECK(waited >= DIALER_CUT_OFF / 2);
 
 	/* A peer that refuses us is reached, so haste would not help. */
 	wait_for_dial();

@@ -27,7 +27,7 @@ TEST(abandoned_address_is_not_revived)
 	ATF_CHECK_EQ(DIALER_NEVER, run());
 	dialer_retry_all(dialer, now);
 	ATF_CHECK_EQ(DIALER_NEVER, run());
-	view.alone = true;
+	view.cut_off = true;
 	ATF_CHECK_EQ(DIALER_NEVER, run());
 	dialer_invite(dialer, AT(1), true, now);
 	run();
@@ -51,8 +51,8 @@ TEST(only_first_invitation_ends_backoff)
 TEST(isolated_host_retries_invitation_often)
 {
 	setup();
-	view.alone = true;
-	for (uint64_t end = now + 30 * DIALER_ALONE; now < end; now += 100) {
+	view.cut_off = true;
+	for (uint64_t end = now + 30 * DIALER_CUT_OFF; now < end; now += 100) {
 		dialer_invite(dialer, AT(1), true, now);
 		run();
 		if (dialer_address(dialer, seen.dial, &(struct endpoint){0}))
