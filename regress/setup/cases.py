@@ -497,6 +497,14 @@ def test_ignores_a_pod_that_vanishes(a, b):
     expect(watcher)
 
 
+def repeated_join_settles_on_an_address_book_of_0_7(a, b):
+    token = mesh(a, b)
+    b.must('systemctl stop weaved && sed -i /^joined/d /var/lib/weaved/address-book && systemctl start weaved')
+    wait('the joined address is saved', lambda: 'joined' in b.state('address-book'))
+    await_ok(b, a)
+    b.must('weavectl join', token, says='nothing changed')
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

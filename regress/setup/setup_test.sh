@@ -147,3 +147,6 @@ unreadable_resolv_conf_is_reported_body() {
 each_of_two_hosts_has_a_part_of_the_default_subnet_body() {
 	run cases.py each_of_two_hosts_has_a_part_of_the_default_subnet
 }
+repeated_join_settles_on_an_address_book_of_0_7_body() {
+	run cases.py repeated_join_settles_on_an_address_book_of_0_7
+}

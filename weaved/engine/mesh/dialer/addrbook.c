@@ -264,8 +264,10 @@ addrbook_parse(
 	 * configured peers has joined at its oldest entry, unless that peer has
 	 * moved since.
 	 */
-	if (!joined && !had_peers && book->count > 0)
+	if (!joined && !had_peers && book->count > 0) {
 		book->entries[book->count - 1].joined = true;
+		book->changes++;
+	}
 }
 
 static void
