@@ -526,10 +526,8 @@ leave_run(struct call *call)
 		    "leave: unexpected argument: %.100s", call->arguments[0]);
 		return EXIT_USAGE;
 	}
-	if (setup_has_left(call)) {
-		print_error("nothing changed: this host is in no mesh");
+	if (setup_leave_again(call))
 		return EXIT_DONE;
-	}
 	if (call_connect(call, LEAVE_SECONDS * 1000) == NULL ||
 	    !call_query(call, CTL_SHOW, &show, sizeof(show), &report)) {
 		report_free(&report);

@@ -505,6 +505,14 @@ def repeated_join_settles_on_an_address_book_of_0_7(a, b):
     b.must('weavectl join', token, says='nothing changed')
 
 
+def second_leave_removes_the_password_that_the_first_has_left(a):
+    mesh(a)
+    a.must('systemctl stop weaved && rm -r /var/lib/weaved && ip link delete weave')
+    a.must('weavectl leave', says='the password is removed')
+    check(a.snapshot()[0].keys() == {'weaved.conf'}, 'secrets are left')
+    a.must('systemctl is-enabled weaved', status=1)
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -150,3 +150,6 @@ each_of_two_hosts_has_a_part_of_the_default_subnet_body() {
 repeated_join_settles_on_an_address_book_of_0_7_body() {
 	run cases.py repeated_join_settles_on_an_address_book_of_0_7
 }
+second_leave_removes_the_password_that_the_first_has_left_body() {
+	run cases.py second_leave_removes_the_password_that_the_first_has_left
+}

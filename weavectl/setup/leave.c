@@ -17,6 +17,10 @@
 #include "weavectl/setup/service.h"
 #include "weavectl/setup/setup.h"
 
+#define PASSWORD_REMOVED                                              \
+	"the password is removed, so weaved starts again only after " \
+	"weavectl init or weavectl join"
+
 /* Returns true if a daemon with these settings finds its mesh again. */
 static bool
 will_rejoin(const json_t *settings)
@@ -61,20 +65,52 @@ remove_password(const char *path)
 	return true;
 }
 
+/* Stops and disables the service. Returns false if the password must stay. */
+static bool
+undo_setup(const struct call *call, const char *path)
+{
+	if (!may_remove_password(call, path) || !programs_control("stop") ||
+	    !remove_password(path))
+		return false;
+	if (programs_have_systemd())
+		programs_control("disable");
+	return true;
+}
+
+static bool
+has_left(const struct call *call, const json_t *settings)
+{
+	return strcmp(service_get(settings, "control-socket"), call->path) ==
+	    0 &&
+	    !membership_has_id(service_get(settings, "state-directory")) &&
+	    if_nametoindex(service_get(settings, "bridge")) == 0;
+}
+
+static void
+finish_leave(const struct call *call, const char *path)
+{
+	if (access(path, F_OK) == -1)
+		print_error("nothing changed: this host is in no mesh");
+	else if (undo_setup(call, path))
+		print_error(PASSWORD_REMOVED);
+	else
+		print_error(
+		    "nothing changed: this host is in no mesh, but keeps the password in %s",
+		    path);
+}
+
 bool
-setup_has_left(const struct call *call)
+setup_leave_again(const struct call *call)
 {
 	json_t *settings;
 	bool left;
 
-	if (geteuid() != 0 || access(call->path, F_OK) == 0 ||
-	    (settings = programs_settings((const char *[]){NULL}, true)) ==
-		NULL)
+	if (geteuid() != 0 || access(call->path, F_OK) == 0)
 		return false;
-	left =
-	    strcmp(service_get(settings, "control-socket"), call->path) == 0 &&
-	    !membership_has_id(service_get(settings, "state-directory")) &&
-	    if_nametoindex(service_get(settings, "bridge")) == 0;
+	settings = programs_settings((const char *[]){NULL}, true);
+	left = settings != NULL && has_left(call, settings);
+	if (left)
+		finish_leave(call, service_password_file(settings));
 	json_decref(settings);
 	return left;
 }
@@ -90,14 +126,9 @@ setup_leave(const struct call *call, const struct ctl_status *status,
 		    "this host rejoins the mesh when weaved starts again, "
 		    "as at the next boot; to prevent that, run: "
 		    "systemctl disable weaved";
-	else if (may_remove_password(call, path) && programs_control("stop") &&
-	    remove_password(path)) {
-		if (programs_have_systemd())
-			programs_control("disable");
-		outlook =
-		    "the password is removed, so weaved starts again only "
-		    "after weavectl init or weavectl join";
-	} else
+	else if (undo_setup(call, path))
+		outlook = PASSWORD_REMOVED;
+	else
 		outlook =
 		    "the configuration and any password remain, so at its "
 		    "next start weaved runs alone until a member dials "

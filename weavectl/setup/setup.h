@@ -17,7 +17,10 @@ bool setup_refuses_token(char *const *argv);
  */
 void setup_leave(const struct call *call, const struct ctl_status *status,
     const struct json_t *settings);
-/* Returns true if the service has no socket, peer ID or bridge. */
-bool setup_has_left(const struct call *call);
+/*
+ * If the service has no socket, peer ID or bridge, does what an interrupted
+ * "leave" has left undone, prints the result, and returns true.
+ */
+bool setup_leave_again(const struct call *call);
 
 #endif
