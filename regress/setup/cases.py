@@ -354,7 +354,8 @@ def only_the_operators_subnet_outlives_its_mesh(a, b):
     a.must('weavectl init 10.96.0.0/12')
     b.must('weavectl join', a.must('weavectl peer token'))
     b.must(f'weavectl leave --yes && sed -i /^ipalloc-default-subnet/s/96/97/ {CONF}')
-    b.refuses('weavectl join', a.must('weavectl peer token'), '10.97.0.0/16')
+    b.must('weavectl join', a.must('weavectl peer token'), says='"10.97.0.0/16", but the token has 10.96.0.0/16')
+    b.must('weavectl ip allocate x', says='10.97.')
 
 
 def repeated_join_keeps_later_settings(a, b):
@@ -511,6 +512,27 @@ def second_leave_removes_the_password_that_the_first_has_left(a):
     a.must('weavectl leave', says='the password is removed')
     check(a.snapshot()[0].keys() == {'weaved.conf'}, 'secrets are left')
     a.must('systemctl is-enabled weaved', status=1)
+
+
+def repeated_join_takes_no_setting_for_a_default(a, b):
+    a.must(f'echo "ipalloc-range: 10.32.0.0/12" >>{CONF}')
+    mesh(a, b)
+    a.must(f'printf "ipalloc-default-subnet: 10.32.0.0/16\\nmtu: 1300\\n" >>{CONF} && systemctl restart weaved')
+    files, token = b.snapshot()[0], a.must('weavectl peer token')
+    for before in ':', 'systemctl stop weaved':
+        b.must(f'{before} && weavectl join', token)
+        check(b.snapshot()[0] == files, b.must(f'cat {CONF}'))
+    b.must(f': >{CONF} && weavectl join', token)
+    check(b.must(f'cat {CONF}').strip() == 'ipalloc-range: 10.32.0.0/12', b.must(f'cat {CONF}'))
+
+
+def repeated_join_restores_what_a_template_with_the_range_lacks(a, b):
+    a.must(f'printf "mesh: blue\\nmtu: 1300\\n" >>{CONF}')
+    token, replace = mesh(a, b), f'echo "ipalloc-range: 10.32.0.0/12" >{CONF}'
+    settings = b.must('weaved -nv -o guard=no -o multicast-snooping=no')
+    b.must(f'{replace} && weavectl join', token)
+    check(b.must('weaved -nv') == settings, b.must(f'cat {CONF}'))
+    b.must(f'{replace} && systemctl restart weaved && weavectl join', token)
 
 
 def main():

@@ -153,3 +153,9 @@ repeated_join_settles_on_an_address_book_of_0_7_body() {
 second_leave_removes_the_password_that_the_first_has_left_body() {
 	run cases.py second_leave_removes_the_password_that_the_first_has_left
 }
+repeated_join_takes_no_setting_for_a_default_body() {
+	run cases.py repeated_join_takes_no_setting_for_a_default
+}
+repeated_join_restores_what_a_template_with_the_range_lacks_body() {
+	run cases.py repeated_join_restores_what_a_template_with_the_range_lacks
+}

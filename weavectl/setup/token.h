@@ -21,6 +21,7 @@
 #define TOKEN_KEY_PORT 0 /* index of the key "port" */
 #define TOKEN_KEY_RANGE 1 /* index of the key "ipalloc-range" */
 #define TOKEN_KEY_SUBNET 2 /* index of the key "ipalloc-default-subnet" */
+#define TOKEN_KEY_MESH 3 /* index of the key "mesh" */
 #define TOKEN_VALUE_MAX 128 /* bytes, with NUL */
 #define TOKEN_PASSWORD_MAX 1024 /* bytes, as in the daemon */
 #define TOKEN_MAX 4000 /* bytes of the text; a terminal's line has 4095 */
