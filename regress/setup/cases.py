@@ -535,6 +535,40 @@ def repeated_join_restores_what_a_template_with_the_range_lacks(a, b):
     b.must(f'{replace} && systemctl restart weaved && weavectl join', token)
 
 
+def join_dials_a_moved_server_although_the_host_has_a_neighbour(a, b, c):
+    mesh(a, b, c)
+    await_ok(a, b, c)
+    a.must('systemctl stop weaved && ip address flush eth0')
+    a.configure('eth0', '10.77.0.9')
+    a.must("nft 'table ip f { chain c { type filter hook output priority 0; tcp dport 6783 drop; }; }'")
+    token = a.must('systemctl start weaved && weavectl peer token && systemctl stop weaved')
+    wait('host1 is missed', lambda: 'host1' not in b.must('weavectl peer topology'))
+    b.must('weavectl join', token, says='10.77.0.9:6783: connection refused')
+    a.must('systemctl start weaved')
+    b.must('weavectl join', token)
+    check(a.id() in b.neighbours(), b.verdict())
+
+
+def repeated_join_keeps_a_connection_at_another_address(a, b):
+    token = mesh(a)
+    a.must('ip address add 10.77.0.9/24 dev eth0')
+    b.must('weavectl join 10.77.0.9', token)
+    for _ in range(3):
+        b.must('weavectl join', token, says='nothing changed')
+        b.must('weavectl peer connections | grep "10.77.0.9.*established"')
+        check(a.is_ok() and b.is_ok(), a.verdict() + b.verdict())
+
+
+def join_names_the_failure_of_a_member_that_dials(a, b):
+    old = mesh(a, b)
+    a.must('weavectl password rotate --generate')
+    a.power_off()
+    a.install()
+    a.boot()
+    b.must('systemctl restart weaved')
+    a.refuses('weavectl -w 8 join', old, f"refuses the token's password (from {b.address}")
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -159,3 +159,12 @@ repeated_join_takes_no_setting_for_a_default_body() {
 repeated_join_restores_what_a_template_with_the_range_lacks_body() {
 	run cases.py repeated_join_restores_what_a_template_with_the_range_lacks
 }
+join_dials_a_moved_server_although_the_host_has_a_neighbour_body() {
+	run cases.py join_dials_a_moved_server_although_the_host_has_a_neighbour
+}
+repeated_join_keeps_a_connection_at_another_address_body() {
+	run cases.py repeated_join_keeps_a_connection_at_another_address
+}
+join_names_the_failure_of_a_member_that_dials_body() {
+	run cases.py join_names_the_failure_of_a_member_that_dials
+}

@@ -13,7 +13,8 @@
  *
  *   PASSWORD_OTHER   may_catch_up(), catch_up(): stage, await_mesh(), commit
  *                    and finish
- *   all others       await_mesh(), unless the host is connected
+ *   all others       await_mesh(), unless the host is connected; then
+ *                    try_token()
  *
  * configure() begins both, and keep_address() ends them.
  */
@@ -61,6 +62,9 @@ struct join {
 		char text[CTL_CAUSE_MAX];
 		bool final; /* another dial would fail in the same way */
 	} failures[TOKEN_ADDRESSES];
+	/* the last failure of a host that has dialled us, and its address */
+	struct failure inbound;
+	char inbound_from[CTL_TEXT_MAX];
 };
 
 static volatile sig_atomic_t interrupted;
@@ -428,6 +432,21 @@ record_failures(struct join *join)
 	return nretry;
 }
 
+/* Members behind NAT dial a reinstalled host, so only this shows the cause. */
+static void
+record_inbound_failure(struct join *join)
+{
+	const struct ctl_connection *row;
+
+	REPORT_FOREACH(row, &join->report, CTL_CONNECTION) {
+		if (row->outbound || row->state != CTL_FAILED)
+			continue;
+		join->inbound.cause = report_cause(&join->report, row);
+		strlcpy(join->inbound.text, row->cause, CTL_CAUSE_MAX);
+		strlcpy(join->inbound_from, row->address, CTL_TEXT_MAX);
+	}
+}
+
 /* Returns true if this host has issued the token itself, and is still alone. */
 static bool
 is_own_token(const struct join *join)
@@ -446,42 +465,54 @@ is_name_collision(enum cause cause)
 	    cause == CAUSE_NAME_PEER || cause == CAUSE_NAME_TWICE;
 }
 
+/* Replaces both texts if the cause tells more than that nobody answers. */
 static void
-print_failures(const struct join *join)
+explain_failure(enum cause cause, const char **what, const char **advice)
 {
-	char list[TOKEN_ADDRESSES * CTL_TEXT_MAX] = "", at[ENDPOINT_STRLEN];
+	if (cause == CAUSE_FAILURES) {
+		*what = "this host has tried wrong passwords too often";
+		*advice = "wait, or run on that host: weavectl config reload";
+	} else if (cause_topic(cause) == TOPIC_PASSWORD) {
+		*what = "a host refuses the token's password";
+		*advice = "to get the current token, run on a member: "
+			  "weavectl peer token";
+	} else if (is_name_collision(cause)) {
+		*what = "a member has this host's peer ID";
+		*advice = cause_advice(CAUSE_NAME);
+	} else if (cause == CAUSE_NAME_UNKNOWN) {
+		*what =
+		    "this host is in a mesh, and knows no host of the token";
+		*advice = "to move it to the token's mesh, first run: "
+			  "weavectl leave";
+	}
+}
+
+static void
+print_failures(const struct join *join, const char *prefix)
+{
+	char list[(TOKEN_ADDRESSES + 1) * CTL_TEXT_MAX] = "",
+					  at[ENDPOINT_STRLEN];
 	const char *what = "no member answers";
 	const char *advice =
 	    "open that port for TCP and UDP or, behind NAT, run weavectl join "
 	    "ADDRESS with the address that is forwarded to a member";
 
+	if (join->inbound.cause != CAUSE_NONE) {
+		snprintf(list, sizeof(list), "from %.64s: %.150s",
+		    join->inbound_from, join->inbound.text);
+		explain_failure(join->inbound.cause, &what, &advice);
+	}
 	for (size_t i = 0; i < join->token.naddresses; i++) {
 		const struct failure *failure = &join->failures[i];
 		const size_t len = strlen(list);
 
 		snprintf(list + len, sizeof(list) - len, "%s%s: %.150s",
-		    i > 0 ? "; " : "",
+		    len > 0 ? "; " : "",
 		    endpoint_format(join->token.addresses[i], at),
 		    failure->cause != CAUSE_NONE ? failure->text : "no answer");
-		if (failure->cause == CAUSE_FAILURES) {
-			what = "this host has tried wrong passwords too often";
-			advice =
-			    "wait, or run on that host: weavectl config reload";
-		} else if (cause_topic(failure->cause) == TOPIC_PASSWORD) {
-			what = "a host refuses the token's password";
-			advice = "to get the current token, run on a member: "
-				 "weavectl peer token";
-		} else if (is_name_collision(failure->cause)) {
-			what = "a member has this host's peer ID";
-			advice = cause_advice(CAUSE_NAME);
-		} else if (failure->cause == CAUSE_NAME_UNKNOWN) {
-			what = "this host is in a mesh, and knows no host of "
-			       "the token";
-			advice = "to move it to the token's mesh, first run: "
-				 "weavectl leave";
-		}
+		explain_failure(failure->cause, &what, &advice);
 	}
-	print_error("%s (%s); %s", what, list, advice);
+	print_error("%s%s (%s); %s", prefix, what, list, advice);
 }
 
 /* Dials each address whose turn has come, "age" ms after the first dial. */
@@ -522,13 +553,14 @@ await_mesh(struct join *join)
 		if (find_proving_connection(join) != NULL ||
 		    recheck_caught_up(join) || is_own_token(join))
 			return true;
+		record_inbound_failure(join);
 		if (age >= timeout) {
-			print_failures(join);
+			print_failures(join, "");
 			return false;
 		}
 		nretry = record_failures(join);
 		if (nretry == 0 && !is_own_token(join) && !recalling) {
-			print_failures(join);
+			print_failures(join, "");
 			return false;
 		}
 	}
@@ -575,6 +607,36 @@ find_connected_address(const struct join *join)
 			    is_at(row, join->token.addresses[i]))
 				return (int)i;
 	return -1;
+}
+
+/*
+ * Dials the token's addresses unless one is connected, because our neighbours
+ * may be cut off with us. A failure only warns, and only if a host is missing:
+ * the token's host may be gone for good, or be connected at another address.
+ */
+static bool
+try_token(struct join *join)
+{
+	const uint64_t begun = now_ms();
+	size_t nretry = join->token.naddresses;
+
+	while (find_connected_address(join) == -1 && !interrupted) {
+		const uint64_t age = now_ms() - begun;
+
+		if (age >= RECALL_MS || nretry == 0) {
+			if (join->report.rows[CTL_ABSENT].count > 0)
+				print_failures(join,
+				    "warning: this host reaches only a part of its mesh; at the token's addresses, ");
+			break;
+		}
+		if (!invite_due(join, age))
+			return false;
+		usleep(POLL_MS * 1000);
+		if (!refresh_report(join))
+			return false;
+		nretry = record_failures(join);
+	}
+	return true;
 }
 
 /*
@@ -656,7 +718,7 @@ join_mesh(struct join *join)
 	    service->started || find_proving_connection(join) == NULL;
 	if (join->relation == PASSWORD_OTHER)
 		return catch_up(join);
-	return !join->changed || await_mesh(join);
+	return (!join->changed || await_mesh(join)) && try_token(join);
 }
 
 /* Runs "weavectl test". A failure only warns, and does not undo the join. */

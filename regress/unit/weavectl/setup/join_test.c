@@ -209,7 +209,9 @@ TEST(only_the_result_of_our_dial_to_that_address_counts)
 		new_host();
 		host.dials[0] = others[i];
 		ATF_CHECK_EQ(EXIT_FAILED, join(FIRST));
-		CHECK_HAS(printed.err, "(" FIRST ": no answer)");
+		CHECK_HAS(printed.err, FIRST ": no answer)");
+		ATF_CHECK_EQ(others[i].inbound,
+		    strstr(printed.err, "the cause") != NULL);
 	}
 
 	/* A refusal is final, and the other address is dialled later. */

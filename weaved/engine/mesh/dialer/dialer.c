@@ -248,6 +248,14 @@ dialer_invite(
 }
 
 bool
+dialer_invites_anybody(const struct dialer *dialer, struct endpoint at)
+{
+	const struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	return attempt != NULL && attempt->invited && attempt->invites_anybody;
+}
+
+bool
 dialer_is_inviting(const struct dialer *dialer)
 {
 	return dialer->invitations > 0;

@@ -245,6 +245,7 @@ bool dialer_is_recalling(const struct dialer *dialer, struct endpoint at);
 void dialer_invite(
     struct dialer *dialer, struct endpoint at, bool anybody, uint64_t now);
 bool dialer_is_inviting(const struct dialer *dialer);
+bool dialer_invites_anybody(const struct dialer *dialer, struct endpoint at);
 
 /* Resets the backoff of all failed dials and look-ups. */
 void dialer_retry_all(struct dialer *dialer, uint64_t now);

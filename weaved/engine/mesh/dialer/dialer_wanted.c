@@ -268,7 +268,8 @@ dialer_drop_unwanted(struct dialer *dialer)
 		    attempt->state == ATTEMPT_DIALLING ||
 		    attempt->state == ATTEMPT_CONNECTED)
 			continue;
-		if (attempt->targeted || attempt->discovered)
+		if (attempt->targeted || attempt->discovered ||
+		    attempt->invited)
 			attempt->state = ATTEMPT_SUSPENDED;
 		else
 			attempt_drop(dialer, attempt);
