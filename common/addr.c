@@ -422,6 +422,12 @@ subnet_contains(struct subnet subnet, uint32_t addr)
 }
 
 bool
+subnet_is_within(struct subnet inner, struct subnet outer)
+{
+	return inner.len >= outer.len && subnet_contains(outer, inner.addr);
+}
+
+bool
 subnet_has_host(struct subnet subnet, uint32_t addr)
 {
 	return subnet_contains(subnet, addr) &&

@@ -569,6 +569,15 @@ def join_names_the_failure_of_a_member_that_dials(a, b):
     a.refuses('weavectl -w 8 join', old, f"refuses the token's password (from {b.address}")
 
 
+def subnet_of_init_yields_to_later_edits(a, b):
+    for host, edit, address in ((a, f'echo "ipalloc-default-subnet: 10.33.0.0/20" >>{CONF}', '10.33.0.1/20'),
+                                (b, f'sed -i /^ipalloc-range/s/32/96/ {CONF}', '10.96.0.1/12')):
+        host.must(f'weavectl init && {edit} && systemctl restart weaved')
+        host.must('weavectl ip allocate x', says=address)
+        host.must('weavectl init', says='nothing changed')
+        await_ok(host)
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

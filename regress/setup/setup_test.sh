@@ -168,3 +168,6 @@ repeated_join_keeps_a_connection_at_another_address_body() {
 join_names_the_failure_of_a_member_that_dials_body() {
 	run cases.py join_names_the_failure_of_a_member_that_dials
 }
+subnet_of_init_yields_to_later_edits_body() {
+	run cases.py subnet_of_init_yields_to_later_edits
+}

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "common/files/history.h"
+#include "common/files/init_subnet.h"
 #include "common/files/membership.h"
 #include "common/files/replace.h"
 #include "version.h"
@@ -26,8 +27,6 @@
 #define OPTION_MAX (2 * TOKEN_VALUE_MAX) /* bytes of "key=value" */
 /* Bytes of the lines for weaved.conf. Quoting can double a value. */
 #define LINES_MAX (TOKEN_KEYS * 2 * OPTION_MAX)
-/* Stands above a default subnet that is ours, not the operator's. */
-#define SUBNET_COMMENT "# init or join set %s for one mesh:"
 
 const char *
 service_get(const json_t *settings, const char *key)
@@ -97,38 +96,8 @@ lock_conf(struct service *service)
 }
 
 /*
- * Looks for a default subnet other than "wanted" that is still as we wrote it.
- * Returns the offset of the newline between its comment and its line, or 0.
- */
-static off_t
-find_own_subnet(const char *wanted)
-{
-	FILE *file = fopen(SERVICE_CONF, "re");
-	char line[256], above[sizeof(line)] = "", comment[sizeof(line)];
-	char subnet[32];
-	off_t found = 0;
-
-	if (file == NULL)
-		return 0;
-	while (fgets(line, sizeof(line), file) != NULL) {
-		if (sscanf(line, "ipalloc-default-subnet: %31s", subnet) == 1 &&
-		    strcmp(subnet, wanted) != 0) {
-			snprintf(
-			    comment, sizeof(comment), SUBNET_COMMENT, subnet);
-			if (strcmp(above, comment) == 0)
-				found = ftello(file) - (off_t)strlen(line) - 1;
-		}
-		strlcpy(above, line, sizeof(above));
-		above[strcspn(above, "\r\n")] = '\0';
-	}
-	fclose(file);
-	return found;
-}
-
-/*
  * Reads the settings. Two of them are invalid without ipalloc-range, which init
- * or join may be about to add, and our subnet of an earlier mesh may not fit
- * the range. So a second attempt leaves them out.
+ * or join may be about to add. So a second attempt leaves them out.
  */
 static json_t *
 read_settings(void)
@@ -137,7 +106,7 @@ read_settings(void)
 
 	if (settings != NULL)
 		return settings;
-	if (service_has_key("ipalloc-range") && find_own_subnet("") == 0)
+	if (service_has_key("ipalloc-range"))
 		return programs_settings((const char *[]){NULL}, false);
 	return programs_settings((const char *[]){"-o", "docker=no", "-o",
 				     "ipalloc-default-subnet=", NULL},
@@ -226,7 +195,8 @@ add_subnet_comment(char lines[LINES_MAX], const char *subnet)
 {
 	const size_t len = strlen(lines);
 
-	snprintf(lines + len, LINES_MAX - len, SUBNET_COMMENT "\n", subnet);
+	snprintf(
+	    lines + len, LINES_MAX - len, INIT_SUBNET_COMMENT "\n", subnet);
 }
 
 /*
@@ -326,10 +296,19 @@ overwrite_byte(off_t at, char byte)
 bool
 service_drop_subnet(struct service *service, const char *wanted)
 {
-	if (service_has_password(service))
+	struct init_subnet own;
+	FILE *file;
+
+	if (service_has_password(service) ||
+	    (file = fopen(SERVICE_CONF, "re")) == NULL)
 		return true;
-	service->dropped_at = find_own_subnet(wanted);
-	/* A space would not do, because YAML ends a line at a CR, too. */
+	if (init_subnet_find(file, &own) && strcmp(own.value, wanted) != 0)
+		service->dropped_at = own.offset - 1;
+	fclose(file);
+	/*
+	 * Join the line to its comment. A space would not do, because YAML ends
+	 * a line at a CR, too.
+	 */
 	return service->dropped_at == 0 ||
 	    overwrite_byte(service->dropped_at, '#');
 }

@@ -175,12 +175,6 @@ reply_outcome(struct request *request, const char *error)
 		reply_text(call, HTTP_OK, "{}");
 }
 
-static bool
-is_within(struct subnet inner, struct subnet outer)
-{
-	return inner.len >= outer.len && subnet_contains(outer, inner.addr);
-}
-
 /* queue_lookup() must have filled request->ipam. */
 static bool
 is_default_subnet(const struct request *request, struct subnet subnet)
@@ -249,8 +243,8 @@ answer_pool(struct request *request, const char *error)
 		refuse(call, "%s", error);
 		return;
 	}
-	if (!read_pools(call) || !is_within(call->range, call->subnet) ||
-	    !is_within(call->range, ipalloc_range)) {
+	if (!read_pools(call) || !subnet_is_within(call->range, call->subnet) ||
+	    !subnet_is_within(call->range, ipalloc_range)) {
 		refuse(call, "the subnet must be within %s (ipalloc-range)",
 		    subnet_format(ipalloc_range, range));
 		return;
@@ -622,8 +616,8 @@ has_overlap(const struct recent *recent)
 
 		if (other != recent &&
 		    strcmp(other->sandbox, recent->sandbox) == 0 &&
-		    (is_within(other->subnet, recent->subnet) ||
-			is_within(recent->subnet, other->subnet)))
+		    (subnet_is_within(other->subnet, recent->subnet) ||
+			subnet_is_within(recent->subnet, other->subnet)))
 			return true;
 	}
 	return false;

@@ -184,6 +184,11 @@ static int
 conf_finish(struct conf *conf, const struct conf_source *source,
     char error[CONF_ERROR_MAX])
 {
+	/* The operator has changed the range since init. */
+	if (conf->subnet_from_init &&
+	    !subnet_is_within(
+		conf->set.ipalloc_subnet, conf->set.ipalloc_range))
+		conf->set.ipalloc_subnet = (struct subnet){0};
 	if (conf_ipalloc_check(conf, error) == -1 ||
 	    conf_ranges_apply(conf, error) == -1 ||
 	    conf_scope_check(conf, error) == -1 ||
@@ -286,6 +291,8 @@ conf_key_parse(const struct conf_key *key, struct conf *conf, const char *text,
 		conf_hint_text(text, cause);
 		return false;
 	}
+	if (strcmp(key->name, "ipalloc-default-subnet") == 0)
+		conf->subnet_from_init = false;
 	/* Up to 0.5, guard-broadcasts was the budget for multicast, too. */
 	if (strcmp(key->name, "guard-multicast") == 0)
 		conf->guard_multicast_given = true;

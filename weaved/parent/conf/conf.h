@@ -36,6 +36,7 @@ struct conf {
 	 */
 	bool password_file_option;
 	bool guard_multicast_given; /* that setting is not its default */
+	bool subnet_from_init; /* see common/files/init_subnet.h */
 	char *control_socket; /* absolute path of at most 107 bytes */
 	char *state_directory; /* absolute path */
 	/* directory of the Kubernetes service account, an absolute path */

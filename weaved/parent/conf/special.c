@@ -333,9 +333,7 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 	if (conf->set.ipalloc_range.len == 0)
 		return conf_error(
 		    error, "ipalloc-default-subnet: set ipalloc-range, too");
-	if (conf->set.ipalloc_subnet.len >= conf->set.ipalloc_range.len &&
-	    subnet_contains(
-		conf->set.ipalloc_range, conf->set.ipalloc_subnet.addr))
+	if (subnet_is_within(conf->set.ipalloc_subnet, conf->set.ipalloc_range))
 		return 0;
 	return conf_error(error,
 	    "ipalloc-default-subnet: %s is not within ipalloc-range %s",

@@ -13,6 +13,7 @@
 
 #include <yaml.h>
 
+#include "common/files/init_subnet.h"
 #include "weaved/parent/conf/key.h"
 
 #define UTF8_BOM "\xef\xbb\xbf" /* byte-order mark */
@@ -35,6 +36,7 @@ struct reader {
 	size_t len;
 	char *error;
 	struct seen *seen; /* one for each key */
+	size_t init_line; /* the line with the subnet of init or join, or 0 */
 };
 
 static int reader_fail(struct reader *, size_t, const char *, ...)
@@ -54,6 +56,19 @@ static const char *scalar_text(struct reader *, const struct conf_key *);
 static int value_set(struct reader *, const struct conf_key *, const char *);
 static bool scalar_is_null(const yaml_event_t *);
 static int list_read_joined(struct reader *, const struct conf_key *);
+
+static size_t
+find_init_line(const char *data, size_t len)
+{
+	FILE *file = fmemopen((void *)(uintptr_t)data, len, "r");
+	struct init_subnet found = {0};
+
+	if (file != NULL) {
+		init_subnet_find(file, &found);
+		fclose(file);
+	}
+	return found.line;
+}
 
 int
 conf_yaml_parse(struct conf *conf, const char *file, const char *data,
@@ -93,6 +108,7 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	}
 	yaml_parser_set_input_string(
 	    &r.parser, (const unsigned char *)r.data, r.len);
+	r.init_line = find_init_line(r.data, r.len);
 	status = stream_read(&r);
 	yaml_event_delete(&r.event);
 	yaml_parser_delete(&r.parser);
@@ -320,8 +336,16 @@ pair_read(struct reader *r)
 	size_t line = reader_line(r);
 	const struct conf_key *key = key_read(r);
 
-	if (key == NULL || reader_next(r) == -1 ||
-	    repetition_check(r, key, line) == -1)
+	if (key == NULL || reader_next(r) == -1)
+		return -1;
+	/* The operator may append another subnet, so this one is not "seen". */
+	if (line == r->init_line && r->seen[key - conf_keys].line == 0) {
+		if (value_read(r, key, line) == -1)
+			return -1;
+		r->conf->subnet_from_init = true;
+		return 0;
+	}
+	if (repetition_check(r, key, line) == -1)
 		return -1;
 	return value_read(r, key, line);
 }
