@@ -13,6 +13,7 @@
 #include "common/output/text.h"
 #include "weavectl/command.h"
 #include "weavectl/pods/names.h"
+#include "weavectl/pods/reach.h"
 
 #define SUBNET_PREFIX "net:"
 #define ADDRESS_PREFIX "ip:"
@@ -25,9 +26,6 @@ struct exposure {
 	bool any_in_subnet;
 	const char *name; /* for the DNS, or NULL */
 };
-
-static int expose(
-    struct call *, struct exposure *, struct ctl_expose *, char *);
 
 /*
  * Parses "a.b.c.d" or "a.b.c.d/len", which may have host bits, or the IPv6
@@ -137,6 +135,16 @@ query_held(struct call *call, const struct ctl_ip *ip, bool *held)
 	return done;
 }
 
+static void
+warn_of_claim(struct call *call, const struct ctl_ip *ip)
+{
+	char ignored[CTLCLIENT_ERROR_MAX];
+	struct ctlip_status status;
+
+	if (ctlip_status(call->link, &status, ignored) == 0)
+		reach_warn_one_way(&status, ipnet_from_ipv4(ip->addr, ip->len));
+}
+
 int
 ip_run(struct call *call)
 {
@@ -161,6 +169,8 @@ ip_run(struct call *call)
 		print_address(call, answer.addr, answer.len);
 	else if (already_held)
 		print_error("nothing changed: %s has that address", ip.id);
+	else if (request == CTL_IP_CLAIM)
+		warn_of_claim(call, &ip);
 	return EXIT_DONE;
 }
 
@@ -219,10 +229,10 @@ parse_exposure(struct call *call, struct exposure *wanted)
  * address is unused.
  */
 static int
-prepare_address(struct call *call, struct exposure *wanted, char *error)
+prepare_address(struct call *call, const struct ctlip_status *status,
+    struct exposure *wanted, char *error)
 {
 	struct ctl_expose *address = &wanted->address;
-	struct ctlip_status status;
 	struct ipnet chosen;
 
 	if (wanted->any_in_subnet) {
@@ -232,11 +242,11 @@ prepare_address(struct call *call, struct exposure *wanted, char *error)
 			error) == -1)
 			return -1;
 		address->addr = ipnet_ipv4(&chosen);
+		address->subnet_only = true;
 		return 0;
 	}
-	if (ctlip_status(call->link, &status, error) == -1 ||
-	    acd_detect_conflict(
-		&status.status, address->addr, error, CTLCLIENT_ERROR_MAX))
+	if (acd_detect_conflict(
+		&status->status, address->addr, error, CTLCLIENT_ERROR_MAX))
 		return -1;
 	return 0;
 }
@@ -248,15 +258,24 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 {
 	struct ctl_expose *address = &wanted->address;
 	struct ctl_name name = {.id = CTL_EXPOSE_ID};
+	struct ctlip_status status;
+	bool had_route;
 
+	if (ctlip_status(call->link, &status, error) == -1)
+		return -1;
+	had_route = reach_has_range_route(&status);
 	if (wanted->name != NULL &&
 	    names_prepare(call->link, wanted->name, &name, error) == -1)
 		return -1;
-	if (address->addr != 0 && prepare_address(call, wanted, error) == -1)
+	if (address->addr != 0 &&
+	    prepare_address(call, &status, wanted, error) == -1)
 		return -1;
 	if (expose_host(call->link, address, (uint32_t)call->seconds * 1000,
 		got, error) == -1)
 		return -1;
+	if (!had_route)
+		reach_explain_range(&status, got->len);
+	reach_warn_one_way(&status, ipnet_from_ipv4(got->addr, got->len));
 	name.addr = got->addr;
 	return wanted->name == NULL
 	    ? 0

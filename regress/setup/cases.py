@@ -578,6 +578,28 @@ def subnet_of_init_yields_to_later_edits(a, b):
         await_ok(host)
 
 
+def first_address_decides_whether_the_whole_range_is_routed(a, b):
+    def routes_range(host):
+        return 'dev weave' in host.run('ip route get 10.40.0.2').out
+
+    a.must(f'printf "ipalloc-range: 10.32.0.0/12\\nipalloc-default-subnet: 10.32.0.0/16\\n" >>{CONF} && weavectl init')
+    a.must('weavectl ip expose net:10.33.1.0/24', says='in clear')
+    a.must('weavectl ip expose && systemctl restart weaved', says='in clear')
+    check(not routes_range(a), a.must('ip route'))
+    a.must('weavectl ip hide && weavectl ip expose', says='all of 10.32.0.0/12')
+    a.must('weavectl ip expose net:10.33.1.0/24 && systemctl restart weaved')
+    b.must('weavectl init && weavectl ip expose net:10.33.1.0/24', says='all of 10.32.0.0/12')
+    check(routes_range(a) and routes_range(b), 'a host sends a part of the range to its LAN')
+
+
+def fixed_address_outside_the_default_subnet_gets_advice(a):
+    a.must('weavectl init && ip netns add db && ip netns add client')
+    check(not a.must('weavectl ip claim x 10.32.9.9/12 2>&1 && weavectl ip claim y 10.33.1.9/24 2>&1'), 'false warning')
+    for command in 'ip claim vm 10.40.0.8/12', 'ip expose 10.40.0.9/12', 'pod attach 10.40.0.10/12 db':
+        said = a.must(f'weavectl {command} 2>&1 >/dev/null', says='outside their subnet 10.32.0.0/16')
+    a.must(f'weavectl pod attach {said.split()[-1]} client && ip netns exec client ping -c 1 -w 20 10.40.0.10')
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -171,3 +171,9 @@ join_names_the_failure_of_a_member_that_dials_body() {
 subnet_of_init_yields_to_later_edits_body() {
 	run cases.py subnet_of_init_yields_to_later_edits
 }
+first_address_decides_whether_the_whole_range_is_routed_body() {
+	run cases.py first_address_decides_whether_the_whole_range_is_routed
+}
+fixed_address_outside_the_default_subnet_gets_advice_body() {
+	run cases.py fixed_address_outside_the_default_subnet_gets_advice
+}

@@ -32,6 +32,7 @@
 #include "weavectl/client/docker_networks.h"
 #include "weavectl/pods/names.h"
 #include "weavectl/pods/pods.h"
+#include "weavectl/pods/reach.h"
 
 #define BOOT_LEN 8 /* how many characters of the kernel's boot id are used */
 #define LOCK_PAUSE 50000 /* time between two tries to lock a namespace, us */
@@ -701,6 +702,8 @@ attach_addresses(struct request *request, char *const *arguments,
 		release_new(request, &before, list, *n);
 		return -1;
 	}
+	for (size_t i = 0; i < *n; i++)
+		reach_warn_one_way(&request->status, list[i]);
 	return 0;
 }
 

@@ -24,6 +24,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common/files/membership.h"
 #include "common/log.h"
 #include "common/net/netcheck.h"
 #include "weaved/parent/parent_internal.h"
@@ -71,6 +72,41 @@ static struct {
 
 static void list_put(struct list *, const struct ctl_expose *);
 
+/*
+ * Hosts had no range route before 0.8, and must go on reaching their machines in
+ * the range. Only later releases save their range, so this must be saved first.
+ */
+static void
+keep_reach_of_old_host(void)
+{
+	struct membership_range saved;
+
+	if (host.current.n == 0 || !state_has_ipam(parent.state) ||
+	    membership_load_range(parent.conf->state_directory, &saved))
+		return;
+	for (size_t i = 0; i < host.current.n; i++)
+		host.current.exposed[i].subnet_only = true;
+	if (state_save_exposed(
+		parent.state, host.current.exposed, host.current.n) == -1)
+		log_warn_errno("cannot save the addresses of this host");
+}
+
+/*
+ * A host's first address decides for all further ones. It may do without the
+ * range route only if the operator has divided the range.
+ */
+static struct ctl_expose
+choose_reach(struct ctl_expose address)
+{
+	const struct conf *conf = parent.conf;
+
+	if (host.current.n > 0)
+		address.subnet_only = host.current.exposed[0].subnet_only;
+	else if (conf->set.ipalloc_subnet.len == 0 || conf->subnet_from_init)
+		address.subnet_only = false;
+	return address;
+}
+
 /* Loads the saved addresses, and adds that of the key "expose". */
 void
 exposed_load(void)
@@ -83,6 +119,7 @@ exposed_load(void)
 	host.adopt = state_load_exposed(parent.state, host.current.exposed,
 			 &host.current.n) == -1;
 	host.has_file = !host.adopt;
+	keep_reach_of_old_host();
 	host.saved = host.current;
 	/*
 	 * An assigned address that no longer fits belongs to a previous range.
@@ -92,8 +129,11 @@ exposed_load(void)
 		if (at->origin == CTL_ORIGIN_IPAM && pods.len != 0 &&
 		    (at->len != pods.len || !subnet_contains(pods, at->addr)))
 			at->origin = CTL_ORIGIN_PREVIOUS;
-	if (parent.conf->set.expose.addr != 0)
-		list_put(&host.current, &parent.conf->set.expose);
+	if (set->expose.addr != 0) {
+		const struct ctl_expose configured = choose_reach(set->expose);
+
+		list_put(&host.current, &configured);
+	}
 }
 
 static struct ctl_expose *
@@ -223,6 +263,7 @@ exposed_prepare(const struct netcfg_request *request)
 		return;
 	}
 	save->request = *request;
+	save->request.address = choose_reach(request->address);
 	disk_add(&save->job);
 }
 
@@ -268,6 +309,7 @@ expose_assigned(void)
 	const bool needs_request = present == NULL ||
 	    (present->origin != CTL_ORIGIN_IPAM && !present->no_masquerade);
 
+	host.assigned = choose_reach(host.assigned);
 	if (host.assigned.addr != 0 && needs_request &&
 	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
 		parent_request_netcfg(IMSG_EXPOSE, &host.assigned);

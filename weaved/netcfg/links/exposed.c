@@ -4,7 +4,8 @@
  *
  * If their subnets cover only a part of the pods' range, a "range route" leads
  * the rest to the bridge, too. Packets for containers of other subnets would
- * otherwise follow the default route, in clear.
+ * otherwise follow the default route, in clear. The parent decides which hosts
+ * do without that route (ctl_expose.subnet_only).
  */
 #include <sys/socket.h>
 
@@ -69,7 +70,8 @@ list_range_routes(struct ipnet nets[2])
 		    ipnet_from_ipv4(exposed->addr, exposed->len);
 		const struct ipnet all = ipnet_from_ipv4(range.addr, range.len);
 
-		if (own.len <= all.len && ipnet_contains(&own, &all))
+		if (exposed->subnet_only ||
+		    (own.len <= all.len && ipnet_contains(&own, &all)))
 			return 0;
 	}
 	return ip6map_expand(&links.conf.ip6map, range.addr, range.len, nets);

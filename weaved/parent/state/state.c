@@ -179,7 +179,8 @@ int
 state_quarantine(const struct state *state)
 {
 	static const char *const names[] = {STATE_IPAM, STATE_IPAM_DAMAGED,
-	    STATE_LIST, STATE_NAMES, STATE_EXPOSED, STATE_HOST_KEY, STATE_NAME};
+	    STATE_LIST, STATE_NAMES, STATE_EXPOSED, STATE_SUBNETS_ONLY,
+	    STATE_HOST_KEY, STATE_NAME};
 	const int dir = state->dir;
 	char path[64];
 
@@ -355,7 +356,7 @@ state_erase(const struct state *state, const char *directory)
 	    STATE_IPAM, STATE_IPAM_DAMAGED, STATE_HAD_PEERS, STATE_LIST,
 	    STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS,
 	    STATE_ADDRBOOK, STATE_ANSWERS, STATE_RESTORED, STATE_SECRET,
-	    MEMBERSHIP_RANGE, STATE_LOCK};
+	    STATE_SUBNETS_ONLY, MEMBERSHIP_RANGE, STATE_LOCK};
 	char temporary[64];
 	int error = 0;
 

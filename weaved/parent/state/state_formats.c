@@ -337,6 +337,7 @@ state_load_exposed(const struct state *state,
     struct ctl_expose exposed[CTL_EXPOSE_MAX], size_t *n)
 {
 	FILE *file = state_fopen(state, STATE_EXPOSED);
+	const bool subnets_only = state_has(state, STATE_SUBNETS_ONLY);
 	char line[CTL_TEXT_MAX];
 
 	*n = 0;
@@ -344,9 +345,18 @@ state_load_exposed(const struct state *state,
 		return -1;
 	while (*n < CTL_EXPOSE_MAX && fgets(line, sizeof(line), file) != NULL)
 		if (state_parse_exposed(line, &exposed[*n]))
-			++*n;
+			exposed[(*n)++].subnet_only = subnets_only;
 	fclose(file);
 	return 0;
+}
+
+static int
+save_subnets_only(const struct state *state, bool wanted)
+{
+	if (wanted == state_has(state, STATE_SUBNETS_ONLY))
+		return 0;
+	return wanted ? state_replace(state, STATE_SUBNETS_ONLY, "", 0)
+		      : unlinkat(state->dir, STATE_SUBNETS_ONLY, 0);
 }
 
 int
@@ -366,6 +376,8 @@ state_save_exposed(
 			strlcat(text, " " WORD_FROM_IPAM, sizeof(text));
 		strlcat(text, "\n", sizeof(text));
 	}
+	if (n > 0 && save_subnets_only(state, exposed[0].subnet_only) == -1)
+		return -1;
 	return state_replace(state, STATE_EXPOSED, text, strlen(text));
 }
 

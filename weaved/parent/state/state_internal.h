@@ -10,6 +10,8 @@
 #define STATE_TARGETS "targets"
 #define STATE_NEIGHBOURS "neighbours"
 #define STATE_EXPOSED "exposed"
+/* Empty. A word in STATE_EXPOSED would not survive a rollback. */
+#define STATE_SUBNETS_ONLY "subnets-only"
 #define STATE_LOCK "lock"
 #define STATE_ROTATION "rotation"
 #define STATE_ROTATION_HARDENED "rotation-hardened"
