@@ -11,6 +11,7 @@
 #include "common/net/netcheck.h"
 #include "common/net/pod.h"
 #include "common/output/text.h"
+#include "weavectl/client/remotes.h"
 #include "weavectl/command.h"
 #include "weavectl/pods/names.h"
 #include "weavectl/pods/reach.h"
@@ -251,6 +252,55 @@ prepare_address(struct call *call, const struct ctlip_status *status,
 	return 0;
 }
 
+/* Gives the address its former prefix length, or hides it if it is new. */
+static int
+take_back(struct call *call, struct ctl_expose address,
+    const struct ipnet *former, int nformer, char *error)
+{
+	struct ctl_expose ignored;
+
+	for (int i = 0; i < nformer; i++)
+		if (former[i].family == AF_INET &&
+		    ipnet_ipv4(&former[i]) == address.addr) {
+			address.len = former[i].len;
+			return expose_host(
+			    call->link, &address, 0, &ignored, error);
+		}
+	return expose_hide(call->link, address.addr, error);
+}
+
+/*
+ * Like expose_host(), but fails if the new routes hide a machine that talks to
+ * this host. Only the kernel knows that for sure, so this looks afterwards.
+ */
+static int
+expose_safely(struct call *call, const char *bridge,
+    const struct ctl_expose *wanted, struct ctl_expose *got, char *error)
+{
+	struct ipnet former[POD_ADDRESSES_MAX];
+	const int nformer = pod_bridge_addresses(bridge, former, error);
+	const struct ipaddr *hidden;
+	char text[IPADDR_STRLEN];
+	struct remotes remotes;
+	int result;
+
+	remotes_list(&remotes, bridge);
+	result = expose_host(
+	    call->link, wanted, (uint32_t)call->seconds * 1000, got, error);
+	if (result == 0 && (hidden = remotes_find_hidden(&remotes)) != NULL) {
+		ipaddr_format(*hidden, text);
+		if (take_back(call, *got, former, nformer, error) == 0)
+			ctlclient_fail(error,
+			    "an address in the mesh would cut off %s, which is connected to this host. "
+			    "Use another ipalloc-range, or first give that machine a route, "
+			    "also for the next boot: ip route add %s via GATEWAY",
+			    text, text);
+		result = -1;
+	}
+	remotes_free(&remotes);
+	return result;
+}
+
 /* Gives the bridge an address, and registers its DNS name. */
 static int
 expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
@@ -270,8 +320,8 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 	if (address->addr != 0 &&
 	    prepare_address(call, &status, wanted, error) == -1)
 		return -1;
-	if (expose_host(call->link, address, (uint32_t)call->seconds * 1000,
-		got, error) == -1)
+	if (expose_safely(call, status.status.bridge, address, got, error) ==
+	    -1)
 		return -1;
 	if (!had_route)
 		reach_explain_range(&status, got->len);

@@ -600,6 +600,25 @@ def fixed_address_outside_the_default_subnet_gets_advice(a):
     a.must(f'weavectl pod attach {said.split()[-1]} client && ip netns exec client ping -c 1 -w 20 10.40.0.10')
 
 
+def init_and_expose_spare_the_operators_machine(a, b, desk):
+    desk.must('ip address add 10.36.7.2/32 dev lo')
+    for host in a, b:
+        host.must(f'ip route add default via {desk.address}')
+        host.start('sleep 600 | busybox nc -l -p 22')
+        wait('the server', lambda: host.must('ss -Hltn sport 22'))
+        desk.must(f'ip route add {host.address} dev eth0 src 10.36.7.2')
+        desk.start(f'sleep 600 | busybox nc {host.address} 22')
+        wait('the login', lambda: '10.36.7.2' in host.must('ss -Htn'))
+    a.must('SSH_CONNECTION="10.50.0.2 40000 10.77.0.1 22" weavectl init')
+    address = a.must('weavectl ip expose', says='10.112.0.').split('/')[0]
+    a.must(f'weavectl ip expose {address}/8', status=1, says='cut off 10.36.7.2')
+    a.must('ping -c 1 10.36.7.2 && ip address show weave', says=f'{address}/16')
+    said = b.must('weavectl init 10.32.0.0/12 && weavectl ip expose 2>&1', status=1, says='cut off 10.36.7.2')
+    b.must('systemctl restart weaved && ping -c 1 10.36.7.2')
+    b.must(said.split(': ')[-1].replace('GATEWAY', desk.address))
+    b.must('weavectl ip expose && ping -c 1 10.36.7.2')
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -177,3 +177,6 @@ first_address_decides_whether_the_whole_range_is_routed_body() {
 fixed_address_outside_the_default_subnet_gets_advice_body() {
 	run cases.py fixed_address_outside_the_default_subnet_gets_advice
 }
+init_and_expose_spare_the_operators_machine_body() {
+	run cases.py init_and_expose_spare_the_operators_machine
+}

@@ -16,6 +16,7 @@
 #include "common/net/netcheck.h"
 #include "common/sockaddr.h"
 #include "weavectl/client/call.h"
+#include "weavectl/client/remotes.h"
 #include "weavectl/setup/programs.h"
 #include "weavectl/setup/service.h"
 #include "weavectl/setup/setup.h"
@@ -70,20 +71,24 @@ choose_range(const char *bridge)
 	struct netlink *netlink = netlink_open(-1);
 	char ignored[CTLCLIENT_ERROR_MAX];
 	const char *found = NULL;
+	struct remotes remotes;
 	struct subnet range;
 
+	remotes_list(&remotes, bridge);
 	for (size_t i = 0; netlink != NULL && found == NULL &&
 	    i < sizeof(ranges) / sizeof(ranges[0]);
 	    i++)
 		if (subnet_parse(ranges[i], &range) &&
 		    netcheck(
 			netlink, range, bridge, ignored, sizeof(ignored)) &&
-		    netcheck_find_name_server(range) == 0)
+		    netcheck_find_name_server(range) == 0 &&
+		    remotes_find_in(&remotes, range) == NULL)
 			found = ranges[i];
+	remotes_free(&remotes);
 	netlink_close(netlink);
 	if (found == NULL)
 		print_error(
-		    "this host has routes into all usual ranges; name a "
+		    "this host has routes or connections into all usual ranges; name a "
 		    "free one: weavectl init RANGE");
 	return found;
 }

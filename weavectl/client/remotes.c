@@ -1,0 +1,108 @@
+#include "weavectl/client/remotes.h"
+
+#include <net/if.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/net/route_lookup.h"
+
+#define WORD_DIGITS 8
+
+static bool
+is_outside(const struct remotes *remotes, struct ipaddr addr)
+{
+	const int link =
+	    route_lookup(remotes->netlink, (struct ipaddr){0}, addr, 0, NULL);
+
+	return link != ROUTE_NONE && link != ROUTE_LOCAL &&
+	    link != remotes->bridge;
+}
+
+static void
+add_remote(struct remotes *remotes, struct ipaddr addr)
+{
+	if (!ipaddr_needs_zone(addr) && is_outside(remotes, addr) &&
+	    ARRAY_APPEND(remotes->addrs, remotes->n, SIZE_MAX) != NULL)
+		remotes->addrs[remotes->n - 1] = addr;
+}
+
+/* /proc prints an address as one or four words in the machine's byte order. */
+static struct ipaddr
+parse_words(const char *hex)
+{
+	const size_t n = strlen(hex) / WORD_DIGITS;
+	char digits[WORD_DIGITS + 1];
+	uint32_t words[4] = {0};
+	struct ipaddr addr;
+
+	for (size_t i = 0; i < n; i++) {
+		strlcpy(digits, hex + i * WORD_DIGITS, sizeof(digits));
+		words[i] = (uint32_t)strtoul(digits, NULL, 16);
+	}
+	memcpy(addr.bytes, words, sizeof(words));
+	return n == 1 ? ipaddr_from_ipv4(ntohl(words[0])) : addr;
+}
+
+static void
+add_connections(struct remotes *remotes, const char *path)
+{
+	char line[256], remote[4 * WORD_DIGITS + 1], state[3];
+	FILE *file = fopen(path, "re");
+
+	if (file == NULL)
+		return;
+	while (fgets(line, sizeof(line), file) != NULL)
+		if (sscanf(line, "%*s %*s %32[0-9A-F]:%*s %2s", remote,
+			state) == 2 &&
+		    strtoul(state, NULL, 16) == TCP_ESTABLISHED)
+			add_remote(remotes, parse_words(remote));
+	fclose(file);
+}
+
+void
+remotes_list(struct remotes *remotes, const char *bridge)
+{
+	const char *login = getenv("SSH_CONNECTION");
+	struct ipaddr addr;
+	char client[64];
+
+	*remotes = (struct remotes){
+	    .netlink = netlink_open(-1), .bridge = (int)if_nametoindex(bridge)};
+	if (remotes->netlink == NULL)
+		return;
+	if (login != NULL && sscanf(login, "%63s", client) == 1 &&
+	    ipaddr_parse(client, &addr))
+		add_remote(remotes, addr);
+	add_connections(remotes, "/proc/net/tcp");
+	add_connections(remotes, "/proc/net/tcp6");
+}
+
+void
+remotes_free(struct remotes *remotes)
+{
+	netlink_close(remotes->netlink);
+	free(remotes->addrs);
+}
+
+const struct ipaddr *
+remotes_find_in(const struct remotes *remotes, struct subnet subnet)
+{
+	for (size_t i = 0; i < remotes->n; i++)
+		if (ipaddr_is_ipv4(remotes->addrs[i]) &&
+		    subnet_contains(subnet, ipaddr_ipv4(remotes->addrs[i])))
+			return &remotes->addrs[i];
+	return NULL;
+}
+
+const struct ipaddr *
+remotes_find_hidden(const struct remotes *remotes)
+{
+	for (size_t i = 0; i < remotes->n; i++)
+		if (!is_outside(remotes, remotes->addrs[i]))
+			return &remotes->addrs[i];
+	return NULL;
+}
