@@ -87,7 +87,7 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="WeavedDown"}', value: 1}
-          - {labels: '{alertname="WeavedPartialMesh"}', value: 1}
+          - {labels: '{alertname="WeavedPartialMesh"}', value: 2}
   - name: WeavedNotReady
     interval: 1m
     input_series:
@@ -117,9 +117,9 @@ tests:
       - eval_time: 30m
         alertname: WeavedPartialMesh
         exp_alerts:
-          - exp_labels: {severity: warning}
+          - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: "The mesh is split, and its smallest part has 2 of the hosts"
+              summary: "The mesh is split, and the part with a has 2 of the hosts"
               description: "weavectl doctor on a host with the lowest weaved_known_peers says why."
   - name: WeavedConnectionsFlap
     interval: 1m
@@ -414,3 +414,112 @@ tests:
             exp_annotations:
               summary: "An update of weaved is stuck at a"
               description: "A node that reboots or is cut off now loses its working pod. kubectl weave status says why, and how to roll back."
+  - name: WeavedPeerDown
+    interval: 1m
+    input_series:
+      - {series: 'weaved_targets{instance="a"}', values: '2x60'}
+      - {series: 'weave_connections{instance="a",state="failed"}', values: '1x60'}
+      - {series: 'weaved_targets{instance="b"}', values: '2x60'}
+      - {series: 'weave_connections{instance="b",state="established"}', values: '1x60'}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: WeavedPeerDown
+      - eval_time: 30m
+        alertname: WeavedPeerDown
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a cannot connect to a peer"
+              description: "weavectl peer connections and weavectl doctor PEER say why."
+  - name: WeavedLaneAtLimit
+    interval: 1m
+    input_series:
+      - {series: 'weaved_lane_busy_seconds_total{instance="a",lane="0"}', values: '0+1x60'}
+      - {series: 'weaved_lane_busy_seconds_total{instance="a",lane="1"}', values: '0+54x60'}
+      - {series: 'weaved_lane_busy_seconds_total{instance="b",lane="0"}', values: '0+48x60'}
+      - {series: 'weaved_lane_busy_seconds_total{instance="b",lane="1"}', values: '0+48x60'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: WeavedLaneAtLimit
+      - eval_time: 30m
+        alertname: WeavedLaneAtLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "A lane of a is at its limit"
+              description: "It limits the throughput of pods. weavectl doctor says what helps."
+  - name: WeavedAddressesUnreachable
+    interval: 1m
+    input_series:
+      - {series: 'weave_ipam_unreachable_percentage{instance="a"}', values: '25x90'}
+      - {series: 'weave_ipam_unreachable_percentage{instance="b"}', values: '0x90'}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: WeavedAddressesUnreachable
+      - eval_time: 80m
+        alertname: WeavedAddressesUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "25 percent of the addresses belong to peers that are gone"
+              description: "If they will not come back, run weavectl peer remove PEER on one host."
+  - name: WeavedAllocationsWait
+    interval: 1m
+    input_series:
+      - {series: 'weave_ipam_pending_allocates{instance="a"}', values: '1x60'}
+      - {series: 'weave_ipam_pending_claims{instance="a"}', values: '0x60'}
+      - {series: 'weave_ipam_pending_allocates{instance="b"}', values: '0x60'}
+      - {series: 'weave_ipam_pending_claims{instance="b"}', values: '0x60'}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: WeavedAllocationsWait
+      - eval_time: 30m
+        alertname: WeavedAllocationsWait
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Pods on a wait for addresses"
+              description: "weavectl status says why."
+  - name: WeavedAddressConflict
+    interval: 1m
+    input_series:
+      - {series: 'weaved_ipam_conflicts{instance="a"}', values: '1x60'}
+      - {series: 'weaved_ipam_conflicts{instance="b"}', values: '0x60'}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: WeavedAddressConflict
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Peers contradict each other about addresses"
+              description: "weavectl ip owners on a says who."
+  - name: WeavedPodFloods
+    interval: 1m
+    input_series:
+      - {series: 'weaved_guard_refused_frames_total{instance="a",reason="broadcast"}', values: '0+1x60'}
+      - {series: 'weaved_guard_refused_frames_total{instance="b",reason="broadcast"}', values: '5x60'}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: WeavedPodFloods
+      - eval_time: 30m
+        alertname: WeavedPodFloods
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, reason: broadcast}
+            exp_annotations:
+              summary: "A pod on a sends more broadcasts than it may"
+              description: "weavectl pod guard says which. The settings guard-broadcasts and guard-multicast are its budgets."
+  - name: WeavedPoliciesOutdated
+    interval: 1m
+    input_series:
+      - {series: 'weaved_policies_outdated_timestamp_seconds{instance="a"}', values: '1700000000x60'}
+      - {series: 'weaved_policies_outdated_timestamp_seconds{instance="b"}', values: '0x60'}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: WeavedPoliciesOutdated
+      - eval_time: 30m
+        alertname: WeavedPoliciesOutdated
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Network policies may be outdated on a"
+              description: "It cannot read changes from the API server. weavectl policy says since when."

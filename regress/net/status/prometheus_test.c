@@ -442,7 +442,7 @@ TEST_WITH(only_a_split_alerts_in_a_clusters_life, "require.progs", "prometheus")
 		DETAIL(
 		    "count(ALERTS{alertname='WeavedPartialMesh'}) and "
 		    "min(weaved_known_peers) == %d and max(weaved_known_peers) == %d",
-		    NODES / 2 - 1, NODES / 2 - 1)) == 1);
+		    NODES / 2 - 1, NODES / 2 - 1)) == NODES - 2);
 	ATF_CHECK(panels_check(monitor, since) > 50);
 	kill(pid, SIGKILL);
 	waitpid(pid, NULL, 0);

@@ -44,12 +44,12 @@ groups:
       - alert: WeavedPartialMesh
         # A daemon knows fewer peers than answer Prometheus, or than another one knows.
         expr: >-
-          min by (job) (weaved_known_peers) < count by (job) (max by (job, instance) (weaved_known_peers))
-          or min by (job) (weaved_known_peers) < max by (job) (weaved_known_peers)
+          weaved_known_peers < on (job) group_left () count by (job) (max by (job, instance) (weaved_known_peers))
+          or weaved_known_peers < on (job) group_left () max by (job) (weaved_known_peers)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The mesh is split, and its smallest part has {{ $value }} of the hosts"
+          summary: "The mesh is split, and the part with {{ $labels.instance }} has {{ $value }} of the hosts"
           description: "weavectl doctor on a host with the lowest weaved_known_peers says why."
 
       - alert: WeavedConnectionsFlap
@@ -190,3 +190,64 @@ groups:
         annotations:
           summary: "Network policies are not in force on {{ $labels.instance }}"
           description: "weavectl policy says why."
+
+  # WeavedWarning reports the same faults. Remove this group, which must stay the
+  # last one, unless your routes need these names.
+  - name: weaved-named-warnings
+    rules:
+      - alert: WeavedPeerDown
+        expr: >-
+          weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0
+          unless on (job) up{job=~".*weave.*"} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to a peer"
+          description: "weavectl peer connections and weavectl doctor PEER say why."
+
+      - alert: WeavedLaneAtLimit
+        expr: max by (instance) (rate(weaved_lane_busy_seconds_total[5m])) >= 0.85
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A lane of {{ $labels.instance }} is at its limit"
+          description: "It limits the throughput of pods. weavectl doctor says what helps."
+
+      - alert: WeavedAddressesUnreachable
+        expr: max by (job) (weave_ipam_unreachable_percentage) > 0 unless on (job) up{job=~".*weave.*"} == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} percent of the addresses belong to peers that are gone"
+          description: "If they will not come back, run weavectl peer remove PEER on one host."
+
+      - alert: WeavedAllocationsWait
+        expr: weave_ipam_pending_allocates + weave_ipam_pending_claims > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Pods on {{ $labels.instance }} wait for addresses"
+          description: "weavectl status says why."
+
+      - alert: WeavedAddressConflict
+        expr: weaved_ipam_conflicts > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Peers contradict each other about addresses"
+          description: "weavectl ip owners on {{ $labels.instance }} says who."
+
+      - alert: WeavedPodFloods
+        expr: rate(weaved_guard_refused_frames_total{reason="broadcast"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A pod on {{ $labels.instance }} sends more broadcasts than it may"
+          description: "weavectl pod guard says which. The settings guard-broadcasts and guard-multicast are its budgets."
+
+      - alert: WeavedPoliciesOutdated
+        expr: weaved_policies_outdated_timestamp_seconds > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Network policies may be outdated on {{ $labels.instance }}"
+          description: "It cannot read changes from the API server. weavectl policy says since when."

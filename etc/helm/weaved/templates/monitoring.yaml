@@ -46,7 +46,11 @@ metadata:
   name: weave-net
   {{- include "weaved.monitoring" . | nindent 2 }}
 spec:
-  {{- .Files.Get "files/weaved.rules.yml" | nindent 2 }}
+  {{- $rules := .Files.Get "files/weaved.rules.yml" }}
+  {{- if eq (toString $metrics.namedWarnings) "false" }}
+  {{- $rules = regexReplaceAll "(?s)(\n  #[^\n]*)*\n  - name: weaved-named-warnings.*" $rules "" }}
+  {{- end }}
+  {{- $rules | nindent 2 }}
 {{- end }}
 {{- if $metrics.dashboard }}
 ---
