@@ -27,6 +27,7 @@
 #include "weaved/kube/policy/compile/enforce.h"
 #include "weaved/kube/policy/dns/aliases.h"
 #include "weaved/kube/policy/dns/answers.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/refusals.h"
 #include "weaved/kube/policy_loop.h"
 #include "weaved/kube/saved_answers.h"
@@ -161,6 +162,7 @@ policies_start(
 		no_memory(NULL);
 	enforcer_cluster(policies.enforcer)->ip6map = set->ip6map;
 	enforcer_cluster(policies.enforcer)->range = set->ipalloc_range;
+	node_addresses_configure(enforcer_cluster(policies.enforcer), set);
 	recorder_start(policies.enforcer, nodes);
 	policies_nodes_changed();
 }

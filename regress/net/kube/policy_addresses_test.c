@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/addr.h"
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
@@ -124,6 +125,36 @@ TEST(ipblock_admits_node_by_bridge_address)
 	NET_WAIT(pings(hosts[2]->ns, db));
 	ATF_CHECK(exits_saying(&net->hosts[1],
 	    "policy explain 10.77.0.4 shop/db", 0, "by ingress rule 1"));
+}
+
+TEST(ipblock_admits_node_by_second_address_only_without_masquerading)
+{
+	struct host *hosts[2];
+	char db6[64], db4[IPV4_STRLEN];
+	struct ipaddr addr;
+
+	for (int i = 0; i < 2; i++) {
+		hosts[i] = add_node("10.32.0.0/24,fd00:32::/64");
+		host_option(hosts[i], "masquerade-ipv6", "no");
+	}
+	kubeapi_node_has(api, "host3",
+	    "{\"status\": {\"addresses\": ["
+	    "{\"type\": \"InternalIP\", \"address\": \"10.77.0.3\"},"
+	    "{\"type\": \"InternalIP\", \"address\": \"10.78.0.3\"},"
+	    "{\"type\": \"InternalIP\", \"address\": \"fd77::3\"},"
+	    "{\"type\": \"InternalIP\", \"address\": \"fd78::3\"}]}}");
+	for (int i = 0; i < 2; i++)
+		host_start(hosts[i]);
+	add_pod("db", db6);
+	ATF_REQUIRE(ipaddr_parse(db6, &addr));
+	snprintf(db4, sizeof(db4), "10.32.0.%u", addr.bytes[15]);
+	NET_WAIT(pings(hosts[1]->ns, db4) && pings(hosts[1]->ns, db6));
+	admit("{'ipBlock': {'cidr': 'fd79::/64'}}");
+	NET_WAIT(!pings(hosts[1]->ns, db6));
+	admit(
+	    "{'ipBlock': {'cidr': 'fd78::3/128'}}, {'ipBlock': {'cidr': '10.78.0.3/32'}}");
+	NET_WAIT(pings(hosts[1]->ns, db6));
+	ATF_CHECK(!pings(hosts[1]->ns, db4));
 }
 
 /* A node that has lost the address of its bridge publishes it again. */

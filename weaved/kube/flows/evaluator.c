@@ -43,6 +43,7 @@
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/networks.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/object.h"
 #include "weaved/kube/policy/tiers.h"
 
@@ -544,6 +545,7 @@ sample_conn_end(const struct cluster *cluster, const struct sample *sample,
 	conn_end.pod = kind != END_ADDRESSES ? pod : NULL;
 	/* An ipBlock with either address of a node admits the node's bridge. */
 	conn_end.bridge = stand_in->addr;
+	conn_end.node = node_addresses_find(cluster, stand_in->addr);
 	return conn_end;
 }
 

@@ -21,6 +21,7 @@
 #include <stdint.h>
 
 #include "common/ip6map.h"
+#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/policy/spec.h"
 #include "weaved/kube/api/watch.h"
 
@@ -154,6 +155,8 @@ struct node_addresses {
 	struct ipaddr addr; /* the node's own address */
 	struct ipaddr bridge; /* unset if the node has not published it */
 	struct intern *node; /* the node's name */
+	/* its other addresses that admit the bridge; the rest is unset */
+	struct ipaddr aliases[NODE_ADDRS_MAX - 1];
 };
 
 RB_HEAD(namespace_tree, namespace);
@@ -177,6 +180,7 @@ struct cluster {
 	struct intern *for_pods[2];
 	struct node_addresses *node_addrs; /* sorted by the node's address */
 	size_t nnode_addrs;
+	bool has_aliases[2]; /* for IPv4 and IPv6; see node_addresses.h */
 	uint32_t node_addresses_version; /* counts their changes */
 	struct namespace_tree namespaces;
 	struct address_tree addresses;

@@ -15,6 +15,7 @@
 #include "common/sort.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/networks.h"
+#include "weaved/shared/settings.h"
 
 /* The new contents of cluster->node_addrs, while they are being collected. */
 struct node_table {
@@ -25,6 +26,27 @@ struct node_table {
 	bool failed;
 };
 
+/* With a scope, no-masq-subnets apply to packets for pods, too. */
+static bool
+is_exempt(const struct settings *set, struct ipnet range)
+{
+	if (set->scope == SCOPE_POD_TO_POD)
+		return false;
+	for (size_t i = 0; i < set->nno_masq; i++)
+		if (ipnet_contains(&set->no_masq[i], &range))
+			return true;
+	return false;
+}
+
+void
+node_addresses_configure(struct cluster *cluster, const struct settings *set)
+{
+	cluster->has_aliases[0] = is_exempt(set,
+	    ipnet_from_ipv4(set->ipalloc_range.addr, set->ipalloc_range.len));
+	cluster->has_aliases[1] = !set->masquerade_ipv6 ||
+	    is_exempt(set, ip6map_subnet(&set->ip6map));
+}
+
 static void
 add_taken(struct builder *taken, const struct node_addresses *entry)
 {
@@ -34,9 +56,15 @@ add_taken(struct builder *taken, const struct node_addresses *entry)
 
 static void
 add_entry(struct node_table *node_table, struct node_addresses *entry,
-    const char *name)
+    const struct node_info *info)
 {
-	entry->node = intern_text(node_table->cluster->interns, name);
+	const bool ipv6 = ipaddr_is_ipv6(entry->addr);
+
+	for (size_t i = 0; i < NODE_ADDRS_MAX - 1; i++)
+		if (node_table->cluster->has_aliases[ipv6] &&
+		    ipaddr_is_ipv6(info->others[i]) == ipv6)
+			entry->aliases[i] = info->others[i];
+	entry->node = intern_text(node_table->cluster->interns, info->name);
 	node_table->failed |= entry->node == NULL;
 	node_table->list[node_table->n++] = *entry;
 }
@@ -56,10 +84,10 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 	memcpy(ipv6.bridge.bytes, addr6.bytes, sizeof(addr6.bytes));
 	add_taken(&node_table->taken_ipv4, &ipv4);
 	if (ipaddr_is_ipv4(ipv4.addr))
-		add_entry(node_table, &ipv4, info->name);
+		add_entry(node_table, &ipv4, info);
 	add_taken(&node_table->taken_ipv6, &ipv6);
 	if (ipaddr_is_set(ipv6.addr))
-		add_entry(node_table, &ipv6, info->name);
+		add_entry(node_table, &ipv6, info);
 }
 
 static int
@@ -160,10 +188,22 @@ node_addresses_find_node(
 	return NULL;
 }
 
+bool
+node_addresses_has_alias_in(
+    const struct node_addresses *entry, const struct intern *networks)
+{
+	for (size_t i = 0; i < NODE_ADDRS_MAX - 1; i++)
+		if (ipaddr_is_set(entry->aliases[i]) &&
+		    networks_have(networks, entry->aliases[i]))
+			return true;
+	return false;
+}
+
 static bool
 is_missing(const struct node_addresses *entry, const struct intern *networks)
 {
-	return networks_have(networks, entry->addr) &&
+	return (networks_have(networks, entry->addr) ||
+		   node_addresses_has_alias_in(entry, networks)) &&
 	    ipaddr_is_set(entry->bridge) &&
 	    !networks_have(networks, entry->bridge);
 }
@@ -175,6 +215,13 @@ node_addresses_lack_bridge(
 	size_t n, low = 0, high = cluster->nnode_addrs;
 	const struct policy_range *ranges = networks_ranges(networks, &n);
 
+	/* The entries are not sorted by their aliases. */
+	if (cluster->has_aliases[networks->kind == INTERN_NETWORKS6]) {
+		for (size_t i = 0; i < cluster->nnode_addrs; i++)
+			if (is_missing(&cluster->node_addrs[i], networks))
+				return true;
+		return false;
+	}
 	/* Skip the nodes before the first network and after the last. */
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;

@@ -1,6 +1,10 @@
 /*
  * The addresses of the nodes' bridges. Programs on a node reach pods from that
  * address. So an ipBlock that has a node's own address must admit it, too.
+ *
+ * If the settings turn masquerading off, the operator expects pods to see any
+ * address of the node. Its packets get the bridge's address all the same, or the
+ * answers would leave in clear. So its other addresses ("aliases") count then.
  */
 #ifndef KUBE_POLICY_NODE_ADDRESSES_H
 #define KUBE_POLICY_NODE_ADDRESSES_H
@@ -8,6 +12,10 @@
 #include "weaved/kube/core/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 
+struct settings;
+
+void node_addresses_configure(
+    struct cluster *cluster, const struct settings *set);
 /*
  * Copies the nodes' current addresses, or forgets all nodes if "nodes" is NULL.
  * Returns false if there is no memory.
@@ -19,6 +27,8 @@ const struct node_addresses *node_addresses_find(
 /* Returns the node with this name in one family, or NULL. */
 const struct node_addresses *node_addresses_find_node(
     const struct cluster *cluster, const struct intern *node, bool ipv6);
+bool node_addresses_has_alias_in(
+    const struct node_addresses *entry, const struct intern *networks);
 /* Returns true if these networks have a node, but not its bridge. */
 bool node_addresses_lack_bridge(
     const struct cluster *cluster, const struct intern *networks);

@@ -24,6 +24,7 @@
  */
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/networks.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
@@ -145,7 +146,9 @@ peer_item_has(const struct intern *item, const struct conn_end *conn_end,
 		/* A node reaches pods from the address of its bridge. */
 		return direction == INGRESS &&
 		    ipaddr_is_set(conn_end->bridge) &&
-		    networks_have(item, conn_end->bridge);
+		    (networks_have(item, conn_end->bridge) ||
+			(conn_end->node != NULL &&
+			    node_addresses_has_alias_in(conn_end->node, item)));
 	}
 }
 

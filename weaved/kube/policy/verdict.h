@@ -19,6 +19,7 @@ struct conn_end {
 	struct ipaddr bridge; /* if it is a node: the address of its bridge */
 	const char *name; /* the DNS name of an outside server, or NULL */
 	bool unlearned; /* no answer for that name can reach the kernel */
+	const struct node_addresses *node; /* NULL unless it is a node */
 };
 
 struct connection {
