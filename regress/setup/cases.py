@@ -619,6 +619,23 @@ def init_and_expose_spare_the_operators_machine(a, b, desk):
     b.must('weavectl ip expose && ping -c 1 10.36.7.2')
 
 
+def drop_leaks_keeps_containers_packets_for_the_range_from_the_lan(a, router):
+    router.must('ip address add 10.40.0.2/32 dev lo && ip address add 10.140.0.2/32 dev lo')
+    a.must(f'''set -e; ip route add default via {router.address}; ip netns add box
+        ip link add gw up type veth peer name eth0 netns box; ip address add 172.18.0.1/16 dev gw
+        ip -n box link set eth0 up; ip -n box address add 172.18.0.2/16 dev eth0
+        ip -n box route add default via 172.18.0.1
+        nft 'table ip engine {{
+            chain out {{ type nat hook postrouting priority 100; ip saddr 172.18.0.2 masquerade; }}
+            chain in {{ type nat hook prerouting priority -100; iif eth0 dnat to 172.18.0.2; }}; }}' ''')
+    a.must('weavectl init && ip netns exec box ping -c 1 -w 20 10.40.0.2')
+    a.must(f'echo "drop-leaks: yes" >>{CONF} && weavectl config reload')
+    wait('the rule', lambda: a.run('ip netns exec box ping -c 1 -W 1 10.40.0.2').status != 0)
+    a.must('ping -c 1 10.40.0.2 && ip netns exec box ping -c 1 10.140.0.2')
+    router.must(f'ping -c 1 -I 10.40.0.2 {a.address}')
+    a.must('systemctl stop weaved && ! ip netns exec box ping -c 1 -W 1 10.40.0.2')
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -180,3 +180,6 @@ fixed_address_outside_the_default_subnet_gets_advice_body() {
 init_and_expose_spare_the_operators_machine_body() {
 	run cases.py init_and_expose_spare_the_operators_machine
 }
+drop_leaks_keeps_containers_packets_for_the_range_from_the_lan_body() {
+	run cases.py drop_leaks_keeps_containers_packets_for_the_range_from_the_lan
+}

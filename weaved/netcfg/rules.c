@@ -6,7 +6,8 @@
  *                                 their packets to this host's VXLAN port
  *    forward       always         drops their packets to other hosts' VXLAN
  *                                 port, and invalid ones, which cannot be
- *                                 masqueraded
+ *                                 masqueraded; with "confined" also packets
+ *                                 for pods that would leave the mesh
  *    sources       "protected"    drops packets with a forged pod address
  *    prerouting,   "fast"         exempt VXLAN from conntrack
  *    output
@@ -98,6 +99,25 @@ write_forward(struct nft_batch *batch, const struct rules *rules)
 	nft_add_rule(batch, "forward", "oifname \"%s\" accept", rules->bridge);
 	nft_add_rule(batch, "forward", "udp dport %u iifname \"%s\" drop",
 	    rules->vxlan_port, rules->bridge);
+}
+
+/*
+ * Drops what the host would route out of the mesh although it is for the range.
+ * Real machines may be in the range, too. So published ports pass, as do answers
+ * to masqueraded clients, and packets that stay on another bridge.
+ */
+static void
+write_leaks(struct nft_batch *batch, const struct rules *rules)
+{
+	char range[SUBNET_STRLEN];
+
+	subnet_format(rules->confined, range);
+	nft_add_rule(
+	    batch, "forward", "ip daddr %s ct status dnat accept", range);
+	nft_add_rule(batch, "forward",
+	    "ip daddr %s ct direction reply ct status snat accept", range);
+	nft_add_rule(batch, "forward",
+	    "ip daddr %s fib daddr . iif oif 0 counter drop", range);
 }
 
 /*
@@ -341,6 +361,8 @@ rules_apply(const struct rules *rules, struct reason *why)
 	nft_replace_table(&batch);
 	write_input(&batch, rules);
 	write_forward(&batch, rules);
+	if (rules->confined.len != 0)
+		write_leaks(&batch, rules);
 	if (rules->protected.len != 0)
 		write_sources(&batch, rules);
 	if (rules->fast)

@@ -27,6 +27,8 @@ struct rules {
 	 * for none
 	 */
 	struct subnet protected;
+	/* range that is forwarded only to the bridge; len is 0 for none */
+	struct subnet confined;
 };
 
 /*

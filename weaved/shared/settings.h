@@ -153,6 +153,7 @@ struct settings {
 	bool health_check;
 	struct endpoint health_target; /* port is 0 if there is none */
 	bool docker;
+	bool drop_leaks; /* forward no packet for the range out of the mesh */
 };
 
 /* Returns true for "host-ranges: kubernetes". */

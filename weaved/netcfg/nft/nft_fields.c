@@ -74,6 +74,8 @@ const struct field nft_fields[] = {
     {"fib saddr type", FIB, NFTA_FIB_F_SADDR, 0, 4, NATIVE},
     {"fib daddr type", FIB, NFTA_FIB_F_DADDR, 0, 4, NATIVE},
     /* 0 unless the route to the source leaves by the incoming interface */
+    {"fib daddr . iif oif", FIB, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF, 0, 4,
+	NATIVE},
     {"fib saddr . iif oif", FIB, NFTA_FIB_F_SADDR | NFTA_FIB_F_IIF, 0, 4,
 	NATIVE},
 };
@@ -103,6 +105,8 @@ static const struct {
     {"new", NF_CT_STATE_BIT(IP_CT_NEW)},
     {"untracked", NF_CT_STATE_UNTRACKED_BIT},
     {"confirmed", IPS_CONFIRMED},
+    {"snat", IPS_SRC_NAT},
+    {"dnat", IPS_DST_NAT},
     {"original", IP_CT_DIR_ORIGINAL},
     {"reply", IP_CT_DIR_REPLY},
     {"local", RTN_LOCAL},

@@ -164,6 +164,7 @@ const struct conf_key conf_keys[] = {
 	.fallback = "no"},
     {"no-masq-subnets", &conf_type_subnets, FIELD(set.no_masq),
 	.count_offset = offsetof(struct conf, set.nno_masq)},
+    {"drop-leaks", &conf_type_yesno, FIELD(set.drop_leaks), .fallback = "no"},
     {"masquerade-ipv6", &conf_type_yesno, FIELD(set.masquerade_ipv6),
 	.fallback = "yes"},
     {"kubernetes", &conf_type_yesno, FIELD(set.kubernetes), .fallback = "no",
