@@ -10,10 +10,11 @@
 #define DOCKER_INSIDE_PREFIX "vethwg"
 #define DOCKER_TAG_DIGITS 9 /* leading digits of the endpoint's id */
 /*
- * Prefix of owner ids in IPAM. A random number follows, because Docker's IPAM
- * calls do not name the container.
+ * Prefix of owner ids in IPAM. A random number follows, because names repeat.
+ * Docker 29 tells the container's name; DOCKER_NAME_MARK and its hash then follow.
  */
 #define DOCKER_OWNER_PREFIX "docker/ethwe/"
+#define DOCKER_NAME_MARK '-'
 
 /*
  * Makes the veth pair of an endpoint, or removes it if addr is 0. Without a

@@ -29,6 +29,7 @@
 #define RECENT_MAX 256 /* see driver.recent */
 #define ROUTE_CONNECTED 1 /* Docker's type of a route without a next hop */
 #define GATEWAY "com.docker.network.gateway"
+#define ENDPOINT_NAME "com.docker.network.endpoint.name"
 #define MULTICAST "works.weave.multicast"
 #define ENABLE_IP "com.docker.network.enable_ipv" /* handled by Docker */
 #define USE_IPAM \
@@ -316,6 +317,25 @@ release_stale_owner(struct request *request, const char *error)
 		queue_release(request, id, ask_address);
 }
 
+/* Makes a new owner id; see DOCKER_OWNER_PREFIX. */
+static void
+make_owner(const struct call *call, char id[CTL_IP_ID_MAX])
+{
+	static const uint8_t key[crypto_shorthash_KEYBYTES];
+	const char *name = string_member(
+	    json_object_get(call->input, "Options"), ENDPOINT_NAME);
+	const int len = snprintf(id, CTL_IP_ID_MAX, "%s%x", driver.owner_prefix,
+	    driver.owner_serial++);
+	uint64_t hash;
+
+	if (*name == '\0')
+		return;
+	crypto_shorthash(
+	    (uint8_t *)&hash, (const uint8_t *)name, strlen(name), key);
+	snprintf(id + len, CTL_IP_ID_MAX - (size_t)len, "%c%08x",
+	    DOCKER_NAME_MARK, (uint32_t)hash);
+}
+
 /* Claims the address that the user wants, or allocates any of the range. */
 static void
 ask_address(struct request *request, const char *error)
@@ -332,8 +352,7 @@ ask_address(struct request *request, const char *error)
 	*ip =
 	    (struct ctl_ip){.addr = is_claim ? call->wanted : call->range.addr,
 		.len = is_claim ? call->subnet.len : call->range.len};
-	snprintf(ip->id, sizeof(ip->id), "%s%x", driver.owner_prefix,
-	    driver.owner_serial++);
+	make_owner(call, ip->id);
 	queue_send(request, is_claim ? CTL_IP_CLAIM : CTL_IP_ALLOCATE,
 	    sizeof(*ip), ask_address_done);
 }

@@ -473,3 +473,54 @@ TEST(reset_names_networks_of_the_driver)
 		    "%s", text);
 	}
 }
+
+/* Returns the last byte of the address. Docker 26 sends no name. */
+static int
+allocate(struct host *host, const char *name)
+{
+	char address[16];
+
+	docker_call(host, "IpamDriver.RequestAddress",
+	    "{'PoolID':'" DOCKER_POOL
+	    "','Options':{'com.docker.network.endpoint.name':'%s'}}",
+	    name);
+	copy_member("Address", address, sizeof(address));
+	return (int)strtol(strrchr(address, '.') + 1, NULL, 10);
+}
+
+static void
+release(struct host *host, int last)
+{
+	DOCKER_HAS(
+	    docker_call(host, "IpamDriver.ReleaseAddress",
+		"{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.%d'}", last),
+	    " {}");
+}
+
+TEST(restarted_container_keeps_its_address)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	int first, second;
+
+	host_start(host);
+	ATF_REQUIRE(exits_saying(host, "ip allocate stays", 0, ""));
+	ATF_REQUIRE(exits_saying(host, "ip allocate test", 0, ""));
+	ATF_REQUIRE(exits_saying(host, "ip release test", 0, ""));
+	first = allocate(host, "");
+	release(host, first);
+	host_stop(host);
+	host_start(host);
+	ATF_CHECK_EQ(first, allocate(host, ""));
+
+	ATF_REQUIRE(exits_saying(host, "ip release stays", 0, ""));
+	release(host, first);
+	ATF_CHECK_EQ(first, allocate(host, ""));
+
+	/* With names, the order of their starts does not matter. */
+	first = allocate(host, "web");
+	second = allocate(host, "db");
+	release(host, first);
+	release(host, second);
+	ATF_CHECK_EQ(second, allocate(host, "db"));
+	ATF_CHECK_EQ(first, allocate(host, "web"));
+}

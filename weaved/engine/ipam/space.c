@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/array.h"
+#include "common/docker.h"
 #include "weaved/engine/ipam/space.h"
 
 #define MAX(a, b) ((a) > (b) ? (a) : (b))
@@ -203,8 +204,11 @@ static uint64_t
 hash(const char *name)
 {
 	static const uint8_t key[crypto_shorthash_KEYBYTES];
+	const char *container = strchr(name, DOCKER_NAME_MARK);
 	uint64_t result;
 
+	if (docker_is_owner(name) && container != NULL)
+		name = container;
 	crypto_shorthash(
 	    (uint8_t *)&result, (const uint8_t *)name, strlen(name), key);
 	return result;
@@ -223,6 +227,28 @@ find_released(const struct space *space, uint32_t addr)
 	return i;
 }
 
+/* Returns the released address that suits this container best, or 0. */
+static uint32_t
+find_released_by_docker(
+    const struct space *space, struct ip_range range, uint64_t owner_hash)
+{
+	uint32_t lowest = 0;
+
+	for (size_t i = space->nreleased; i-- > 0;) {
+		const uint32_t addr = space->released[i].addr;
+
+		if (!space->released[i].by_docker || addr < range.start ||
+		    addr >= range.end || !list_contains(&space->free, addr) ||
+		    list_contains(&space->fixed, addr))
+			continue;
+		if (space->released[i].owner == owner_hash)
+			return addr;
+		if (lowest == 0 || addr < lowest)
+			lowest = addr;
+	}
+	return lowest;
+}
+
 /*
  * Takes the lowest free address that is not fixed, and that no other owner has
  * released lately. If there is none, takes the one that was released longest
@@ -233,8 +259,12 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
     uint32_t *addr)
 {
 	const uint64_t owner_hash = hash(owner);
+	const bool for_docker = docker_is_owner(owner);
 	size_t oldest = space->nreleased;
 
+	if (for_docker &&
+	    (*addr = find_released_by_docker(space, range, owner_hash)) != 0)
+		return space_claim(space, *addr);
 	for (size_t i = list_find(&space->free, range.start);
 	    i < space->free.n && space->free.items[i].start < range.end; i++) {
 		const struct ip_range *item = &space->free.items[i];
@@ -245,7 +275,7 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 
 			if (list_contains(&space->fixed, next))
 				continue;
-			if (at == space->nreleased ||
+			if (for_docker || at == space->nreleased ||
 			    space->released[at].owner == owner_hash) {
 				*addr = next;
 				return space_claim(space, next);
@@ -309,6 +339,7 @@ remember_released(struct space *space, uint32_t addr, const char *owner)
 	}
 	space->released[space->nreleased].addr = addr;
 	space->released[space->nreleased].owner = hash(owner);
+	space->released[space->nreleased].by_docker = docker_is_owner(owner);
 	space->nreleased++;
 }
 

@@ -49,6 +49,7 @@ struct space {
 	uint32_t changes; /* number of changes to the list "owned" */
 	struct {
 		uint32_t addr;
+		bool by_docker;
 		uint64_t owner; /* hash of its previous owner's name */
 	} released[SPACE_RELEASED_MAX]; /* the oldest first */
 	size_t nreleased;
@@ -71,6 +72,11 @@ bool space_set_owned(
  * none. An address that another owner has released lately is chosen only if no
  * other is free, because packets for that owner may still be on their way. A
  * fixed address is never chosen.
+ *
+ * A container of Docker is a new owner at each start, but proxies expect it to
+ * keep its address. So it gets the one that a container of its name has released,
+ * or else the lowest that any has released, or else the lowest free one. That
+ * leaves no gap into which it could move later.
  */
 bool space_allocate(struct space *space, struct ip_range range,
     const char *owner, uint32_t *addr);
