@@ -330,6 +330,9 @@ control_ask(void *arg, enum clients_server server, uint32_t type, uint32_t id,
 	 */
 	if (type == IMSG_REMOVAL)
 		child_send(type, 0, data, len);
+	/* The engine announces the MAC address of a new container. */
+	if (type == IMSG_ENDPOINT && server == CLIENTS_NETCFG)
+		control_ask(arg, CLIENTS_ENGINE, type, 0, data, len);
 	pipe_send(pipe, type, id, -1, data, len);
 	return true;
 }

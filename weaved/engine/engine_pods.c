@@ -1,4 +1,5 @@
 /* Passes the addresses of new pods between the mesh and the control process. */
+#include "common/docker.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/privsep/child.h"
 
@@ -12,6 +13,26 @@ engine_handle_pod_address(void *arg, struct imsg *imsg)
 		child_protocol_error(PROC_CONTROL);
 	else if (engine.mesh != NULL)
 		mesh_pod_send(engine.mesh, imsg->data);
+	engine_tick();
+}
+
+/*
+ * A new container often has the address of one that has just ended, but may have
+ * another MAC address. Docker 26 sends no gratuitous ARP, so we do. With host
+ * ranges, the address determines the MAC address.
+ */
+void
+engine_handle_endpoint(void *arg, struct imsg *imsg)
+{
+	const struct ctl_endpoint *endpoint = imsg->data;
+
+	if (!docker_endpoint_ok(endpoint))
+		child_protocol_error(PROC_CONTROL);
+	else if (engine.mesh != NULL &&
+	    !settings_have_ranges(child_settings()) &&
+	    engine_ipam_owner(endpoint->addr) == engine.conf.name)
+		overlay_announce(engine.overlay, endpoint->addr,
+		    peername_get(endpoint->mac), proc_now());
 	engine_tick();
 }
 

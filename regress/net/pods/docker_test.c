@@ -524,3 +524,30 @@ TEST(restarted_container_keeps_its_address)
 	ATF_CHECK_EQ(second, allocate(host, "db"));
 	ATF_CHECK_EQ(first, allocate(host, "web"));
 }
+
+TEST(neighbours_learn_the_new_mac_address_of_a_restarted_container)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
+	struct container app;
+	struct pod *clients[2];
+
+	docker_start(a);
+	host_start(a);
+	host_start(b);
+	clients[0] = run(a, 901, "");
+	clients[1] = run(b, 902, "");
+	container_init(&app, a, "app", ALL);
+	ATF_REQUIRE(container_start(&app));
+	for (int i = 0; i < 2; i++)
+		NET_WAIT(net_try(clients[i]->ns, "ping -qc1 -W1 %s",
+			     app.in[0].address) == 0);
+	container_stop(&app);
+	strlcpy(app.in[0].mac, "02:00:00:00:00:07", sizeof(app.in[0].mac));
+	ATF_REQUIRE(container_start(&app));
+	for (int i = 0; i < 2; i++) {
+		NET_WAIT(net_try(clients[i]->ns, "ip -4 neighbour | grep -q %s",
+			     app.in[0].mac) == 0);
+		net_run(clients[i]->ns, "ping -qc1 %s", app.in[0].address);
+	}
+}

@@ -68,3 +68,12 @@ arp_encode_probe(uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr)
 	peername_put(mac, data + AT_TYPE + sizeof(request_head));
 	be32enc(data + TARGET, addr);
 }
+
+void
+arp_encode_announcement(
+    uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr, uint64_t owner)
+{
+	arp_encode_probe(data, mac, addr);
+	peername_put(owner, data + SENDER - FRAME_MAC);
+	be32enc(data + SENDER, addr);
+}

@@ -52,5 +52,11 @@ uint32_t arp_claimed(const struct frame *frame);
  * Makes a broadcast that asks for the address without changing any ARP cache.
  */
 void arp_encode_probe(uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr);
+/*
+ * Makes a gratuitous ARP request that says that "owner" has the address. The
+ * frame is from "mac", so that no bridge learns the owner at the wrong port.
+ */
+void arp_encode_announcement(
+    uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr, uint64_t owner);
 
 #endif

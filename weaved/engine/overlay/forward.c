@@ -301,17 +301,35 @@ forward_pinged_peer(struct forward *forward, const struct frame *frame)
 	return forward_knows(forward, peer) ? peer : PEERNAME_UNKNOWN;
 }
 
+static void
+forward_own_arp(
+    struct forward *forward, const uint8_t data[ARP_LEN], uint64_t now)
+{
+	struct frame frame = {
+	    .data = data, .len = ARP_LEN, .first = forward->ours};
+
+	frame_decode(&frame);
+	forward->ops->inject(forward->arg, &frame, now);
+	forward_flood(forward, PEERNAME_UNKNOWN, &frame, now);
+}
+
 void
 forward_probe(struct forward *forward, uint32_t addr, uint64_t now)
 {
 	uint8_t data[ARP_LEN];
-	struct frame frame = {
-	    .data = data, .len = sizeof(data), .first = forward->ours};
 
 	arp_encode_probe(data, ctl_daemon_mac(forward->ours), addr);
-	frame_decode(&frame);
-	forward->ops->inject(forward->arg, &frame, now);
-	forward_flood(forward, PEERNAME_UNKNOWN, &frame, now);
+	forward_own_arp(forward, data, now);
+}
+
+void
+forward_announce(
+    struct forward *forward, uint32_t addr, uint64_t mac, uint64_t now)
+{
+	uint8_t data[ARP_LEN];
+
+	arp_encode_announcement(data, ctl_daemon_mac(forward->ours), addr, mac);
+	forward_own_arp(forward, data, now);
 }
 
 /*

@@ -127,5 +127,8 @@ void forward_remote(
     struct forward *forward, uint64_t from, struct frame *frame, uint64_t now);
 /* Asks this host's bridge and all peers who has the address (RFC 5227). */
 void forward_probe(struct forward *forward, uint32_t addr, uint64_t now);
+/* Tells them that this MAC address now has the address. */
+void forward_announce(
+    struct forward *forward, uint32_t addr, uint64_t mac, uint64_t now);
 
 #endif

@@ -248,6 +248,9 @@ void lane_deliver(struct lane *lane);
 
 /* See forward_probe(). Call overlay_tick() afterwards. */
 void overlay_probe(struct overlay *overlay, uint32_t addr, uint64_t now);
+/* Likewise for forward_announce(). */
+void overlay_announce(
+    struct overlay *overlay, uint32_t addr, uint64_t mac, uint64_t now);
 
 /* Writes a frame of this daemon to the bridge. */
 void overlay_inject(

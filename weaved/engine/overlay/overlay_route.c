@@ -148,6 +148,13 @@ overlay_probe(struct overlay *overlay, uint32_t addr, uint64_t now)
 }
 
 void
+overlay_announce(
+    struct overlay *overlay, uint32_t addr, uint64_t mac, uint64_t now)
+{
+	forward_announce(&overlay->forward, addr, mac, now);
+}
+
+void
 overlay_inject(
     struct overlay *overlay, const uint8_t *data, size_t len, uint64_t now)
 {
