@@ -12,7 +12,7 @@
 struct addr_filter {
 	LIST_ENTRY(addr_filter) entry;
 	uint32_t id; /* request id, or 0 once done() has been called */
-	uint32_t asker;
+	struct imsg_dns_client asker;
 	bool strict;
 	struct event *timer;
 	addr_filter_done *done;
@@ -93,14 +93,19 @@ keep_reachable(
 static void
 handle_networks(void *arg, struct imsg *imsg)
 {
+	const struct imsg_dns_networks *networks = imsg->data;
 	struct addr_filter *addr_filter;
 
 	if (state.unanswered > 0)
 		state.unanswered--;
 	LIST_FOREACH(addr_filter, &state.all, entry)
 		if (addr_filter->id != 0 && addr_filter->id == imsg->hdr.id) {
-			keep_reachable(addr_filter, imsg->data);
-			finish(addr_filter, &addr_filter->found);
+			const bool is_outsider =
+			    addr_filter->asker.link != 0 && networks->n == 0;
+
+			keep_reachable(addr_filter, networks);
+			finish(addr_filter,
+			    is_outsider ? NULL : &addr_filter->found);
 			return;
 		}
 }
@@ -138,8 +143,8 @@ addr_filter_pipe(void)
 	return state.pipe;
 }
 
-struct addr_filter *
-addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
+static struct addr_filter *
+begin(struct imsg_dns_client asker, bool strict, const struct dns_found *found,
     addr_filter_done *done, void *arg)
 {
 	struct addr_filter *addr_filter;
@@ -161,6 +166,23 @@ addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
 	if (state.pipe != NULL)
 		ask(addr_filter);
 	return addr_filter;
+}
+
+struct addr_filter *
+addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
+    addr_filter_done *done, void *arg)
+{
+	return begin((struct imsg_dns_client){asker}, strict, found, done, arg);
+}
+
+struct addr_filter *
+addr_filter_identify(
+    uint32_t asker, int link, addr_filter_done *done, void *arg)
+{
+	static const struct dns_found nothing;
+
+	return begin(
+	    (struct imsg_dns_client){asker, link}, false, &nothing, done, arg);
 }
 
 void

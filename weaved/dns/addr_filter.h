@@ -28,6 +28,12 @@ struct pipe *addr_filter_pipe(void);
  */
 struct addr_filter *addr_filter_query(uint32_t asker, bool strict,
     const struct dns_found *found, addr_filter_done *done, void *arg);
+/*
+ * Calls done() with an empty list if a container of the mesh has the address
+ * "asker" and a port of the bridge "link", and otherwise with NULL.
+ */
+struct addr_filter *addr_filter_identify(
+    uint32_t asker, int link, addr_filter_done *done, void *arg);
 /* Cancels the request if it is still pending. Accepts NULL. */
 void addr_filter_free(struct addr_filter *addr_filter);
 

@@ -10,6 +10,7 @@
 #include "common/ratelimit.h"
 #include "weaved/netcfg/dns_subnets.h"
 #include "weaved/netcfg/health/health.h"
+#include "weaved/netcfg/links/link_cache.h"
 #include "weaved/netcfg/links/links.h"
 #include "weaved/privsep/child.h"
 
@@ -47,7 +48,7 @@ static struct {
 static dispatch_handler handle_client, handle_silent;
 
 static const struct dispatch_entry table[] = {
-    DISPATCH(IMSG_DNS_CLIENT, uint32_t, handle_client),
+    DISPATCH(IMSG_DNS_CLIENT, struct imsg_dns_client, handle_client),
     DISPATCH_EMPTY(IMSG_DNS_SILENT, handle_silent),
 };
 
@@ -112,18 +113,31 @@ scan_namespaces(void)
 	return true;
 }
 
+static bool
+has_namespace(const struct search *search, int nsid)
+{
+	for (size_t i = 0; i < search->n; i++)
+		if (search->nsids[i] == nsid)
+			return true;
+	return false;
+}
+
 /*
  * Writes the networks of the namespace that has this address. Returns false
- * unless the address is still where the last search found it.
+ * unless the address is still where the last search found it, and among the
+ * namespaces of "behind", if that names a bridge.
  */
 static bool
-find_networks(uint32_t addr, struct imsg_dns_networks *answer)
+find_networks(uint32_t addr, const struct search *behind,
+    struct imsg_dns_networks *answer)
 {
 	struct addresses addresses = {0};
 	bool still_there = false;
 
 	for (size_t i = 0; i < clients.nseen && addresses.n == 0; i++)
-		if (clients.seen[i].addr == addr)
+		if (clients.seen[i].addr == addr &&
+		    (behind->bridge == 0 ||
+			has_namespace(behind, clients.seen[i].nsid)))
 			read_namespace(clients.seen[i].nsid, &addresses);
 	for (size_t i = 0; i < addresses.n; i++)
 		still_there |= ipnet_ipv4(&addresses.list[i]) == addr;
@@ -141,12 +155,17 @@ find_networks(uint32_t addr, struct imsg_dns_networks *answer)
 static void
 handle_client(void *arg, struct imsg *imsg)
 {
-	const uint32_t *addr = imsg->data;
+	const struct imsg_dns_client *client = imsg->data;
+	struct search behind = {client->link};
 	struct imsg_dns_networks answer;
 
 	memset(&answer, 0, sizeof(answer));
-	if (!find_networks(*addr, &answer) && scan_namespaces())
-		find_networks(*addr, &answer);
+	if (client->link != 0)
+		link_cache_list(keep_port, &behind);
+	/* A query by an uplink causes no search. */
+	if ((client->link == 0 || behind.n > 0) &&
+	    !find_networks(client->addr, &behind, &answer) && scan_namespaces())
+		find_networks(client->addr, &behind, &answer);
 	pipe_send(clients.pipe, IMSG_DNS_NETWORKS, imsg->hdr.id, -1, &answer,
 	    sizeof(answer));
 }

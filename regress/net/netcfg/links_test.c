@@ -122,9 +122,10 @@ TEST(removal_by_tag_spares_other_devices)
 static struct imsg_dns_networks
 networks_of(uint32_t addr)
 {
+	const struct imsg_dns_client client = {addr};
 	struct imsg_dns_networks answer;
 
-	play(IMSG_DNS_CLIENT, &addr, sizeof(addr));
+	play(IMSG_DNS_CLIENT, &client, sizeof(client));
 	AWAIT(received(IMSG_DNS_NETWORKS, &answer, sizeof(answer)));
 	return answer;
 }

@@ -268,3 +268,33 @@ TEST(reverse_lookup_gives_container_name)
 	host_start(host);
 	NET_WAIT(dig_finds(other, "-x 10.32.0.1", "store.weave.local.\n"));
 }
+
+static void
+plug(struct host *host, int ns, const char *bridge, const char *address)
+{
+	net_run(host->ns,
+	    "ip link add master %s up type veth peer name eth9 netns %s",
+	    bridge, net_path(ns));
+	net_run(ns,
+	    "ip link set eth9 up && ip address add %s dev eth9 && ip route add default via 172.19.0.1",
+	    address);
+}
+
+TEST(named_bridge_gets_answers_only_for_containers_of_the_mesh)
+{
+	struct host *host = named_host();
+	struct container api, web,
+	    machine = {host, .ns = net_namespace(host->net)};
+
+	net_run(host->ns,
+	    "ip link add br-shop up type bridge && ip address add 172.19.0.1/16 dev br-shop");
+	start(&api, host, "api", "10.32.0.16/28", "10.32.0.17");
+	start(&web, host, "web", "10.32.0.16/28", "");
+	plug(host, web.ns, "br-shop", "172.19.0.2/16");
+	plug(host, machine.ns, "br-shop", "172.19.0.3/16");
+	NET_WAIT(is_sent(&web, "", "10.32.0.17"));
+	NET_WAIT(is_sent(&web, "+tcp", "10.32.0.17"));
+	NET_WAIT(net_try(machine.ns, "ping -qc1 -W1 %s", host->address) == 0);
+	ATF_CHECK(!is_sent(&machine, "+time=2", "10.32.0.17"));
+	ATF_CHECK(!is_sent(&machine, "+tcp", "10.32.0.17"));
+}
