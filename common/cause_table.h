@@ -1288,3 +1288,9 @@ FINDING(741, LEFT_MESH, WARNING, BY_PARENT, CONNECTION,
 /* %s: PEER-ID | ADDRESS | CAUSE | PEER-ID */
 FINDING(742, ABSENT, NOTE, BY_ENGINE, CONNECTION,
     "%s at %s is not in the mesh (%s)", "run: weavectl doctor %s")
+/* %s: CONTAINER-ADDRESS | NAME-SERVER */
+FINDING(780, DNS_BYPASSED, NOTE, BY_NETCFG, NONE,
+    "the container %s is also in a macvlan, ipvlan or IPv6-only network; if "
+    "its default route is there, its DNS queries do not reach %s",
+    "give it a bridge network with IPv4 for its default route, or set dns to "
+    "this host's address in the mesh")

@@ -110,6 +110,9 @@ int netlink_get_link_by_index(
  * if there is no such id.
  */
 int netlink_get_nsid(struct netlink *netlink, int ns, int *nsid);
+/* Lists the links of another namespace. */
+int netlink_list_links_in(struct netlink *netlink, int nsid,
+    void (*found)(void *arg, const struct netlink_link *link), void *arg);
 int netlink_list_links(struct netlink *netlink,
     void (*found)(void *arg, const struct netlink_link *link), void *arg);
 

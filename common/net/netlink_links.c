@@ -155,15 +155,23 @@ netlink_get_nsid(struct netlink *netlink, int ns, int *nsid)
 }
 
 int
-netlink_list_links(struct netlink *netlink,
+netlink_list_links_in(struct netlink *netlink, int nsid,
     void (*found)(void *, const struct netlink_link *), void *arg)
 {
 	const struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETLINK, NLM_F_DUMP, head);
 	struct list list = {.found = found, .arg = arg};
 
-	return netlink_dump(netlink,
-	    NETLINK_MESSAGE(RTM_GETLINK, NLM_F_DUMP, head), parse_listed_link,
-	    &list);
+	if (nsid != NETLINK_NSID_NONE)
+		NETLINK_PUT(msg, IFLA_TARGET_NETNSID, int32_t, nsid);
+	return netlink_dump(netlink, msg, parse_listed_link, &list);
+}
+
+int
+netlink_list_links(struct netlink *netlink,
+    void (*found)(void *, const struct netlink_link *), void *arg)
+{
+	return netlink_list_links_in(netlink, NETLINK_NSID_NONE, found, arg);
 }
 
 struct nl_msg *

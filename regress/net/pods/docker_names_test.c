@@ -298,3 +298,18 @@ TEST(named_bridge_gets_answers_only_for_containers_of_the_mesh)
 	ATF_CHECK(!is_sent(&machine, "+time=2", "10.32.0.17"));
 	ATF_CHECK(!is_sent(&machine, "+tcp", "10.32.0.17"));
 }
+
+TEST(status_names_a_container_whose_queries_cannot_arrive)
+{
+	static const char note[] = "container 10.32.0.17 is also in";
+	struct host *host = named_host();
+	struct container web;
+
+	net_run(host->ns, "ip link add docker_gwbridge up type bridge");
+	start(&web, host, "web", "10.32.0.16/28", "10.32.0.17");
+	net_run(web.ns,
+	    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0 && ip link add six type veth && ip address add fd00::2/64 dev six");
+	NET_WAIT(exits_saying(host, "status", 0, note));
+	add_gateway(&web, 1);
+	NET_WAIT(!exits_saying(host, "status", 0, note));
+}
