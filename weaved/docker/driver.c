@@ -412,7 +412,11 @@ create_network(struct call *call)
 	const json_t *pool =
 	    json_array_get(json_object_get(call->input, "IPv4Data"), 0);
 
-	if (strncmp(string_member(pool, "AddressSpace"), "weave", 5) != 0)
+	if (json_is_false(json_object_get(
+		json_object_get(call->input, "Options"), ENABLE_IP "4")))
+		refuse(call,
+		    "weaved's driver has only IPv4; leave out --ipv4=false");
+	else if (strncmp(string_member(pool, "AddressSpace"), "weave", 5) != 0)
 		refuse(call, "addresses must come from weaved; " USE_IPAM);
 	else
 		queue_lookup(&call->request, 0, check_options);

@@ -83,6 +83,9 @@ TEST(containers_on_two_hosts_reach_each_other)
 	DOCKER_HAS(docker_call(a, "NetworkDriver.CreateNetwork",
 		       "{'IPv4Data':[{'AddressSpace':'weavelocal'}]}"),
 	    " {}");
+	DOCKER_HAS(docker_call(a, "NetworkDriver.CreateNetwork",
+		       "{'Options':{'com.docker.network.enable_ipv4':false}}"),
+	    "--ipv4=false");
 	x = run(a, 1, "");
 	y = run(b, 2, "10.32.0.77");
 	NET_WAIT(pod_pings(x, y, 1300));
