@@ -32,9 +32,10 @@ static const struct command commands[] = {
 	CTL_BENCH, DOCTOR_PARTS, OUTPUT_BENCH},
     {"report", NULL, "print everything as JSON, for a bug report", "", show_run,
 	CTL_SHOW, CTL_SHOW_REPORT, OUTPUT_REPORT},
-    {"init", "[--address ADDRESS] [RANGE]", "start a new mesh on this host",
-	"10.32.0.0/12", setup_init},
-    {"join", "[ADDRESS]", "join a mesh; asks for its token", "", setup_join},
+    {"init", "[--docker] [--address ADDRESS] [RANGE]",
+	"start a new mesh on this host", "10.32.0.0/12", setup_init},
+    {"join", "[--docker] [ADDRESS]", "join a mesh; asks for its token", "",
+	setup_join},
     {"leave", "[--yes]", "leave the mesh, remove the bridge and state", "",
 	leave_run, CTL_RESET, .removes = true},
 
@@ -268,6 +269,7 @@ static const struct alias aliases[] = {
 static const struct command_option options[] = {
     {WATCH, "print it again whenever it changes"},
     {"--address ADDRESS", "a public address of this host, for the token"},
+    {"--docker", "also set up Docker: driver, DNS and network"},
     {"--yes", "do not ask for confirmation"},
     {"--unreachable-for TIME", "all that are gone for 7d, 12h, 30m or 90s"},
     {"--known-for TIME", "also cut off hosts with a key newer than this"},

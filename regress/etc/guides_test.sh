@@ -492,7 +492,7 @@ readme_connects_two_hosts_head() {
 }
 readme_connects_two_hosts_body() {
 	begin
-	awk '/^    apt install/ { out = "host" ++n "/script"; next } /^$/ { out = "" }
+	awk '/^    apt install/ && n < 2 { out = "host" ++n "/script"; next } /^$/ { out = "" }
 	    out { print >out }' "$WEAVED_SRCDIR/README.md"
 	for _ in 1 2; do
 		holds host1 'sh -e script >../token && ! weavectl status | grep weak'

@@ -394,7 +394,7 @@ def init_after_leave_starts_a_new_mesh(a, b):
     a.boot()
     check(not a.runs() and read(f'{a.disk}/var/disabled') is not None, 'the service is not disabled')
     a.must('weavectl status', status=1, says='weavectl init')
-    a.must('weavectl init', says='docker network create')
+    a.must('weavectl init', says='weavectl join --docker')
     check(a.password() != b.password() and read(f'{a.disk}/var/disabled') is None, 'this is no new mesh')
     await_ok(a)
 
@@ -634,6 +634,39 @@ def drop_leaks_keeps_containers_packets_for_the_range_from_the_lan(a, router):
     a.must('ping -c 1 10.40.0.2 && ip netns exec box ping -c 1 10.140.0.2')
     router.must(f'ping -c 1 -I 10.40.0.2 {a.address}')
     a.must('systemctl stop weaved && ! ip netns exec box ping -c 1 -W 1 10.40.0.2')
+
+
+def docker_option_sets_up_driver_names_and_network(a, b, member):
+    for host in a, b, member:
+        host.start_docker(f'172.2{host.number}.0.1')
+    token = a.must('weavectl init --docker', says='docker run --net=weave --dns 172.21.0.1')
+    b.must(f'weavectl join {a.address} --docker', token, says='--dns 172.22.0.1')
+    member.must('weavectl join', token)
+    said = member.must('weavectl join --docker 2>&1', says='--dns 172.23.0.1')
+    check('warning' not in said, said)
+    b.must(f': >{CONF} && weavectl join --docker')
+    a.must('weavectl dns add db 10.32.0.7')
+    for host in a, b, member:
+        host.must('cat /run/networks/weave', says='"Subnet": "10.32.0.0/16"')
+        host.must('weavectl config show', says='drop-leaks: yes')
+        wait('the name', lambda: '10.32.0.7' in host.run(f'dig +short @172.2{host.number}.0.1 db').out)
+        for command in 'init', 'join':
+            host.must(f'weavectl {command} --docker', says='nothing changed')
+
+
+def docker_option_fails_before_any_change(a, stranger):
+    foreign = mesh(stranger)
+    for command in 'init', 'join':
+        a.refuses(f'weavectl {command} --docker', foreign, 'Docker does not answer')
+    a.start_docker()
+    a.refuses('weavectl join --docker', says='no join token')
+    a.must('cat >/run/networks/weave', '{"Name": "weave", "Driver": "bridge"}')
+    a.refuses('weavectl init --docker', says='docker network rm weave')
+    a.must('rm /run/networks/weave && weavectl init')
+    a.refuses('weavectl join --docker', foreign, 'another password')
+    a.must('ip link delete docker0')
+    a.refuses('weavectl join --docker', says='set dns')
+    a.must(f'echo "dns: 172.17.0.1" >>{CONF} && weavectl join --docker', says='lacks the address 172.17.0.1')
 
 
 def main():

@@ -151,6 +151,11 @@ class Host:
         after = self.snapshot()
         check(after == before, f'{self}# {command} has changed {before} to {after}')
 
+    def start_docker(self, address='172.17.0.1'):
+        self.must(f'ip link add docker0 up type bridge && ip address add {address}/16 dev docker0')
+        self.start(f'BUILD={BUILD} python3 -B {SOURCE}/regress/setup/dockerd.py 2>/dev/null')
+        wait('Docker runs', lambda: self.run('test -s /run/docker.pid').status == 0)
+
     def snapshot(self):
         files = {name: hash(read(f'{self.disk}/etc/{name}')) for name in os.listdir(f'{self.disk}/etc')}
         return (files, self.state('name'), self.state('targets'), self.state('left'), self.runs(),

@@ -7,8 +7,8 @@ A small model says who is in which mesh, and which exit status a command has. Af
   ok        a mesh that misses nothing has no warning
 At the end the operator does what the guides say about absent hosts, and then no warning may last.
 
-Then the hosts of one mesh take steps of the guides, in any order and repeated. Functions of the shell stand in for
-docker and podman, and namespaces for their containers. After each step:
+Then the hosts of one mesh take steps of the guides, in any order and repeated. Docker and podman have stand-ins,
+and namespaces are their containers. After each step:
   reached   every exposed host and every container reach each other
 
 Usage: run.sh sequences.py SEED [COUNT]. A seed repeats its steps.
@@ -19,14 +19,7 @@ from machines import PATIENCE, SOURCE, begin, check, expect, read, run_seeds, wa
 STEPS = GUIDE_STEPS = 8
 WARNING_LIFE = 130  # seconds for which the status may list a failed connection
 CONF = '/etc/weaved/weaved.conf'
-ENGINES = '''
-set -e
-docker() { # remembers the subnet of "network create"
-	[ "$2" = create ] || { test -e /run/docker-subnet; return; }
-	echo "$*" | sed 's/.*--subnet //; s/ .*//' >/run/docker-subnet
-}
-podman() { :; }
-'''
+PODMAN = 'set -e; podman() { :; }\n'
 
 
 class Mesh:
@@ -51,7 +44,7 @@ class Guides:
         """Runs the first commands of this section of containers.md."""
         section = read(f'{SOURCE}/docs/guides/containers.md').split(f'\n## {title}\n')[1]
         commands = re.search(r'(^    .*\n)+', section, re.M)[0]
-        host.must(ENGINES + commands.replace('10.0.1.13', host.address), text)
+        host.must(PODMAN + commands.replace('10.0.1.13', host.address), text)
 
     def token(self):
         return self.world.pick(self.hosts).must('weavectl peer token')
@@ -66,9 +59,10 @@ class Guides:
         self.ends.add((host, '', host.must('weavectl ip expose').split('/')[0]))
 
     def docker(self, host):
-        host.must('ip link show docker0 || { ip link add docker0 up type bridge && ip address add 172.17.0.1/16 dev docker0; }')
-        self.follow(host, 'Docker')
-        self.add_container(host, 'weavectl pod attach net:$(cat /run/docker-subnet) $pod')
+        if host.run('ip link show docker0').status != 0:
+            host.start_docker()
+        host.must(self.world.pick(['weavectl init --docker', 'weavectl join --docker']))
+        self.add_container(host, 'weavectl pod attach net:$(jq -r .IPAM.Config[0].Subnet /run/networks/weave) $pod')
 
     def podman(self, host):
         self.follow(host, 'podman', self.token())

@@ -183,3 +183,9 @@ init_and_expose_spare_the_operators_machine_body() {
 drop_leaks_keeps_containers_packets_for_the_range_from_the_lan_body() {
 	run cases.py drop_leaks_keeps_containers_packets_for_the_range_from_the_lan
 }
+docker_option_sets_up_driver_names_and_network_body() {
+	run cases.py docker_option_sets_up_driver_names_and_network
+}
+docker_option_fails_before_any_change_body() {
+	run cases.py docker_option_fails_before_any_change
+}

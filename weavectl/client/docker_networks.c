@@ -15,8 +15,13 @@
 #include "weavectl/client/http.h"
 
 #define SCHEME "unix://"
-#define REQUEST "GET %s HTTP/1.0\r\nHost: docker\r\n\r\n"
+#define HEAD " %s HTTP/1.0\r\nHost: docker\r\n"
+#define GET "GET" HEAD "\r\n"
+#define POST        \
+	"POST" HEAD \
+	"Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s"
 #define TIMEOUT_S 5
+#define CHANGE_TIMEOUT_S 60 /* Docker may wait for the driver */
 #define CONTAINER_NAME_MAX 128 /* so that the request fits its buffer */
 #define DELAY_WARNING \
 	"each start of Docker will wait a minute or more for weaved's driver"
@@ -27,11 +32,11 @@
  * because a connection would make systemd start Docker.
  */
 static json_t *
-ask_docker(const char *path)
+exchange(const char *request, int seconds)
 {
 	struct sockaddr_un sun = {AF_UNIX, "/run/docker.sock"};
 	const char *host = getenv("DOCKER_HOST"), *body;
-	char request[256], *answer;
+	char *answer;
 	json_t *json = NULL;
 
 	if (host != NULL && strncmp(host, SCHEME, strlen(SCHEME)) == 0)
@@ -39,18 +44,38 @@ ask_docker(const char *path)
 		    sun.sun_path, host + strlen(SCHEME), sizeof(sun.sun_path));
 	else if (access("/run/docker.pid", F_OK) == -1)
 		return NULL;
-	snprintf(request, sizeof(request), REQUEST, path);
 	answer = http_ask(
-	    (const struct sockaddr *)&sun, sizeof(sun), TIMEOUT_S, request);
+	    (const struct sockaddr *)&sun, sizeof(sun), seconds, request);
 	if (answer != NULL && (body = strstr(answer, "\r\n\r\n")) != NULL)
 		json = json_loads(body, JSON_ALLOW_NUL, NULL);
 	free(answer);
 	return json;
 }
 
-/* Returns true if this network, or its "IPAM" member, names our driver. */
-static bool
-names_our_driver(const json_t *object)
+json_t *
+docker_get(const char *path)
+{
+	char request[256];
+
+	snprintf(request, sizeof(request), GET, path);
+	return exchange(request, TIMEOUT_S);
+}
+
+json_t *
+docker_post(const char *path, const char *body)
+{
+	json_t *answer;
+	char *request;
+
+	if (asprintf(&request, POST, path, strlen(body), body) == -1)
+		return NULL;
+	answer = exchange(request, CHANGE_TIMEOUT_S);
+	free(request);
+	return answer;
+}
+
+bool
+docker_names_our_driver(const json_t *object)
 {
 	const char *driver =
 	    json_string_value(json_object_get(object, "Driver"));
@@ -85,7 +110,7 @@ shell_safe_name(const json_t *network)
 void
 docker_networks_warn(void)
 {
-	json_t *networks = ask_docker("/networks"), *network;
+	json_t *networks = docker_get("/networks"), *network;
 	size_t i, n = 0;
 
 	if (!json_is_array(networks))
@@ -93,8 +118,9 @@ docker_networks_warn(void)
 		    "if Docker has networks of the driver weave, " DELAY_WARNING
 		    "; find them with: docker network ls -f driver=weave -f driver=weavemesh");
 	json_array_foreach(networks, i, network) {
-		if ((!names_our_driver(network) &&
-			!names_our_driver(json_object_get(network, "IPAM"))) ||
+		if ((!docker_names_our_driver(network) &&
+			!docker_names_our_driver(
+			    json_object_get(network, "IPAM"))) ||
 		    shell_safe_name(network) == NULL)
 			continue;
 		if (n++ == 0)
@@ -147,7 +173,7 @@ docker_add_names(struct report *report)
 		return;
 	REPORT_FOREACH(process, report, CTL_PROCESS)
 		if (strcmp(process->name, "docker") == 0)
-			list = ask_docker("/containers/json");
+			list = docker_get("/containers/json");
 	json_array_foreach(list, i, container)
 		add_container_names(report, ipam, container);
 	json_decref(list);
@@ -191,7 +217,7 @@ docker_container_pid(const char *container)
 	if (!is_plain_word(container) || strlen(container) > CONTAINER_NAME_MAX)
 		return 0;
 	snprintf(path, sizeof(path), "/containers/%s/json", container);
-	answer = ask_docker(path);
+	answer = docker_get(path);
 	json_unpack(answer, "{s:{s:I}}", "State", "Pid", &pid);
 	json_decref(answer);
 	return (long)pid;

@@ -4,6 +4,16 @@
 #ifndef WEAVECTL_CLIENT_DOCKER_NETWORKS_H
 #define WEAVECTL_CLIENT_DOCKER_NETWORKS_H
 
+#include <stdbool.h>
+
+struct json_t;
+
+/* These two return Docker's answer, or NULL if Docker is not running. */
+struct json_t *docker_get(const char *path);
+struct json_t *docker_post(const char *path, const char *body);
+/* Returns true if this network, or its "IPAM" member, names our driver. */
+bool docker_names_our_driver(const struct json_t *object);
+
 /*
  * Says on standard error which networks to remove, because without the driver
  * each start of Docker waits for it. Asks Docker at the socket in DOCKER_HOST,

@@ -17,6 +17,7 @@
 #include "common/sockaddr.h"
 #include "weavectl/client/call.h"
 #include "weavectl/client/remotes.h"
+#include "weavectl/setup/docker.h"
 #include "weavectl/setup/programs.h"
 #include "weavectl/setup/service.h"
 #include "weavectl/setup/setup.h"
@@ -28,6 +29,7 @@
  * maximum number of own addresses in a token, which leaves room for two peers
  */
 #define OWN_MAX (TOKEN_ADDRESSES - 2)
+#define DOCKER_POOL "172.28.0.0/14" /* Docker may give it to its own networks */
 #define HEX4 "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
 /* Bridges of container engines, whose addresses repeat on every host. */
 #define LOCAL_LINKS \
@@ -37,22 +39,24 @@
 
 /*
  * The ranges that init tries. They avoid the defaults of Docker, podman and
- * Kubernetes.
+ * Kubernetes, except for DOCKER_POOL.
  */
 static const char *const ranges[] = {"10.32.0.0/12", "10.48.0.0/12",
     "10.64.0.0/12", "10.112.0.0/12", "10.160.0.0/12", "10.176.0.0/12",
-    "10.208.0.0/12", "172.28.0.0/14", "198.18.0.0/15"};
+    "10.208.0.0/12", DOCKER_POOL, "198.18.0.0/15"};
 
 static bool print_token(struct call *, const char *);
 
-/* "range" is NULL for a command that takes no range. */
+/* "range" and "docker" are NULL for a command that takes neither. */
 static bool
-parse_arguments(
-    const struct call *call, const char **address, const char **range)
+parse_arguments(const struct call *call, const char **address,
+    const char **range, bool *docker)
 {
 	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (strcmp(*arg, "--address") == 0 && arg[1] != NULL)
 			*address = *++arg;
+		else if (strcmp(*arg, DOCKER_OPTION) == 0 && docker != NULL)
+			*docker = true;
 		else if (**arg != '-' && range != NULL && *range == NULL)
 			*range = *arg;
 		else {
@@ -66,7 +70,7 @@ parse_arguments(
 }
 
 static const char *
-choose_range(const char *bridge)
+choose_range(const char *bridge, bool docker)
 {
 	struct netlink *netlink = netlink_open(-1);
 	char ignored[CTLCLIENT_ERROR_MAX];
@@ -78,7 +82,8 @@ choose_range(const char *bridge)
 	for (size_t i = 0; netlink != NULL && found == NULL &&
 	    i < sizeof(ranges) / sizeof(ranges[0]);
 	    i++)
-		if (subnet_parse(ranges[i], &range) &&
+		if ((!docker || strcmp(ranges[i], DOCKER_POOL) != 0) &&
+		    subnet_parse(ranges[i], &range) &&
 		    netcheck(
 			netlink, range, bridge, ignored, sizeof(ignored)) &&
 		    netcheck_find_name_server(range) == 0 &&
@@ -137,12 +142,12 @@ choose_password(struct service *service)
  * rest to further networks of Docker and podman.
  */
 static bool
-choose_addresses(
-    struct service *service, const char *given, struct membership_range *chosen)
+choose_addresses(struct service *service, const char *given, bool docker,
+    struct membership_range *chosen)
 {
 	const char *range = given != NULL
 	    ? given
-	    : choose_range(service_get(service->settings, "bridge"));
+	    : choose_range(service_get(service->settings, "bridge"), docker);
 	struct subnet subnet;
 
 	if (range == NULL)
@@ -162,7 +167,7 @@ choose_addresses(
  * has never had a range gets one only by the argument.
  */
 static bool
-set_addresses(struct service *service, const char *given)
+set_addresses(struct service *service, const char *given, bool docker)
 {
 	const char *state = service->state_directory;
 	const char *const *keys = &token_keys[TOKEN_KEY_RANGE];
@@ -179,7 +184,7 @@ set_addresses(struct service *service, const char *given)
 		service, service_get(service->settings, keys[1])))
 		return false;
 	if (!membership_load_range(state, &used) && configured[0] == '\0' &&
-	    needs_range && !choose_addresses(service, given, &used))
+	    needs_range && !choose_addresses(service, given, docker, &used))
 		return false;
 	if (range == NULL && used.range[0] != '\0')
 		range = used.range;
@@ -217,12 +222,15 @@ begin_ring(const struct service *service)
 }
 
 static bool
-start_mesh(struct service *service, const char *range)
+start_mesh(struct service *service, const char *range,
+    const struct docker_setup *docker)
 {
 	const char *state = service->state_directory;
 	const bool left = membership_has_left(state, NULL);
 
-	if (!set_addresses(service, range) || !choose_password(service))
+	if (!set_addresses(service, range, docker->wanted) ||
+	    !docker_setup_configure(docker, service) ||
+	    !choose_password(service))
 		return false;
 	membership_unmark_left(state);
 	if (service_start(service, left)) {
@@ -238,21 +246,27 @@ int
 setup_init(struct call *call)
 {
 	const char *address = NULL, *range = NULL;
+	struct docker_setup docker = {0};
 	struct service service;
 	bool done;
 
-	if (!parse_arguments(call, &address, &range))
+	if (!parse_arguments(call, &address, &range, &docker.wanted))
 		return EXIT_USAGE;
-	done = service_open(&service, call) && start_mesh(&service, range);
+	done = service_open(&service, call) &&
+	    docker_setup_check(&docker, &service) &&
+	    start_mesh(&service, range, &docker);
 	if (done)
 		service_enable(&service);
 	else
 		service_undo(&service);
-	done = done && print_token(call, address);
+	done = done && print_token(call, address) &&
+	    docker_setup_network(&docker, &service);
 	if (done && service_has_changed(&service))
 		service_print_next(&service);
 	else if (done && fflush(stdout) == 0)
 		print_error("nothing changed: this host is in a mesh");
+	if (done)
+		docker_setup_print_next(&docker, call);
 	service_close(&service);
 	return done ? EXIT_DONE : EXIT_FAILED;
 }
@@ -407,7 +421,7 @@ setup_token(struct call *call)
 {
 	const char *address = NULL;
 
-	if (!parse_arguments(call, &address, NULL))
+	if (!parse_arguments(call, &address, NULL, NULL))
 		return EXIT_USAGE;
 	if (geteuid() == 0)
 		return print_token(call, address) ? EXIT_DONE : EXIT_FAILED;

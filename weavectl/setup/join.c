@@ -30,6 +30,7 @@
 #include "weavectl/client/call.h"
 #include "weavectl/client/settings.h"
 #include "weavectl/doctor/selftest.h"
+#include "weavectl/setup/docker.h"
 #include "weavectl/setup/programs.h"
 #include "weavectl/setup/prompt.h"
 #include "weavectl/setup/service.h"
@@ -51,6 +52,8 @@ enum relation {
 struct join {
 	struct call *call;
 	struct service service;
+	struct docker_setup docker;
+	const char *address; /* the argument, or NULL */
 	struct token token;
 	enum relation relation;
 	bool member; /* the host remembers other hosts */
@@ -646,7 +649,7 @@ try_token(struct join *join)
 static void
 keep_dns_name(struct join *join)
 {
-	const char *given = join->call->arguments[0];
+	const char *given = join->address;
 	const struct ctl_target *row;
 	struct ctl_target target = {0};
 	struct endpoint literal;
@@ -694,7 +697,7 @@ static bool
 join_mesh(struct join *join)
 {
 	struct service *service = &join->service;
-	const char *address = join->call->arguments[0];
+	const char *address = join->address;
 
 	join->member = membership_has_saved_hosts(service->state_directory);
 	if (address != NULL) {
@@ -712,13 +715,50 @@ join_mesh(struct join *join)
 		print_error("the token has an earlier password of this mesh; "
 			    "keeping the current one");
 	if ((join->relation == PASSWORD_OTHER && !may_catch_up(join)) ||
-	    !configure(join) || !service_start(service, false))
+	    !configure(join) ||
+	    !docker_setup_configure(&join->docker, service) ||
+	    !service_start(service, false))
 		return false;
 	join->changed =
 	    service->started || find_proving_connection(join) == NULL;
 	if (join->relation == PASSWORD_OTHER)
 		return catch_up(join);
 	return (!join->changed || await_mesh(join)) && try_token(join);
+}
+
+/* "join --docker" on a member needs no token, but obeys one that is piped. */
+static bool
+needs_token(const struct join *join)
+{
+	const struct service *service = &join->service;
+
+	return !join->docker.wanted || join->address != NULL ||
+	    !service_has_password(service) ||
+	    !membership_has_id(service->state_directory) ||
+	    membership_has_left(service->state_directory, NULL) ||
+	    prompt_has_input();
+}
+
+/* After a restart, waits for a peer, so that the test finds the mesh. */
+static bool
+add_docker(struct join *join)
+{
+	struct service *service = &join->service;
+	uint64_t end;
+
+	if ((service->was_running && !refresh_report(join)) ||
+	    !restore_settings(join) ||
+	    !docker_setup_configure(&join->docker, service) ||
+	    !service_start(service, false))
+		return false;
+	if (!service->started ||
+	    !membership_has_saved_hosts(service->state_directory))
+		return true;
+	end = now_ms() + RECALL_MS;
+	while (refresh_report(join) && find_proving_connection(join) == NULL &&
+	    now_ms() < end)
+		usleep(POLL_MS * 1000);
+	return true;
 }
 
 /* Runs "weavectl test". A failure only warns, and does not undo the join. */
@@ -738,7 +778,6 @@ run_selftest(struct call *call)
 static void
 finish(struct join *join)
 {
-	service_enable(&join->service);
 	if (!join->changed && !service_has_changed(&join->service)) {
 		print_error("nothing changed: this host is in the mesh");
 		if (!join->call->json)
@@ -770,15 +809,36 @@ setup_refuses_token(char *const *argv)
 	return false;
 }
 
+static bool
+parse_arguments(struct join *join)
+{
+	for (char *const *arg = join->call->arguments; *arg != NULL; arg++)
+		if (strcmp(*arg, DOCKER_OPTION) == 0)
+			join->docker.wanted = true;
+		else if (join->address == NULL)
+			join->address = *arg;
+		else {
+			print_error("join: unexpected argument: %.100s", *arg);
+			return false;
+		}
+	return true;
+}
+
 int
 setup_join(struct call *call)
 {
 	struct join join = {call};
 	bool done;
 
-	done = service_open(&join.service, call);
+	if (!parse_arguments(&join))
+		return EXIT_USAGE;
+	done = service_open(&join.service, call) &&
+	    docker_setup_check(&join.docker, &join.service);
 	catch_signals(on_signal);
-	done = done && prompt_token(&join.token) && join_mesh(&join);
+	if (done && needs_token(&join))
+		done = prompt_token(&join.token) && join_mesh(&join);
+	else
+		done = done && !interrupted && add_docker(&join);
 	if (done)
 		keep_address(&join);
 	else
@@ -787,7 +847,12 @@ setup_join(struct call *call)
 	sodium_memzero(&join.token, sizeof(join.token));
 	report_free(&join.report);
 	if (done)
+		service_enable(&join.service);
+	done = done && docker_setup_network(&join.docker, &join.service);
+	if (done) {
 		finish(&join);
+		docker_setup_print_next(&join.docker, call);
+	}
 	service_close(&join.service);
 	return done ? EXIT_DONE : EXIT_FAILED;
 }

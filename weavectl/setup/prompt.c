@@ -1,6 +1,8 @@
 /* Reads the join token from standard input; see prompt.h. */
 #include "weavectl/setup/prompt.h"
 
+#include <sys/ioctl.h>
+
 #include <poll.h>
 #include <termios.h>
 #include <unistd.h>
@@ -8,6 +10,8 @@
 #include "weavectl/client/call.h"
 
 #define INPUT_MAX (4 * TOKEN_MAX) /* bytes, with the text around the token */
+#define PIPE_MS \
+	5000 /* ssh keeps the pipe open even if it has nothing to send */
 #define PASTE_MS 500 /* a pause of this length ends a paste of several lines */
 
 /*
@@ -65,4 +69,14 @@ prompt_token(struct token *token)
 		print_error("%s", error);
 	explicit_bzero(text, sizeof(text));
 	return error == NULL;
+}
+
+bool
+prompt_has_input(void)
+{
+	struct pollfd input = {STDIN_FILENO, POLLIN};
+	int waiting = 0;
+
+	return !isatty(STDIN_FILENO) && poll(&input, 1, PIPE_MS) == 1 &&
+	    ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0;
 }

@@ -9,5 +9,7 @@
  * the input.
  */
 bool prompt_token(struct token *token);
+/* Returns true if a file or pipe has input within a few seconds. */
+bool prompt_has_input(void);
 
 #endif

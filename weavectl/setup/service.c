@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <jansson.h>
 #include <net/if.h>
 #include <sodium.h>
@@ -178,14 +179,16 @@ service_has_key(const char *key)
 static void
 add_line(char lines[LINES_MAX], const char *key, const char *value)
 {
-	static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789./";
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789./:";
 	const size_t len = strlen(lines);
+	/* Guides read the line of dns with awk. A colon at the end begins a map. */
+	const bool is_plain =
+	    value[strspn(value, plain)] == '\0' && fnmatch("*:", value, 0) != 0;
 	json_t *string = json_string(value);
 	char *quoted = json_dumps(string, JSON_ENCODE_ANY);
 
 	snprintf(lines + len, LINES_MAX - len, "%s: %s\n", key,
-	    quoted == NULL || value[strspn(value, plain)] == '\0' ? value
-								  : quoted);
+	    quoted == NULL || is_plain ? value : quoted);
 	free(quoted);
 	json_decref(string);
 }
@@ -434,7 +437,7 @@ bool
 service_has_changed(const struct service *service)
 {
 	return service->conf_changed || service->password_written ||
-	    service->started || service->enabled;
+	    service->started || service->enabled || service->network_made;
 }
 
 /*
@@ -468,20 +471,15 @@ service_undo(struct service *service)
 void
 service_print_next(const struct service *service)
 {
-	json_t *settings;
-
 	if (service->call->json || fflush(stdout) != 0)
 		return;
-	settings = programs_settings((const char *[]){NULL}, true);
-	fprintf(stderr,
+	fputs(
 	    "\nTo reach this host from the others through the mesh, give it an "
 	    "address there:\n"
-	    "    weavectl ip expose\n"
-	    "For a Docker network, %s:\n"
-	    "    docker network create -d weave --ipam-driver weave weave\n",
-	    strcmp(service_get(settings, "docker"), "yes") == 0
-		? "run"
-		: "add \"docker: yes\" to " SERVICE_CONF ",\n"
-		  "restart weaved, and run");
-	json_decref(settings);
+	    "    weavectl ip expose\n",
+	    stderr);
+	if (!service_has_key("docker"))
+		fputs("To bring Docker's containers into the mesh:\n"
+		      "    weavectl join --docker\n",
+		    stderr);
 }

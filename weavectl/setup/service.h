@@ -30,6 +30,7 @@ struct service {
 	bool pristine; /* there was neither a peer ID nor a bridge */
 	bool started; /* service_start() has started or restarted the daemon */
 	bool enabled; /* service_enable() has found the service disabled */
+	bool network_made; /* Docker has got the network; see docker.h */
 };
 
 /*

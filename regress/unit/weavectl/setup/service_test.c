@@ -170,10 +170,10 @@ TEST(last_steps_suit_the_host)
 	service_enable(&(struct service){0});
 	CHECK_TEXT("", host.orders);
 	print_next();
-	CHECK_HAS(printed.err, "add \"docker: yes\"");
+	CHECK_HAS(printed.err, "weavectl join --docker");
 	put_file(CONF, "a", "docker: yes\n");
 	print_next();
-	CHECK_HAS(printed.err, "For a Docker network, run:");
+	ATF_CHECK(strstr(printed.err, "Docker") == NULL);
 	call.json = true;
 	print_next();
 	CHECK_TEXT("", printed.err);
