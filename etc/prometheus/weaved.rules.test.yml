@@ -459,7 +459,7 @@ tests:
       - eval_time: 80m
         alertname: WeavedAddressesUnreachable
         exp_alerts:
-          - exp_labels: {severity: warning}
+          - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "25 percent of the addresses belong to peers that are gone"
               description: "If they will not come back, run weavectl peer remove PEER on one host."

@@ -141,7 +141,7 @@ groups:
         # node is down or has just been taken away: WeavedDown covers that.
         # Conflicts (484) and floods (690, 691) show only briefly, so they are held.
         expr: >-
-          max by (job, instance, number, subject) (weaved_findings{severity="warning"}
+          max without (pod) (weaved_findings{severity="warning"}
           or max_over_time(weaved_findings{number="484"}[15m])
           or max_over_time(weaved_findings{number=~"690|691"}[3m]))
           unless on (job, number) (weaved_findings{number=~"475|476|483|553|640"} and on (job)
@@ -214,7 +214,7 @@ groups:
           description: "It limits the throughput of pods. weavectl doctor says what helps."
 
       - alert: WeavedAddressesUnreachable
-        expr: max by (job) (weave_ipam_unreachable_percentage) > 0 unless on (job) up{job=~".*weave.*"} == 0
+        expr: weave_ipam_unreachable_percentage > 0 unless on (job) up{job=~".*weave.*"} == 0
         for: 1h
         labels: {severity: warning}
         annotations:
