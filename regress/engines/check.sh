@@ -6,8 +6,9 @@
 #   check.sh BUILD PACKAGE [STEP...]
 #
 # Each step needs the hosts as the steps before it leave them; "readme", "reinstall",
-# "first_host" and "move" start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
-# Net's router in WEAVER. With KEEP=yes the hosts stay at the end.
+# "first_host", "docker" and "move" start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
+# Net's router in WEAVER. DOCKER names a folder with another dockerd and docker-proxy.
+# With KEEP=yes the hosts stay at the end.
 set -euo pipefail
 
 WEAVED=$(realpath "$2") work=$(realpath -m "$1")/engines
@@ -230,17 +231,20 @@ follow_readme() {
 }
 
 follow_docker() {
-	local n service=(- db web)
+	local n service=(- db web) by_hand
 
+	by_hand=$(commands ../reference/container-reference 'Set up Docker by hand')
+	on 1 weavectl join --docker </dev/null
+	on 2 sh -ec "$by_hand"
 	for n in 1 2; do
-		on $n sh -ec "$(commands containers Docker)"
 		block Docker | sed "s/db:/${service[n]}:/" |
 		    on $n sh -c 'mkdir -p /app && cat >/app/compose.yaml'
 	done
 	for n in 1 2; do on $n env -C /app docker compose up -d; done
 	both_ways "the commands for Docker"
-	on 1 sh -ec "$(commands containers Docker)"
-	both_ways "the same commands again"
+	on 1 sh -ec "$by_hand"
+	on 2 weavectl join --docker 2>&1 </dev/null | grep 'nothing changed'
+	both_ways "each way after the other one"
 	[ "$(on 1 cat /etc/weaved/password)" = "$password" ] || fail "a guide has replaced the password"
 }
 
@@ -299,10 +303,8 @@ step_first_host() {
 	! grep sysv <<<"$said" || fail "init shows the messages of systemctl"
 	on 3 systemctl is-enabled weaved
 	[ "$(on 3 cat /etc/weaved/password)" != "$password" ] || fail "init has kept the old password"
-	on 3 sh -ec "echo '$(grep -o 'docker: yes' <<<"$said")' >>/etc/weaved/weaved.conf
-	    systemctl restart weaved
-	    $(grep 'docker network create' <<<"$said")
-	    docker run --rm --net=weave busybox ip address | grep 'inet 10.32.'"
+	said=$(on 3 sh -ec "$(grep -e --docker <<<"$said")" 2>&1 </dev/null)
+	on 3 sh -ec "$(tail -n 1 <<<"$said")" | grep 'inet 10.32.'
 	echo "ok: leave, a new mesh, and the next step that init names"
 
 	on 3 sh -c 'echo "mtu: large" >>/etc/weaved/weaved.conf; ! systemctl restart weaved'
@@ -552,7 +554,10 @@ step_move() {
 	done
 }
 
-[ $# -gt 0 ] || set -- readme hosts libvirt lxc containers nomad attach remove reinstall first_host ${WEAVER:+move}
+# shellcheck source=regress/engines/docker.sh
+. regress/engines/docker.sh
+
+[ $# -gt 0 ] || set -- docker nginx networks readme hosts libvirt lxc containers nomad attach remove reinstall first_host ${WEAVER:+move}
 [ -n "${WEAVER:-}" ] || echo "WEAVER is not set, so the move from Weave Net is not tested"
 [ "${KEEP:-}" = yes ] || trap 'hosts down' EXIT
 for step; do

@@ -17,6 +17,7 @@
 #   RELEASE   of Debian: bookworm (Docker 20.10), or trixie (Docker 26.1, docker
 #             compose, podman 5.4, LXC and libvirt), which is the default
 #   WEAVED    a package of weaved: `up` installs it, but does not start it
+#   DOCKER    a folder with dockerd and docker-proxy of Docker 29, in place of Debian's
 #   HOSTS     folder for the hosts' files, which `down` removes;
 #             every host sees HOSTS/share as /share
 #   ROOTS     folder for the roots, under 2 GB each
@@ -121,6 +122,11 @@ _init() {
 		mkdir -p "$d/$f" "$r/var/lib/$f"
 		mount --bind "$d/$f" "$r/var/lib/$f"
 	done
+	if [ -n "${DOCKER:-}" ]; then
+		for f in dockerd docker-proxy; do mount --bind "$DOCKER/$f" "$r/usr/sbin/$f"; done
+		# Debian's runc is too old for these.
+		echo 'DOCKER_OPTS="--feature time-namespaces=false"' >"$r/etc/default/docker"
+	fi
 	mkdir -p "$r/share"
 	mount --bind "$dir/share" "$r/share"
 	mount -t proc proc "$r/proc"
