@@ -83,6 +83,7 @@ class Host:
     def __init__(self, number):
         self.number, self.name, self.address = number, f'host{number}', f'10.77.0.{number}'
         self.disk, self.process = f'{TOP}/{self.name}', None
+        self.build = BUILD  # the folder with its programs
         self.install()
 
     def __repr__(self):
@@ -127,7 +128,7 @@ class Host:
         """Starts a shell command with this standard input. finish() waits for it."""
         process = subprocess.Popen(
             ['nsenter', '-t', self.pid, '-n', '-m', '-u', '-p', 'sh', '-c', command], text=True,
-            env={'PATH': f'/mnt:{BUILD}:/usr/sbin:/usr/bin:/sbin:/bin'},
+            env={'PATH': f'/mnt:{self.build}:/usr/sbin:/usr/bin:/sbin:/bin'},
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         try:
             process.stdin.write(text)

@@ -7,6 +7,11 @@ run() {			# script arguments...
 	    atf_fail "see the output"
 }
 
+run_beside_releases() {	# case
+	[ -d "$WEAVED_BUILDDIR/d4e3c984/build" ] || atf_skip "the release is missing"
+	run cases.py "$1"
+}
+
 printed_commands_are_valid_body() {
 	run printed.py
 }
@@ -188,4 +193,13 @@ docker_option_sets_up_driver_names_and_network_body() {
 }
 docker_option_fails_before_any_change_body() {
 	run cases.py docker_option_fails_before_any_change
+}
+upgrade_and_rollback_change_no_hosts_reach_body() {
+	run_beside_releases upgrade_and_rollback_change_no_hosts_reach
+}
+docker_steps_of_0_7_give_pods_that_reach_each_other_body() {
+	run_beside_releases docker_steps_of_0_7_give_pods_that_reach_each_other
+}
+docker_steps_of_0_8_give_pods_that_reach_each_other_body() {
+	run_beside_releases docker_steps_of_0_8_give_pods_that_reach_each_other
 }

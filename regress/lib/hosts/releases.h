@@ -19,8 +19,9 @@
 	each(name, cbfe96fc) RELEASES_SINCE_0_4(each, name)
 #define RELEASES_SINCE_0_4(each, name) \
 	each(name, 73c48ae5) RELEASES_SINCE_0_5(each, name)
-#define RELEASES_SINCE_0_5(each, name) \
-	each(name, c38b17fb) each(name, 8f9ddc1e) each(name, d4e3c984)
+#define RELEASES_SINCE_0_5(each, name)                                 \
+	each(name, c38b17fb) each(name, 8f9ddc1e) each(name, d4e3c984) \
+	    each(name, f63b9cf7)
 #define RELEASE_CASE(name, commit) \
 	TEST(name##_##commit)      \
 	{                          \
