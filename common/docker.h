@@ -11,7 +11,8 @@
 #define DOCKER_TAG_DIGITS 9 /* leading digits of the endpoint's id */
 /*
  * Prefix of owner ids in IPAM. A random number follows, because names repeat.
- * Docker 29 tells the container's name; DOCKER_NAME_MARK and its hash then follow.
+ * Docker 29 tells the container's name; DOCKER_NAME_MARK and its hash then
+ * follow.
  */
 #define DOCKER_OWNER_PREFIX "docker/ethwe/"
 #define DOCKER_NAME_MARK '-'

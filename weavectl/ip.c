@@ -252,17 +252,17 @@ prepare_address(struct call *call, const struct ctlip_status *status,
 	return 0;
 }
 
-/* Gives the address its former prefix length, or hides it if it is new. */
+/* Gives the address its old prefix length, or hides it if it is new. */
 static int
-take_back(struct call *call, struct ctl_expose address,
-    const struct ipnet *former, int nformer, char *error)
+take_back(struct call *call, struct ctl_expose address, const struct ipnet *old,
+    int nold, char *error)
 {
 	struct ctl_expose ignored;
 
-	for (int i = 0; i < nformer; i++)
-		if (former[i].family == AF_INET &&
-		    ipnet_ipv4(&former[i]) == address.addr) {
-			address.len = former[i].len;
+	for (int i = 0; i < nold; i++)
+		if (old[i].family == AF_INET &&
+		    ipnet_ipv4(&old[i]) == address.addr) {
+			address.len = old[i].len;
 			return expose_host(
 			    call->link, &address, 0, &ignored, error);
 		}
@@ -277,8 +277,8 @@ static int
 expose_safely(struct call *call, const char *bridge,
     const struct ctl_expose *wanted, struct ctl_expose *got, char *error)
 {
-	struct ipnet former[POD_ADDRESSES_MAX];
-	const int nformer = pod_bridge_addresses(bridge, former, error);
+	struct ipnet old[POD_ADDRESSES_MAX];
+	const int nold = pod_bridge_addresses(bridge, old, error);
 	const struct ipaddr *hidden;
 	char text[IPADDR_STRLEN];
 	struct remotes remotes;
@@ -289,7 +289,7 @@ expose_safely(struct call *call, const char *bridge,
 	    call->link, wanted, (uint32_t)call->seconds * 1000, got, error);
 	if (result == 0 && (hidden = remotes_find_hidden(&remotes)) != NULL) {
 		ipaddr_format(*hidden, text);
-		if (take_back(call, *got, former, nformer, error) == 0)
+		if (take_back(call, *got, old, nold, error) == 0)
 			ctlclient_fail(error,
 			    "an address in the mesh would cut off %s, which is connected to this host. "
 			    "Use another ipalloc-range, or first give that machine a route, "

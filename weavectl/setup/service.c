@@ -181,7 +181,7 @@ add_line(char lines[LINES_MAX], const char *key, const char *value)
 {
 	static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789./:";
 	const size_t len = strlen(lines);
-	/* Guides read the line of dns with awk. A colon at the end begins a map. */
+	/* Scripts read dns with awk. A colon at the end would begin a map. */
 	const bool is_plain =
 	    value[strspn(value, plain)] == '\0' && fnmatch("*:", value, 0) != 0;
 	json_t *string = json_string(value);

@@ -17,9 +17,9 @@ engine_handle_pod_address(void *arg, struct imsg *imsg)
 }
 
 /*
- * A new container often has the address of one that has just ended, but may have
- * another MAC address. Docker 26 sends no gratuitous ARP, so we do. With host
- * ranges, the address determines the MAC address.
+ * A new container often has the address of one that has just ended, but may
+ * have another MAC address. Docker 26 sends no gratuitous ARP, so we do. With
+ * host ranges, the address determines the MAC address.
  */
 void
 engine_handle_endpoint(void *arg, struct imsg *imsg)

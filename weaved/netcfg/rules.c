@@ -103,8 +103,8 @@ write_forward(struct nft_batch *batch, const struct rules *rules)
 
 /*
  * Drops what the host would route out of the mesh although it is for the range.
- * Real machines may be in the range, too. So published ports pass, as do answers
- * to masqueraded clients, and packets that stay on another bridge.
+ * Real machines may be in the range, too. So published ports pass, as do
+ * answers to masqueraded clients, and packets that stay on another bridge.
  */
 static void
 write_leaks(struct nft_batch *batch, const struct rules *rules)

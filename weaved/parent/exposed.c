@@ -73,8 +73,9 @@ static struct {
 static void list_put(struct list *, const struct ctl_expose *);
 
 /*
- * Hosts had no range route before 0.8, and must go on reaching their machines in
- * the range. Only later releases save their range, so this must be saved first.
+ * Hosts had no range route before 0.8, and must go on reaching their machines
+ * in the range. Only later releases save their range, so this must be saved
+ * first.
  */
 static void
 keep_reach_of_old_host(void)

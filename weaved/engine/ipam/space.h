@@ -74,9 +74,9 @@ bool space_set_owned(
  * fixed address is never chosen.
  *
  * A container of Docker is a new owner at each start, but proxies expect it to
- * keep its address. So it gets the one that a container of its name has released,
- * or else the lowest that any has released, or else the lowest free one. That
- * leaves no gap into which it could move later.
+ * keep its address. So it gets the one that a container of its name has
+ * released, or else the lowest that any has released, or else the lowest free
+ * one. That leaves no gap into which it could move later.
  */
 bool space_allocate(struct space *space, struct ip_range range,
     const char *owner, uint32_t *addr);

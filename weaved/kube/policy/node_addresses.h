@@ -3,8 +3,9 @@
  * address. So an ipBlock that has a node's own address must admit it, too.
  *
  * If the settings turn masquerading off, the operator expects pods to see any
- * address of the node. Its packets get the bridge's address all the same, or the
- * answers would leave in clear. So its other addresses ("aliases") count then.
+ * address of the node. Its packets get the bridge's address all the same, or
+ * the answers would leave in clear. So its other addresses ("aliases") count
+ * then.
  */
 #ifndef KUBE_POLICY_NODE_ADDRESSES_H
 #define KUBE_POLICY_NODE_ADDRESSES_H

@@ -29,8 +29,8 @@
 /* longest retry interval after dialer_recall(), ms */
 #define DIALER_BACKOFF_RECALLED 30000
 /*
- * Longest backoff of a host that is cut off, whose uplink may come up at
- * any time, ms: DIALER_CUT_OFF, or DIALER_CUT_OFF_EACH for each target if that is
+ * Longest backoff of a host that is cut off, whose uplink may come up at any
+ * time, ms: DIALER_CUT_OFF, or DIALER_CUT_OFF_EACH for each target if that is
  * more.
  */
 #define DIALER_CUT_OFF 4000
