@@ -1,5 +1,8 @@
 """Single cases of init, join and leave. Usage: run.sh cases.py CASE."""
-import glob, json, re, sys
+import glob
+import json
+import re
+import sys
 from machines import BUILD, Failure, begin, check, end, expect, read, wait, write
 
 CONF, PASSWORD = '/etc/weaved/weaved.conf', '/etc/weaved/password'
@@ -57,7 +60,8 @@ def reinstalled_first_host_joins_with_its_own_token(a, b):
 
 def repeated_join_keeps_the_address_of_a_connected_member(a, b):
     token = mesh(a, b)
-    b.must('systemctl stop weaved && sed -i "/^joined/d; \\$a joined" /var/lib/weaved/address-book && systemctl start weaved')
+    b.must('systemctl stop weaved && sed -i "/^joined/d; \\$a joined" /var/lib/weaved/address-book && '
+           'systemctl start weaved')
     await_ok(b, a)
     b.must('weavectl join', token)
     check(b.state('address-book') == f'\njoined\n{a.id()} {a.address}:6783\n', b.state('address-book'))
@@ -69,12 +73,14 @@ def host_with_other_peers_names_an_absent_one(a, b, c):
     for host in b, c:
         host.must('systemctl restart weaved')
     wait(lambda: f'the cause: {b.must("weavectl status")}',
-         lambda: b.neighbours() and f'at {a.address}:6783 is not in the mesh (connection refused)' in b.must('weavectl status'))
+         lambda: b.neighbours()
+         and f'at {a.address}:6783 is not in the mesh (connection refused)' in b.must('weavectl status'))
     for name in a.address, f'{a.address}:6783', a.id(), 'host1':
         said = b.must(f'weavectl doctor {name}', status=1, says='check that weaved runs there')
         check('peer add' not in said and 'not dial' not in said, said)
     a.must(f'rm {PASSWORD}*; umask 077; cat >{PASSWORD}; systemctl start weaved', OPERATORS)
-    wait(lambda: f'the refusal: {b.verdict()}', lambda: f'at {a.address}:6783 refuses this host: password' in b.verdict())
+    wait(lambda: f'the refusal: {b.verdict()}',
+         lambda: f'at {a.address}:6783 refuses this host: password' in b.verdict())
     b.must(f'weavectl doctor {a.address} | grep "^problem *password"')
 
 
@@ -173,7 +179,8 @@ def join_tries_all_addresses_and_waits(a, b, stranger):
     token = a.must('weavectl init --address 10.77.0.3')
     a.must('ip link delete lan && systemctl stop weaved')
     join = b.start('weavectl join', token)
-    wait('a dial of the booting member', lambda: '10.77.0.1:6783        failed' in b.run('weavectl peer connections').out)
+    wait('a dial of the booting member',
+         lambda: '10.77.0.1:6783        failed' in b.run('weavectl peer connections').out)
     # Alone, it would take the whole range.
     b.must('weavectl -w 1 ip allocate early', status=1)
     a.must('systemctl start weaved')
@@ -205,7 +212,8 @@ def join_succeeds_beside_a_dead_host(a, b, c):
 
 
 def addresses(host):
-    return [line.split()[1] for line in host.must('weavectl status').splitlines() if 'Range:' in line or 'Subnet:' in line]
+    return [line.split()[1] for line in host.must('weavectl status').splitlines()
+            if 'Range:' in line or 'Subnet:' in line]
 
 
 def repeated_commands_restore_the_settings_or_change_nothing(a, b):
@@ -277,8 +285,10 @@ def member_starts_in_changed_surroundings_and_warns(a):
     address = a.must('weavectl ip expose').split('/')[0]
     for harm, says, cure in (
             ('ip route add 10.0.0.0/8 dev eth0', 'route 10.0.0.0/8', 'ip route delete 10.0.0.0/8'),
-            ('ip address flush eth0', f'no longer has the address {a.address}', f'ip address add {a.address}/24 dev eth0'),
-            ('sysctl -qw net.ipv6.conf.all.disable_ipv6=1', 'fd00:32::', 'sysctl -qw net.ipv6.conf.all.disable_ipv6=0')):
+            ('ip address flush eth0', f'no longer has the address {a.address}',
+             f'ip address add {a.address}/24 dev eth0'),
+            ('sysctl -qw net.ipv6.conf.all.disable_ipv6=1', 'fd00:32::',
+             'sysctl -qw net.ipv6.conf.all.disable_ipv6=0')):
         for step in harm, 'systemctl stop weaved && ip link delete weave && systemctl start weaved':
             a.must(step)
             wait(lambda: f'{says}: {a.verdict()}', lambda: says in a.verdict())
@@ -372,7 +382,8 @@ def repeated_join_keeps_later_settings(a, b):
 
 
 def member_takes_only_a_newer_token_of_its_mesh(a, b, stranger):
-    foreign, old = mesh(stranger), mesh(a, b)
+    foreign = mesh(stranger)
+    mesh(a, b)
     b.must('weavectl ip expose 10.32.9.2/12 && ip netns add pod && weavectl pod attach 10.32.9.3/12 pod')
     b.refuses('weavectl join', foreign, 'weavectl leave')
     b.must('systemctl stop weaved')
@@ -478,7 +489,8 @@ def join_names_settings_that_it_cannot_append(a, b):
     write(f'{b.disk}/etc/weaved.conf', json.dumps({'guard': 'yes'}))
     b.refuses('weavectl init', says='\nipalloc-range: 10.32.0.0/12\n')
     b.refuses('weavectl init 10.32', says='ipalloc-range')
-    write(f'{b.disk}/etc/weaved.conf', json.dumps({'ipalloc-range': '10.32.0.0/12', 'ipalloc-default-subnet': '10.32.0.0/16'}))
+    write(f'{b.disk}/etc/weaved.conf',
+          json.dumps({'ipalloc-range': '10.32.0.0/12', 'ipalloc-default-subnet': '10.32.0.0/16'}))
     b.must('weavectl join', token)
 
 
@@ -493,7 +505,8 @@ def test_ignores_a_pod_that_vanishes(a, b):
     address = b.must('ip netns add pod && weavectl pod attach pod').split('/')[0]
     b.must('''ip netns exec pod nft 'table ip t { chain c { type filter hook input priority 0; drop; }; }' ''')
     a.must('weavectl test', status=1, says=f'the pod {address}')
-    watcher = b.start('ip netns exec pod tcpdump --immediate-mode -c 1 -ni ethwe icmp 2>/run/said && weavectl pod detach pod')
+    watcher = b.start('ip netns exec pod tcpdump --immediate-mode -c 1 -ni ethwe icmp 2>/run/said && '
+                      'weavectl pod detach pod')
     wait('tcpdump listens', lambda: 'listening' in b.run('cat /run/said').out)
     a.must('weavectl test')
     expect(watcher)

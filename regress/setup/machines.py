@@ -3,7 +3,12 @@
 A host is a set of namespaces with its own /etc/weaved, /var/lib, /run and processes. A small script stands in for
 systemctl. The disk outlives a power cut.
 """
-import json, os, shutil, subprocess, sys, time
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
 
 BUILD = os.environ['BUILD']
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..')
@@ -18,10 +23,10 @@ disable) exec touch /var/lib/disabled ;;
 is-enabled) exec test ! -e /var/lib/disabled ;;
 is-active) runs; exit ;;
 stop | restart)
-	! runs || kill "$(cat /run/main.pid)"
-	while runs; do sleep 0.05; done
-	[ "$1" = restart ] || exit 0
-	;;
+    ! runs || kill "$(cat /run/main.pid)"
+    while runs; do sleep 0.05; done
+    [ "$1" = restart ] || exit 0
+    ;;
 esac
 runs && exit
 setsid weaved -d >>/var/lib/log 2>&1 </dev/null &

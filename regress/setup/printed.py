@@ -2,7 +2,13 @@
 
 No daemon runs and the user is nobody, so no command has an effect. The exit status 2 shows a wrong one.
 """
-import glob, os, re, shlex, shutil, subprocess, sys
+import glob
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
 from machines import BUILD, SOURCE, write
 
 SAMPLES = {'TIME': '1d', 'LEVEL': 'debug', 'SUBNET': '10.32.1.0/24', 'ADDRESS': '10.32.0.7', 'SECONDS': '5',
@@ -11,8 +17,8 @@ SAMPLES = {'TIME': '1d', 'LEVEL': 'debug', 'SUBNET': '10.32.1.0/24', 'ADDRESS': 
 # Without "weavectl", these are commands of ip(8) and of "kubectl weave".
 FOREIGN = re.compile('ip (link|neigh|route|rule)|policy suggest')
 # In a sentence, these words end a command.
-PROSE = set('''again and as at before does finds first for from had has here if in instead is lists names on or prints ran
-    say says shows so takes tells that then there to with without'''.split())
+PROSE = set('''again and as at before does finds first for from had has here if in instead is lists names on or
+    prints ran say says shows so takes tells that then there to with without'''.split())
 # "weavectl" is the subject of these sentences.
 NO_COMMANDS = re.compile(r'(%s|itself|must|cannot|can|had|only|reads|runs|version\b.+|COMMAND|\[|-s %)')
 

@@ -11,7 +11,11 @@ At the end:
 
 Usage: run.sh recovery.py SEED [COUNT]. A seed repeats its network and events.
 """
-import collections, itertools, random, re, time
+import collections
+import itertools
+import random
+import re
+import time
 from machines import PATIENCE, Host, begin, check, here, run_seeds, wait
 
 HOSTS, EVENTS = 6, 5
@@ -32,7 +36,10 @@ nft "table ip nat {{
 '''
 COUNTER = '''table ip count {
     set dials { type ipv4_addr . inet_service; flags dynamic; }
-    chain out { type filter hook output priority 0; tcp dport 6783 tcp flags == syn add @dials { ip daddr . tcp sport }; }
+    chain out {
+        type filter hook output priority 0
+        tcp dport 6783 tcp flags == syn add @dials { ip daddr . tcp sport }
+    }
 }'''
 Joined = collections.namedtuple('Joined', 'host site address')
 
@@ -87,7 +94,8 @@ class World:
         self.fresh = itertools.count(20)  # last bytes of addresses that nobody has had
         here('ip netns add backnet && ip -n backnet link add lan up type bridge')
         for number, site in enumerate(self.sites):
-            here(f"ip netns add {site} && ip link add {site}-{seed} master wire up type veth peer name wan netns {site} &&"
+            here(f"ip netns add {site} &&"
+                 f"ip link add {site}-{seed} master wire up type veth peer name wan netns {site} &&"
                  f"ip netns exec {site} sh -ec '{NAT.format(201 + number)}'")
         for number in range(1, HOSTS + 1):
             site = None if number == 1 else self.random.choice([None] + 2 * self.sites)

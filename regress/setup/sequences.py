@@ -13,7 +13,9 @@ and namespaces are their containers. After each step:
 
 Usage: run.sh sequences.py SEED [COUNT]. A seed repeats its steps.
 """
-import random, re, time
+import random
+import re
+import time
 from machines import PATIENCE, SOURCE, begin, check, expect, read, run_seeds, wait
 
 STEPS = GUIDE_STEPS = 8
@@ -67,7 +69,8 @@ class Guides:
     def podman(self, host):
         self.follow(host, 'podman', self.token())
         self.add_container(host, """echo '{"cniVersion": "1.0.0", "name": "weave", "type": "weave-net"}' |"""
-                           'CNI_COMMAND=ADD CNI_CONTAINERID=$pod CNI_NETNS=/run/netns/$pod CNI_IFNAME=eth0 CNI_PATH=/ weave-net')
+                           'CNI_COMMAND=ADD CNI_CONTAINERID=$pod CNI_NETNS=/run/netns/$pod '
+                           'CNI_IFNAME=eth0 CNI_PATH=/ weave-net')
 
     def replace_conf(self, host):
         """A playbook copies its file, may restart the service, and repeats init or join."""
@@ -89,12 +92,14 @@ class Guides:
     def check_reached(self):
         for host, enter, source in self.ends:
             pings = ' && '.join(f'{enter} ping -q -c 1 -W 1 {end[2]}' for end in self.ends if end[2] != source) or ':'
-            wait(lambda: f'{source} on {host} reaches {self.ends}: {host.verdict()}', lambda: host.run(pings).status == 0)
+            wait(lambda: f'{source} on {host} reaches {self.ends}: {host.verdict()}',
+                 lambda: host.run(pings).status == 0)
 
     def run(self):
         for host in self.hosts:
             host.must('weavectl ip hide')  # the address of World.enter()
-        steps = [self.expose, self.expose, self.docker, self.docker, self.podman, self.replace_conf, self.route, self.restart]
+        steps = [self.expose, self.expose, self.docker, self.docker, self.podman,
+                 self.replace_conf, self.route, self.restart]
         for _ in range(GUIDE_STEPS):
             step, host = self.world.pick(steps), self.world.pick(self.hosts)
             self.world.say(step.__name__, 'on', host)
