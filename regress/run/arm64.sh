@@ -15,12 +15,12 @@ root=$build/root
 # shellcheck source=/dev/null
 release=$(. /etc/os-release && echo "$VERSION_CODENAME")
 
-# Kyua runs a script for each test program, because the kernel may not know
-# how to run one for arm64. The default processor has SVE and pointer
-# authentication, which are very slow to emulate.
+# Kyua runs a script for each test program, and the tests one for weavectl,
+# because the kernel may not know how to run one for arm64. The default
+# processor has SVE and pointer authentication, which are very slow to emulate.
 emulate() {
 	rm -rf "$build/emulated"
-	find "$build/regress/unit" -name '*_test' | while read -r program; do
+	{ find "$build/regress/unit" -name '*_test'; echo "$build/weavectl"; } | while read -r program; do
 		script=$build/emulated/${program#"$build"/}
 		mkdir -p "${script%/*}"
 		printf '#!/bin/sh\nexec qemu-aarch64-static -cpu cortex-a72 -L %s %s "$@"\n' \
