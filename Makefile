@@ -20,6 +20,8 @@
 #   demo             show a small mesh in network namespaces
 #   check            the quick tests; with SLOW=yes all
 #   check-slow       the slow tests
+#   test             only the folders, programs or cases that ONLY names
+#   golden           renew the expected output in regress/golden
 #   lint             format, manuals, scripts, warnings and clang-tidy
 #   check-strict     lint and all tests without a second run, for a release
 #   deps-check       install the packages that demo and check need
@@ -102,7 +104,7 @@ WITH_TOOLS = PATH="$(abspath $(BUILD))/tools/bin:$$PATH"
 GOALS	:= $(or $(MAKECMDGOALS),all)
 INDIRECT = deps deps-% print-deps clean help uninstall deb image push release \
 	  publish check check-% demo soak fuzz lint bench coverage \
-	  bench-% mutants prove prove-now
+	  bench-% mutants prove prove-now test golden
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
 # What is missing, as NAME:DEBIAN-PACKAGE.
 MISSING	:= $(shell for p in $(firstword $(PKG_CONFIG)):pkg-config \
@@ -350,7 +352,7 @@ clean:
 help:
 	@sed -n '/^$$/q; s/^# \?//p' Makefile
 
-include regress/tests.mk
+include regress/tests.mk regress/select.mk
 -include $(shell find $(OUT)/obj -name '*.d' 2>/dev/null)
 
 .PHONY: FORCE all clean deb deps help image push install print-deps \

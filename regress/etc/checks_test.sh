@@ -89,3 +89,10 @@ ci_counts_second_runs_and_keeps_failures_body() {
 	echo false >check.sh
 	atf_check -s exit:1 -o match:'^0 passed, 1 failed$' .ci/run
 }
+
+one_program_runs_although_the_others_are_not_built_body() {
+	sample_suite
+	echo 'atf_test_program{name="b_test"}' >>regress/Kyuafile
+	touch regress/b_test.c
+	atf_check -o match:'^1 passed, 0 failed$' env PROGRAMS=a_test regress/run/check.sh . a_test:plain
+}

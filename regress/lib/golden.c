@@ -8,17 +8,13 @@
 
 #define GOLDEN_MAX 65536
 
-static char *golden_load(const char *);
-
 /* Returns an empty string if the file does not exist. */
 static char *
-golden_load(const char *name)
+golden_load(const char *path)
 {
-	char path[128], *text = calloc(1, GOLDEN_MAX);
-	FILE *file;
+	char *text = calloc(1, GOLDEN_MAX);
+	FILE *file = fopen(path, "r");
 
-	snprintf(path, sizeof(path), "regress/golden/%s", name);
-	file = fopen(vectors_path(path), "r");
 	ATF_REQUIRE(text != NULL);
 	if (file != NULL) {
 		ATF_REQUIRE(fread(text, 1, GOLDEN_MAX - 1, file) > 0);
@@ -27,21 +23,34 @@ golden_load(const char *name)
 	return text;
 }
 
+static void
+golden_write(const char *path, const char *text)
+{
+	FILE *file = fopen(path, "w");
+
+	ATF_REQUIRE_MSG(file != NULL, "%s", path);
+	fputs(text, file);
+	ATF_REQUIRE_EQ(0, fclose(file));
+}
+
 void
 golden_check(const char *name, const char *text)
 {
-	char *golden = golden_load(name);
+	char path[128], *golden;
 
 	for (const char *byte = text; *byte != '\0'; byte++)
 		ATF_CHECK(*byte == '\n' || (*byte >= ' ' && *byte <= '~'));
 	ATF_CHECK(strstr(text, " \n") == NULL);
-	if (strcmp(text, golden) != 0) {
-		FILE *file = fopen(name, "w");
-
-		ATF_REQUIRE(file != NULL);
-		fputs(text, file);
-		fclose(file);
-		atf_tc_fail_nonfatal("%s differs:\n%s", name, text);
+	snprintf(path, sizeof(path), "regress/golden/%s", name);
+	golden = golden_load(vectors_path(path));
+	if (strcmp(text, golden) != 0 && getenv("RENEW_GOLDEN") != NULL) {
+		golden_write(vectors_path(path), text);
+	} else if (strcmp(text, golden) != 0) {
+		golden_write("expected", golden);
+		golden_write("printed", text);
+		ATF_CHECK(system("diff -u expected printed >&2") != -1);
+		atf_tc_fail_nonfatal(
+		    "%s differs; if that is right, run: make golden", path);
 	}
 	free(golden);
 }

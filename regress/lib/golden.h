@@ -4,9 +4,10 @@
 
 /*
  * Compares the output "text" with the expected output in the file "name". If
- * they differ, the test fails but goes on, and "text" is saved in the test's
- * directory. The test also fails if the output has bytes other than newline and
- * printable ASCII, because they could control a terminal.
+ * they differ, the test fails but goes on, and shows the difference; with the
+ * variable RENEW_GOLDEN, the file is replaced instead. The test also fails if
+ * the output has bytes other than newline and printable ASCII, because they
+ * could control a terminal.
  */
 void golden_check(const char *name, const char *text);
 

@@ -12,6 +12,7 @@
 # AGAIN_MAX (5) is how many failed tests run again; if more failed, none does.
 # PART=quick runs the cases that regress/quick lists, PART=slow all others.
 # SUITE=unit runs the tests of regress/unit only; the others need not exist.
+# PROGRAMS lists the programs that the filters select; the others need not exist.
 # SKIPS names a file of the expected skips; any other skip counts as a failure.
 # V=1 prints each case.
 set -u
@@ -35,8 +36,8 @@ per_core=5
 unset SANITIZE
 # Such a test cannot use the job server of "make -j check" either.
 unset MAKEFLAGS SLOW WERROR
-verbose=${V:-} skips=${SKIPS:-} part=${PART:-}
-unset V SKIPS PART
+verbose=${V:-} skips=${SKIPS:-} part=${PART:-} programs=${PROGRAMS:-}
+unset V SKIPS PART PROGRAMS
 shift
 
 again_max=${AGAIN_MAX-5}
@@ -44,6 +45,7 @@ suite=regress${SUITE:+/$SUITE}
 unset SUITE
 state=$WEAVED_BUILDDIR/kyua
 results=$state/results.db
+root=$WEAVED_BUILDDIR
 
 kyua() {
 	HOME=$state command kyua --config=none --logfile="$state/log" "$@"
@@ -52,7 +54,7 @@ kyua() {
 list() {		# kyua filter...; prints the names of the cases of PART
 	sed '/^#/d; /^$/d' regress/quick >"$state/quick"
 	kyua list --verbose --kyuafile="$suite/Kyuafile" \
-	    --build-root="$WEAVED_BUILDDIR/$suite" "$@" >"$state/list" || return
+	    --build-root="$root/$suite" "$@" >"$state/list" || return
 	awk '/^[^ ]/ { print $1 }' "$state/list" >"$state/all"
 	case $part in
 	quick) grep -xEf "$state/quick" "$state/all" ;;
@@ -68,7 +70,7 @@ run() {			# tests at a time, case...
 	    env -u V kyua --config=none --logfile="$state/log" \
 	    --variable=parallelism="$parallel" test \
 	    --kyuafile="$suite/Kyuafile" \
-	    --build-root="$WEAVED_BUILDDIR/$suite" \
+	    --build-root="$root/$suite" \
 	    --results-file="$results" "$@"
 }
 
@@ -105,8 +107,20 @@ count() {		# status, as the last line of a report has it
 	    END { print n + 0 }'
 }
 
+# kyua wants a file for each program, even for those that it does not run.
+link_programs() {
+	root=$state/root
+	find regress -name Kyuafile -printf '%h\n' | (mkdir "$root" && cd "$root" && xargs mkdir -p)
+	find regress -name '*_test.*' -o -name '*_fuzz.c' | sed 's/_fuzz\./_fuzz_test./; s/\.[a-z]*$//' |
+	    (cd "$root" && xargs touch)
+	for program in $programs; do
+		ln -sf "$WEAVED_BUILDDIR/regress/$program" "$root/regress/$program"
+	done
+}
+
 rm -rf "$state"
 mkdir -p "$state" || exit 2
+[ -z "$programs" ] || link_programs
 list "$@" >"$state/names" || exit 2
 # kyua would run the cases that need root for a root without capabilities.
 awk -v skip="$unprivileged" '/^[^ ]/ { name = $1 }
