@@ -13,7 +13,7 @@ from machines import BUILD, SOURCE, write
 
 SAMPLES = {'TIME': '1d', 'LEVEL': 'debug', 'SUBNET': '10.32.1.0/24', 'ADDRESS': '10.32.0.7', 'SECONDS': '5',
            'ADDRESS/LENGTH': '10.32.0.7/12', 'RANGE': '10.32.0.0/12', 'FILE': '/run/empty.json',
-           'NAMESPACE/POD:PORT': 'shop/db:80'}
+           'NAMESPACE/POD:PORT': 'shop/db:80', 'net:SUBNET': 'net:10.32.1.0/24'}
 # Without "weavectl", these are commands of ip(8) and of "kubectl weave".
 FOREIGN = re.compile('ip (link|neigh|route|rule)|policy suggest')
 # In a sentence, these words end a command.
