@@ -18,7 +18,6 @@
  *
  * configure() begins both, and keep_address() ends them.
  */
-#include <jansson.h>
 #include <signal.h>
 #include <sodium.h>
 #include <unistd.h>
@@ -28,13 +27,12 @@
 #include "common/files/history.h"
 #include "common/files/membership.h"
 #include "weavectl/client/call.h"
-#include "weavectl/client/settings.h"
 #include "weavectl/doctor/selftest.h"
 #include "weavectl/setup/docker.h"
-#include "weavectl/setup/programs.h"
 #include "weavectl/setup/prompt.h"
 #include "weavectl/setup/service.h"
 #include "weavectl/setup/setup.h"
+#include "weavectl/setup/token_settings.h"
 
 #define POLL_MS 100
 #define STAGGER_MS 400 /* between the first dials of two addresses */
@@ -219,108 +217,22 @@ may_catch_up(const struct join *join)
 	return false;
 }
 
-/* Returns true if these settings lack the range that the host once had. */
-static bool
-lacks_range(const struct service *service, const json_t *settings)
-{
-	struct membership_range used;
-
-	return service_get(settings, token_keys[TOKEN_KEY_RANGE])[0] == '\0' &&
-	    (membership_load_range(service->state_directory, &used) ||
-		membership_has_ipam(service->state_directory));
-}
-
-/*
- * Returns true if a member's file may have lost the token's i-th setting. A
- * default is no sign of that, because hosts may differ. "running" has the
- * daemon's settings, or is NULL.
- */
-static bool
-may_have_lost(const struct join *join, const json_t *running, size_t i)
-{
-	const struct service *service = &join->service;
-
-	/* A token with another password is old, or that of another mesh. */
-	if (join->relation == PASSWORD_OUTDATED ||
-	    join->relation == PASSWORD_OTHER)
-		return false;
-	if (strcmp(service_get(running, token_keys[i]),
-		join->token.values[i]) == 0)
-		return true;
-	if (i == TOKEN_KEY_MESH && find_proving_connection(join) == NULL)
-		return true;
-	return lacks_range(service, service->settings) &&
-	    lacks_range(service, running);
-}
-
-/*
- * Restores the settings that a member's file has lost. Range and subnet are
- * those of the daemon's last run, because pods depend on them.
- */
-static bool
-restore_settings(struct join *join)
-{
-	struct service *service = &join->service;
-	const char *configured =
-	    service_get(service->settings, token_keys[TOKEN_KEY_RANGE]);
-	json_t *running =
-	    service->was_running ? settings_json(join->call) : NULL;
-	const char *values[TOKEN_KEYS];
-	struct membership_range used;
-
-	for (size_t i = 0; i < TOKEN_KEYS; i++)
-		values[i] = may_have_lost(join, running, i)
-		    ? join->token.values[i]
-		    : "";
-	json_decref(running);
-	if (membership_load_range(service->state_directory, &used)) {
-		values[TOKEN_KEY_RANGE] = used.range;
-		values[TOKEN_KEY_SUBNET] = used.subnet;
-	}
-	if (configured[0] != '\0' &&
-	    strcmp(configured, values[TOKEN_KEY_RANGE]) != 0)
-		values[TOKEN_KEY_SUBNET] = "";
-	for (size_t i = 0; i < TOKEN_KEYS; i++)
-		values[i] = service_unless_set(token_keys[i], values[i]);
-	return service_set(service, token_keys, values, TOKEN_KEYS);
-}
-
-/* Gives a new host the token's settings. It keeps its own default subnet. */
-static bool
-take_settings(struct join *join)
-{
-	const char *key = token_keys[TOKEN_KEY_SUBNET];
-	const char *subnet = join->token.values[TOKEN_KEY_SUBNET];
-	const char *values[TOKEN_KEYS];
-	json_t *result;
-
-	if (!service_drop_subnet(&join->service, subnet))
-		return false;
-	for (size_t i = 0; i < TOKEN_KEYS; i++)
-		values[i] = join->token.values[i];
-	values[TOKEN_KEY_SUBNET] = service_unless_set(key, subnet);
-	if (!service_set(&join->service, token_keys, values, TOKEN_KEYS))
-		return false;
-	/* The operator's line may be intended, or left over. */
-	result = programs_settings((const char *[]){NULL}, true);
-	if (service_has_key(key) &&
-	    strcmp(service_get(result, key), subnet) != 0)
-		print_error(
-		    "warning: " SERVICE_CONF
-		    " sets %s to \"%s\", but the token %s%s. "
-		    "Pods reach only their own subnet, so unless you want them apart, "
-		    "give all hosts the same one, and restart weaved",
-		    key, service_get(result, key),
-		    subnet[0] != '\0' ? "has " : "does not", subnet);
-	json_decref(result);
-	return true;
-}
-
 /* Writes the settings, and the token's password if this host has none. */
 static bool
 configure(struct join *join)
 {
-	if (!(join->member ? restore_settings(join) : take_settings(join)))
+	/* A token with another password is old, or that of another mesh. */
+	const bool is_current = join->relation == PASSWORD_MISSING ||
+	    join->relation == PASSWORD_SAME;
+	bool done;
+
+	if (join->member)
+		done = token_settings_restore(&join->service,
+		    is_current ? &join->token : NULL,
+		    find_proving_connection(join) != NULL);
+	else
+		done = token_settings_take(&join->service, &join->token);
+	if (!done)
 		return false;
 	if (join->relation != PASSWORD_MISSING)
 		return true;
@@ -747,7 +659,7 @@ add_docker(struct join *join)
 	uint64_t end;
 
 	if ((service->was_running && !refresh_report(join)) ||
-	    !restore_settings(join) ||
+	    !token_settings_restore(service, NULL, false) ||
 	    !docker_setup_configure(&join->docker, service) ||
 	    !service_start(service, false))
 		return false;
