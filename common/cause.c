@@ -220,18 +220,12 @@ cause_subject(enum cause cause)
 }
 
 const char *
-cause_advice(enum cause cause)
-{
-	return row_of(cause)->advice;
-}
-
-const char *
 cause_format_advice(
     enum cause cause, const char *source, char buf[CAUSE_TEXT_MAX])
 {
 	struct reason reason;
 
 	reason_set_detail(&reason, cause, source);
-	fill_in(cause_advice(cause), &reason, 0, buf);
+	fill_in(row_of(cause)->advice, &reason, 0, buf);
 	return buf;
 }

@@ -129,11 +129,10 @@ enum cause_topic cause_topic(enum cause cause);
 /* Returns the name of the topic, such as "ipam", or "host" if there is none. */
 const char *cause_subject(enum cause cause);
 /*
- * Returns what the operator can do, or an empty string. %s stands for the
- * source of the password.
+ * Returns what the operator can do, or an empty string. "source" is that of the
+ * password, which some advice names. No function returns a text of the table
+ * without filling it in.
  */
-const char *cause_advice(enum cause cause);
-/* Returns that advice with "source" in place of its %s. */
 const char *cause_format_advice(
     enum cause cause, const char *source, char buf[CAUSE_TEXT_MAX]);
 

@@ -358,7 +358,8 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "the route %s leads to %s through the overlay itself",
 		    ipnet_format(&probe->overlay_route, route), at);
-		doctor_advise(check, "%s", cause_advice(CAUSE_THROUGH_OVERLAY));
+		findings_advice(
+		    doctor->report, CAUSE_THROUGH_OVERLAY, check->advice);
 		return;
 	}
 	if (!ipaddr_is_set(doctor->at.addr))
@@ -714,8 +715,8 @@ doctor_add_rtt(const struct report *report, const struct ctl_path *path,
 			NULL) {
 			check->verdict = DOCTOR_PROBLEM;
 			check->number = CAUSE_PATH_LOSES;
-			doctor_advise(
-			    check, "%s", cause_advice(CAUSE_PATH_LOSES));
+			findings_advice(
+			    report, CAUSE_PATH_LOSES, check->advice);
 		}
 }
 
@@ -794,8 +795,8 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	/* For a neighbour, the check "udp" already gives the advice. */
 	else if (!doctor->path->neighbour &&
 	    doctor->path->cause != CAUSE_PATH_PROTOCOL)
-		doctor_advise(
-		    check, "%s", cause_advice((enum cause)doctor->path->cause));
+		findings_advice(doctor->report, (enum cause)doctor->path->cause,
+		    check->advice);
 }
 
 static const char *

@@ -384,6 +384,8 @@ is_name_collision(enum cause cause)
 static void
 explain_failure(enum cause cause, const char **what, const char **advice)
 {
+	static char renaming[CAUSE_TEXT_MAX];
+
 	if (cause == CAUSE_FAILURES) {
 		*what = "this host has tried wrong passwords too often";
 		*advice = "wait, or run on that host: weavectl config reload";
@@ -393,7 +395,7 @@ explain_failure(enum cause cause, const char **what, const char **advice)
 			  "weavectl peer token";
 	} else if (is_name_collision(cause)) {
 		*what = "a member has this host's peer ID";
-		*advice = cause_advice(CAUSE_NAME);
+		*advice = cause_format_advice(CAUSE_NAME, "", renaming);
 	} else if (cause == CAUSE_NAME_UNKNOWN) {
 		*what =
 		    "this host is in a mesh, and knows no host of the token";

@@ -161,6 +161,23 @@ TEST(hosts_without_a_common_family_need_no_connection)
 	}
 }
 
+TEST(advice_for_any_cause_of_a_path_is_filled_in)
+{
+	struct doctor_checks checks;
+	struct doctor found;
+
+	begin();
+	ADD(CTL_PATH, ctl_path, SAMPLE_NAME(2), SAMPLE_NAME(3),
+	    .kind = CTL_PATH_READABLE);
+	for (uint32_t cause = 0; cause < CAUSE_MAX; cause++) {
+		((struct ctl_path *)report.rows[CTL_PATH].data)->cause = cause;
+		doctor_find(&report, "host2", &found);
+		doctor_examine(&found, &checks);
+		for (size_t i = 0; i < checks.count; i++)
+			CHECK_LACKS(checks.list[i].advice, "%s");
+	}
+}
+
 TEST(row_with_a_cause_is_better_than_a_newer_one_without)
 {
 	struct doctor found;

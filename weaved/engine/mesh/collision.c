@@ -170,7 +170,8 @@ static void
 set_collision(struct mesh *mesh, struct ipaddr winner, struct ipaddr loser,
     struct reason *reason, uint64_t now)
 {
-	char a[IPADDR_STRLEN], b[IPADDR_STRLEN], text[CAUSE_TEXT_MAX];
+	char a[IPADDR_STRLEN], b[IPADDR_STRLEN], text[CAUSE_TEXT_MAX],
+	    advice[CAUSE_TEXT_MAX];
 
 	reason_set(reason, CAUSE_NAME_TWICE,
 	    DETAIL("%s and %s", ipaddr_format(winner, a),
@@ -179,7 +180,7 @@ set_collision(struct mesh *mesh, struct ipaddr winner, struct ipaddr loser,
 		return;
 	mesh->collision_log_due = now + LOG_PAUSE;
 	log_warn("%s; %s", reason_text(reason, text),
-	    cause_advice(CAUSE_NAME_TWICE));
+	    cause_format_advice(CAUSE_NAME_TWICE, "", advice));
 }
 
 /*

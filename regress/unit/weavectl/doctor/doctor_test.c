@@ -309,7 +309,9 @@ TEST(duplicate_name_gets_advice)
 
 	doctor_examine(&doctor, &checks);
 	ATF_CHECK_STREQ("connection", checks.list[1].name);
-	ATF_CHECK_STREQ(cause_advice(CAUSE_NAME_TWICE), checks.list[1].advice);
+	ATF_CHECK_STREQ(cause_format_advice(
+			    CAUSE_NAME_TWICE, "", (char[CAUSE_TEXT_MAX]){0}),
+	    checks.list[1].advice);
 	report_free(&report);
 }
 
