@@ -75,6 +75,67 @@ is_cluster_policy(const json_t *type, bool in_typed_list)
 	    has_text(type, "apiVersion", "policy.networking.k8s.io/v1alpha2");
 }
 
+static bool
+is_port_number(const json_t *port)
+{
+	return json_integer_value(port) >= 1 &&
+	    json_integer_value(port) <= UINT16_MAX;
+}
+
+/* As for the API server, a name needs a letter. */
+static bool
+is_valid_port(const json_t *item)
+{
+	const json_t *port = json_object_get(item, "port");
+	const json_t *end = json_object_get(item, "endPort");
+
+	if (end != NULL && !json_is_null(end))
+		return is_port_number(port) && is_port_number(end) &&
+		    json_integer_value(port) <= json_integer_value(end);
+	if (json_is_string(port))
+		return strpbrk(json_string_value(port),
+			   "abcdefghijklmnopqrstuvwxyz") != NULL;
+	return port == NULL || json_is_null(port) || is_port_number(port);
+}
+
+/* Takes an item of a ClusterNetworkPolicy's "protocols". */
+static bool
+is_valid_protocol(json_t *item)
+{
+	const json_t *port = json_object_get(
+	    json_object_iter_value(json_object_iter(item)), "destinationPort");
+	const json_t *number = json_object_get(port, "number");
+	const json_t *range = json_object_get(port, "range");
+
+	if (json_is_object(range))
+		return is_port_number(json_object_get(range, "start")) &&
+		    is_port_number(json_object_get(range, "end"));
+	return number == NULL || is_port_number(number);
+}
+
+/* A wrong port would admit nothing, and so look like a refused flow. */
+static bool
+has_valid_ports(const json_t *policy, const char *direction)
+{
+	const json_t *rules =
+	    json_object_get(json_object_get(policy, "spec"), direction);
+
+	for (size_t i = 0; i < json_array_size(rules); i++) {
+		const json_t *ports =
+		    json_object_get(json_array_get(rules, i), "ports");
+		const json_t *protocols =
+		    json_object_get(json_array_get(rules, i), "protocols");
+
+		for (size_t j = 0; j < json_array_size(ports); j++)
+			if (!is_valid_port(json_array_get(ports, j)))
+				return false;
+		for (size_t j = 0; j < json_array_size(protocols); j++)
+			if (!is_valid_protocol(json_array_get(protocols, j)))
+				return false;
+	}
+	return true;
+}
+
 /*
  * Adds an object of the file. The items of a typed list have no kind of their
  * own. Returns NULL, or an error message.
@@ -101,6 +162,9 @@ take_object(struct dry_run *dry_run, json_t *object, const json_t *list)
 	if (!dry_run_deletes(object) &&
 	    !json_is_object(json_object_get(object, "spec")))
 		return "each policy needs a spec";
+	if (!has_valid_ports(object, "ingress") ||
+	    !has_valid_ports(object, "egress"))
+		return "each port must be a name, or an integer from 1 to 65535 without quotes, and not above its endPort";
 	snprintf(key, sizeof(key), "%s%s%s", namespace_name,
 	    cluster_wide ? "" : "/", name);
 	if (json_object_get(dry_run->policies, key) != NULL)
@@ -205,7 +269,8 @@ const char *
 dry_run_read(
     struct dry_run *dry_run, struct cluster *real, const char *file, size_t len)
 {
-	json_t *root = json_loadb(file, len, JSON_REJECT_DUPLICATES, NULL);
+	json_error_t syntax;
+	json_t *root = json_loadb(file, len, JSON_REJECT_DUPLICATES, &syntax);
 	const json_t *items = json_object_get(root, "items");
 	const char *error = NULL;
 
@@ -214,8 +279,12 @@ dry_run_read(
 	TAILQ_INIT(&dry_run->cluster.tiers);
 	intern_ref(dry_run->cluster.node_peers);
 	dry_run->policies = json_object();
-	if (root == NULL)
-		return "the file is no JSON; kubectl weave policy try also takes YAML";
+	if (root == NULL) {
+		snprintf(dry_run->error, sizeof(dry_run->error),
+		    "the file is no JSON at line %d, column %d; kubectl weave policy try also takes YAML",
+		    syntax.line, syntax.column);
+		return dry_run->error;
+	}
 	if (items == NULL)
 		error = take_object(dry_run, root, NULL);
 	for (size_t i = 0; error == NULL && i < json_array_size(items); i++)

@@ -18,6 +18,7 @@ struct dry_run {
 	/* the namespaces of the file's NetworkPolicies */
 	struct namespace namespaces[DRY_RUN_NAMESPACES_MAX];
 	size_t nnamespaces;
+	char error[128]; /* for a message that has a detail */
 };
 
 /*

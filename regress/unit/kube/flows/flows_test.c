@@ -221,6 +221,27 @@ TEST(answer_names_selected_workloads)
 	end();
 }
 
+#define WITH_PORT(port) \
+	POLICY("x", "{'ingress': [{'ports': [{'port': " port "}]}]}")
+
+TEST(wrong_file_is_an_error_and_no_refusal)
+{
+	begin();
+	ATF_CHECK_EQ(1, count("{\n\n'a' 1}", "no JSON at line 3,"));
+	ATF_CHECK_EQ(1, count(WITH_PORT("5432.0"), "each port"));
+	ATF_CHECK_EQ(1, count(WITH_PORT("'5432'"), "each port"));
+	ATF_CHECK_EQ(1, count(WITH_PORT("2, 'endPort': 1"), "each port"));
+	ATF_CHECK_EQ(0, count(WITH_PORT("'sql'"), "'Error'"));
+	ATF_CHECK_EQ(0, count(WITH_PORT("1, 'endPort': 65535"), "'Error'"));
+	ATF_CHECK_EQ(1,
+	    count(
+		"{'apiVersion': 'policy.networking.k8s.io/v1alpha2', "
+		"'kind': 'ClusterNetworkPolicy', 'metadata': {'name': 'p'}, 'spec': {'egress': "
+		"[{'protocols': [{'tcp': {'destinationPort': {'number': '1'}}}]}]}}",
+		"each port"));
+	end();
+}
+
 TEST(pods_of_workload_share_a_flow)
 {
 	begin();
