@@ -89,6 +89,7 @@ explain_conn_end(const struct cluster *cluster, struct ipaddr addr)
 			conn_end.addr = ipnet_ipv4(&net);
 	}
 	conn_end.pod = cluster_pod_at(cluster, conn_end.addr);
+	conn_end.node = node;
 	if (node != NULL)
 		conn_end.bridge = node->bridge;
 	return conn_end;
@@ -124,6 +125,7 @@ conn_end_of_pod(const struct cluster *cluster, const struct pod *pod, bool ipv6)
 	    ? node_addresses_find_node(cluster, pod->node, ipv6)
 	    : NULL;
 
+	conn_end.node = node;
 	if (node != NULL)
 		conn_end.bridge = node->bridge;
 	if (ipv6 && node != NULL)
@@ -402,6 +404,29 @@ egress_refuses(const struct connection *connection)
 }
 
 /*
+ * Returns the last answer that gave the client the server's address, or NULL.
+ * A pod may ask in one family, and connect in the other.
+ */
+static const struct dns_answer *
+find_answer(const struct cluster *cluster, const struct connection *connection)
+{
+	const struct conn_end *client = &connection->client;
+	const struct ipaddr server = conn_end_address(&connection->server);
+	const struct dns_answer *same = answers_find(
+				    conn_end_address(client), server),
+				*other;
+	struct conn_end asker;
+
+	if (client->pod == NULL || cluster->ip6map.prefix.family == 0)
+		return same;
+	asker =
+	    conn_end_of_pod(cluster, client->pod, !ipaddr_is_set(client->ipv6));
+	other = answers_find(conn_end_address(&asker), server);
+	return same == NULL || (other != NULL && other->at > same->at) ? other
+								       : same;
+}
+
+/*
  * Sends a note if a rule has domainNames that may allow the connection. For an
  * address, the note gives the name for which the client got it. For a name, it
  * says whether the verdict depends on "learned" addresses: those that DNS
@@ -412,9 +437,7 @@ explain_dns(const struct cluster *cluster, const struct connection *connection,
     explain_row *row, void *arg)
 {
 	const struct side side = verdict_side(connection, EGRESS);
-	const struct dns_answer *answer =
-	    answers_find(conn_end_address(&connection->client),
-		conn_end_address(&connection->server));
+	const struct dns_answer *answer = find_answer(cluster, connection);
 	struct connection learned = *connection, unlearned = *connection;
 
 	if (side.named.rule == NULL)
@@ -645,12 +668,11 @@ explain_denial(const struct cluster *cluster,
     const struct policy_denied *denied, uint64_t now, explain_row *row,
     void *arg)
 {
-	const struct dns_answer *dns =
-	    answers_find(denied->client, denied->server);
 	const struct connection connection = {
 	    explain_conn_end(cluster, denied->client),
 	    explain_conn_end(cluster, denied->server), denied->protocol,
 	    denied->protocol != 0 ? denied->port : 0};
+	const struct dns_answer *dns = find_answer(cluster, &connection);
 	const struct side egress =
 	    enforced_verdict(cluster, &connection, EGRESS);
 	const struct side ingress =

@@ -479,6 +479,22 @@ deny(uint32_t client, uint32_t server, uint8_t protocol, uint64_t now)
 	return said.refused_by;
 }
 
+TEST(answer_is_found_if_the_pod_has_asked_in_the_other_family)
+{
+	struct learned learned = {60, false, 1,
+	    .addrs = {ipaddr_from_ipv4(OUTSIDE)}, .name = "b.org"};
+
+	begin_with_names();
+	cluster->ip6map = (struct ip6map){0x0a200000, 12};
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &cluster->ip6map.prefix));
+	ATF_REQUIRE(ipaddr_parse("fd00:32::a20:1", &learned.client));
+	answers_add(&learned, 0, 1);
+	ask("192.0.2.1", 80);
+	check_dns_note("got this address for b.org");
+	deny(0x0a200001, OUTSIDE, IPPROTO_TCP, 2);
+	check_dns_note("in no domainNames");
+}
+
 TEST(explanation_says_how_names_matter)
 {
 	begin_with_names();
