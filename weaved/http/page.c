@@ -16,6 +16,7 @@
 #include "common/output/mesh.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
+#include "weaved/http/advice.h"
 #include "weaved/http/page.h"
 #include "weaved/http/views.h"
 
@@ -79,6 +80,8 @@ static const char style[] =
     "p{margin:.2rem 0;overflow-wrap:anywhere}"
     ".ok,.warning{padding:.2rem .6rem;border-left:.3rem solid}"
     ".ok{color:var(--ok)}.warning{color:var(--gone)}"
+    ".advice{color:var(--text)}"
+    "code{padding:0 .2rem;border:1px solid var(--line);user-select:all}"
     "svg{display:block;width:100%;max-width:50rem;margin:0 auto}"
     "svg path{fill:none;stroke:var(--direct);stroke-width:3}"
     "svg.many>:first-child{stroke-width:1.5;opacity:.5}"
@@ -519,8 +522,8 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 {
 	const struct ctl_connection *row = host->connection;
 	struct mesh_figures figures = output_mesh_figures(host);
-	char name[PEERNAME_STRLEN], pods[16] = "-";
-	const char *const cells[] = {figures.address, pods, figures.rtt,
+	char name[PEERNAME_STRLEN], used[16] = "-";
+	const char *const cells[] = {figures.address, used, figures.rtt,
 	    figures.loss, figures.sent, figures.received};
 	const char *why = "";
 
@@ -535,7 +538,7 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 	fputs("<td>", out);
 	put_path(out, map, host);
 	if (host->counted)
-		snprintf(pods, sizeof(pods), "%u", host->used);
+		snprintf(used, sizeof(used), "%u", host->used);
 	for (size_t i = 0; i < sizeof(cells) / sizeof(cells[0]); i++)
 		fprintf(out, "<td class=\"number\">%s", cells[i]);
 	if (host->reach == MAP_GONE && host->addresses > 0)
@@ -554,7 +557,7 @@ list_hosts(FILE *out, const struct map *map)
 {
 	fputs(
 	    "<h2>Hosts</h2>\n<table id=\"hosts\"><tr><th>Host<th>Connection"
-	    "<th>Address<th title=\"addresses in use, with those of the host itself\">Pods<th>Round trip<th>Loss<th>Sent<th>Received\n",
+	    "<th>Address<th title=\"addresses in use, with those of the host itself\">Used IPs<th>Round trip<th>Loss<th>Sent<th>Received\n",
 	    out);
 	for (size_t r = REACHES; r > 0; r--)
 		for (size_t i = 0; i < map->count; i++)
@@ -604,15 +607,37 @@ list_pages(FILE *out)
 }
 
 static void
+put_advice(FILE *out, const char *advice)
+{
+	char part[TEXT_CLEAN_MAX];
+	const char *command;
+	size_t len;
+
+	fputs("; <span class=\"advice\">", out);
+	for (; (command = advice_find_command(advice, &len)) != NULL;
+	    advice = command + len) {
+		snprintf(part, sizeof(part), "%.*s", (int)(command - advice),
+		    advice);
+		put_escaped(out, part);
+		fputs("<code>", out);
+		snprintf(part, sizeof(part), "%.*s", (int)len, command);
+		put_escaped(out, part);
+		fputs("</code>", out);
+	}
+	put_escaped(out, advice);
+	fputs("</span>", out);
+}
+
+static void
 put_finding(void *out, const struct finding *finding)
 {
-	char line[TEXT_CLEAN_MAX];
-
 	fputs(finding->warning
 		? "<p class=\"warning\"><strong>Warning:</strong> "
 		: "<p><strong>Note:</strong> ",
 	    out);
-	put_escaped(out, findings_line(finding, line));
+	put_escaped(out, finding->text);
+	if (finding->advice[0] != '\0')
+		put_advice(out, finding->advice);
 	fputc('\n', out);
 }
 
