@@ -51,6 +51,14 @@ output_scope_limits(const struct report *report, int indent, FILE *out)
 	    out, "%*sNOT ENCRYPTED: %s\n", indent, "", clear[row->in_force]);
 	if (row->in_force == SCOPE_POD_TO_POD)
 		return;
+	if (!row->ipv6 && report_ip6map(report)->prefix.family != 0)
+		fprintf(out,
+		    "%*sNOT ENCRYPTED: IPv6 traffic to the nodes' own addresses\n",
+		    indent, "");
+	if (row->covered < row->nodes)
+		fprintf(out,
+		    "%*sNOT IN FORCE: with %u of the other nodes; see weavectl status\n",
+		    indent, "", row->nodes - row->covered);
 	fprintf(out, "%*sNOT ENCRYPTED: traffic to further addresses of nodes",
 	    indent, "");
 	for (size_t i = 0; i < MIN(row->exempt.n, CTL_EXEMPT_PORTS_MAX); i++)
