@@ -815,9 +815,9 @@ FINDING(481, RANGE_FULL, WARNING, BY_CLIENT, IPAM,
 /* %s: CAUSE */
 FINDING(482, PODS_WAIT, WARNING, BY_CLIENT, IPAM,
     "new pods get no address: %s", "see weavectl ip owners")
-/* %s: NUMBER | hosts own */
+/* %s: NUMBER | hosts own | HOSTS */
 FINDING(483, OWNERS_GONE, WARNING, BY_CLIENT, IPAM,
-    "%s unreachable %s addresses", "see weavectl ip owners")
+    "%s unreachable %s addresses: %s", "see weavectl ip owners")
 /* %s: CONFLICT */
 FINDING(484, IPAM_CONFLICT, WARNING, BY_CLIENT, IPAM,
     "hosts disagree about addresses: %s",
@@ -1133,7 +1133,7 @@ FINDING(616, SCOPE_FIREWALL, NOTE, BY_NETCFG, NONE,
     "otherwise check that the rules admit them from weaved's bridge")
 
 /* Plain hosts. */
-/* %s: PEER-ID | ADDRESS | */
+/* %s: HOST | ADDRESS | */
 FINDING(640, ALONE, WARNING, BY_ENGINE, CONNECTION,
     "this host has had peers, such as %s at %s%s, but now has none",
     "see weavectl peer connections, and check the network. If they have "
@@ -1275,7 +1275,7 @@ FINDING(720, NODE_NO_ADDRESS, WARNING, BY_KUBE, NONE,
     "initialized the Node")
 
 /* Hosts that have left, or are remembered. */
-/* %s: PEER-ID | ADDRESS | CAUSE | PEER-ID */
+/* %s: HOST | ADDRESS | CAUSE | PEER-ID */
 FINDING(740, ABSENT_REFUSES, WARNING, BY_ENGINE, PASSWORD,
     "%s at %s refuses this host: %s",
     "on the host that has an old password, run weavectl join with a new token, "
@@ -1285,7 +1285,7 @@ FINDING(741, LEFT_MESH, WARNING, BY_PARENT, CONNECTION,
     "this host has left its mesh or lost its state, and has joined none since",
     "run weavectl join, weavectl peer add ADDRESS or weavectl init; to retire "
     "the host, disable weaved")
-/* %s: PEER-ID | ADDRESS | CAUSE | PEER-ID */
+/* %s: HOST | ADDRESS | CAUSE | PEER-ID */
 FINDING(742, ABSENT, NOTE, BY_ENGINE, CONNECTION,
     "%s at %s is not in the mesh (%s)", "run: weavectl doctor %s")
 /* %s: CONTAINER-ADDRESS | NAME-SERVER */

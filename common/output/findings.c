@@ -21,6 +21,7 @@
 #define LOAD_LIMIT 85 /* load at which a lane is at its limit, per cent */
 /* a key of this age no longer encrypts frames (protocol.md 6), s */
 #define KEY_OLD 180
+#define NAMED_MAX 3 /* hosts that a finding names */
 #define MTU_MIN 576 /* lowest value of the setting mtu */
 /* MTU of pods that Weave Net has attached without its fast path */
 #define MTU_WEAVE 65535
@@ -36,7 +37,14 @@ struct list {
 	bool demote_to_note;
 };
 
+/* The hosts that one finding is about. */
+struct hosts {
+	size_t count;
+	char names[256]; /* of the first NAMED_MAX */
+};
+
 struct summary {
+	const struct report *report;
 	findings_take *take;
 	void *arg;
 	size_t passed; /* findings passed to take() */
@@ -435,6 +443,21 @@ findings_of(const struct report *report, const struct ctl_connection *row,
 	check_connection(&(struct list){report, take, arg, row});
 }
 
+static void
+add_host(struct hosts *hosts, uint64_t peer, const char *nickname)
+{
+	const size_t len = strlen(hosts->names);
+	char name[TEXT_PEER_MAX];
+
+	if (hosts->count < NAMED_MAX)
+		snprintf(hosts->names + len, sizeof(hosts->names) - len,
+		    "%s%.64s", len == 0 ? "" : ", ",
+		    text_peer_short(peer, nickname, name));
+	else if (hosts->count == NAMED_MAX)
+		strlcat(hosts->names, " and more", sizeof(hosts->names));
+	hosts->count++;
+}
+
 /*
  * Checks each connection. Reports missing paths only if no connection has a
  * warning, because that warning would be their cause.
@@ -443,20 +466,25 @@ static void
 check_mesh(struct list *list)
 {
 	size_t before = list->warnings;
-	size_t n = output_path_count(list->report, CTL_PATH_NONE);
+	const struct ctl_path *path;
+	struct hosts cut_off = {0};
 
 	REPORT_FOREACH(list->row, list->report, CTL_CONNECTION)
 		check_connection(list);
 	list->row = NULL;
-	if (n > 0 && list->warnings == before)
+	REPORT_FOREACH(path, list->report, CTL_PATH)
+		if (path->kind == CTL_PATH_NONE)
+			add_host(&cut_off, path->peer, path->nickname);
+	if (cut_off.count > 0 && list->warnings == before)
 		add_finding(list,
-		    REASON(
-			NO_PATH, DETAIL("%zu host%s", n, n == 1 ? "" : "s")));
+		    REASON(NO_PATH,
+			DETAIL("%zu host%s: %s", cut_off.count,
+			    cut_off.count == 1 ? "" : "s", cut_off.names)));
 }
 
 /*
  * Reports unreachable peers that still own addresses: each departed one by
- * name, and the others as a number.
+ * itself, and the others together.
  */
 static void
 check_owners(struct list *list)
@@ -464,14 +492,14 @@ check_owners(struct list *list)
 	char name[TEXT_PEER_MAX], advice[TEXT_CLEAN_MAX];
 	const struct ctl_ipam_peer *peer;
 	const char *departure_reason;
-	unsigned unreachable = 0;
+	struct hosts unreachable = {0};
 
 	REPORT_FOREACH(peer, list->report, CTL_IPAM_PEER) {
 		if (peer->self || peer->reachable || peer->addresses == 0)
 			continue;
 		if ((departure_reason = findings_departure_reason(
 			 list->report, peer->peer)) == NULL)
-			unreachable++;
+			add_host(&unreachable, peer->peer, peer->nickname);
 		else
 			add_finding(list,
 			    REASON(DEPARTED_OWNER,
@@ -483,10 +511,11 @@ check_owners(struct list *list)
 				    findings_removal_advice(
 					list->report, peer, advice))));
 	}
-	if (unreachable > 0)
+	if (unreachable.count > 0)
 		add_finding(list,
-		    REASON(OWNERS_GONE, DETAIL("%u", unreachable),
-			unreachable == 1 ? "host owns" : "hosts own"));
+		    REASON(OWNERS_GONE, DETAIL("%zu", unreachable.count),
+			unreachable.count == 1 ? "host owns" : "hosts own",
+			unreachable.names));
 }
 
 static bool
@@ -696,11 +725,15 @@ pass_on_unestablished(struct summary *summary, struct finding merged)
 	const struct ctl_connection *row = merged.row;
 	const size_t n = summary->counts[merged.number];
 	char clean[TEXT_CLEAN_MAX], raw[TEXT_CLEAN_MAX];
+	const char *nickname = row->nickname[0] != '\0'
+	    ? row->nickname
+	    : report_nickname(summary->report, row->peer);
 	char forget[TEXT_CLEAN_MAX + 128];
 
 	snprintf(raw, sizeof(raw),
-	    "%zu connection%s not established (%s: %s)%s", n,
-	    n == 1 ? " is" : "s are", row->address,
+	    "%zu connection%s not established (%.64s%s%s: %s)%s", n,
+	    n == 1 ? " is" : "s are", nickname,
+	    nickname[0] == '\0' ? "" : " at ", row->address,
 	    row->cause[0] != '\0' ? row->cause : text_state(row->state),
 	    merged.warning ? "" : ", but other hosts relay");
 	snprintf(forget, sizeof(forget),
@@ -758,8 +791,10 @@ size_t
 findings_summary(
     const struct report *report, bool warnings, findings_take *take, void *arg)
 {
-	struct summary summary = {
-	    .take = take, .arg = arg, .wants_warnings = warnings};
+	struct summary summary = {.report = report,
+	    .take = take,
+	    .arg = arg,
+	    .wants_warnings = warnings};
 
 	findings_list(report, count_finding, &summary);
 	findings_list(report, merge_finding, &summary);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "common/log.h"
+#include "common/vis.h"
 #include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/mesh/dialer/addrbook.h"
@@ -185,26 +186,44 @@ choose_absent(const struct addrbook *book, bool alone)
 	return best;
 }
 
+/* Writes "ID(NICKNAME)", or only the ID if no nickname is known. */
+static void
+name_host(uint64_t peer, char *text, size_t size)
+{
+	char id[PEERNAME_STRLEN], nickname[80];
+
+	peername_format(peer, id);
+	encode_text(nickname, sizeof(nickname), engine_ipam_nickname(peer),
+	    VIS_CSTYLE | VIS_NL | VIS_TAB);
+	if (nickname[0] == '\0')
+		strlcpy(text, id, size);
+	else
+		snprintf(text, size, "%s(%s)", id, nickname);
+}
+
 static void
 explain_absent(
     const struct addrbook_entry *entry, bool alone, struct reason *why)
 {
 	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN], text[CAUSE_TEXT_MAX];
+	char host[100];
 
+	name_host(entry->peer, host, sizeof(host));
+	/* Commands get the ID, because a peer chooses its own nickname. */
 	peername_format(entry->peer, name);
 	endpoint_format(entry->at, at);
 	cause_of(entry, text);
 	/* The finding has its own advice. */
 	text[strcspn(text, ";")] = '\0';
 	if (refuses_password(entry))
-		reason_set(why, CAUSE_ABSENT_REFUSES, name, at,
+		reason_set(why, CAUSE_ABSENT_REFUSES, host, at,
 		    DETAIL("%.120s", text), name);
 	else if (alone)
-		reason_set(why, CAUSE_ALONE, name, at,
+		reason_set(why, CAUSE_ALONE, host, at,
 		    text[0] == '\0' ? "" : DETAIL(" (%.150s)", text));
 	else if (text[0] != '\0')
 		reason_set(
-		    why, CAUSE_ABSENT, name, at, DETAIL("%.150s", text), name);
+		    why, CAUSE_ABSENT, host, at, DETAIL("%.150s", text), name);
 }
 
 void

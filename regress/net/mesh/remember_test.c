@@ -188,6 +188,7 @@ TEST(restored_host_waits_until_advice_is_followed)
 	NET_WAIT(
 	    exits_saying(first, "status", 0, cause_words(CAUSE_IPAM_RESTORED)));
 	SAYS(first, "status", 0, cause_words(CAUSE_ALONE));
+	SAYS(first, "status", 0, ") at 10.77.0."); /* after its nickname */
 	SAYS(first, "-w 1 ip allocate y", 1, "--unreachable-for 1s");
 	SAYS(first, "peer remove --yes --unreachable-for 1s", 0, "forgotten");
 	SAYS(first, "ip allocate y", 0, "10.32.");

@@ -175,6 +175,8 @@ struct ipam *ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops,
     void *arg, const uint8_t *stored, size_t len, const char **damaged,
     uint64_t now);
 void ipam_free(struct ipam *ipam);
+/* Returns "" if the peer is unknown. The text is not escaped. */
+const char *ipam_nickname(const struct ipam *ipam, uint64_t peer);
 void ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now);
 /*
  * Lets IPAM give out addresses, if conf.await made it wait for this call.

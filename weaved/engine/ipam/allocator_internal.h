@@ -310,7 +310,6 @@ bool ipam_sync_space(struct ipam *ipam);
 void ipam_ring_changed(struct ipam *ipam, uint64_t now);
 void ipam_establish(struct ipam *ipam, uint64_t now);
 void ipam_report_removed(struct ipam *ipam);
-const char *ipam_nickname(const struct ipam *ipam, uint64_t peer);
 /* Returns "NAME(NICKNAME)", safe to print. */
 const char *ipam_peer_text(
     const struct ipam *ipam, uint64_t peer, char *buf, size_t size);
