@@ -17,6 +17,7 @@
 
 #include "common/output/table.h"
 #include "common/output/text.h"
+#include "weavectl/client/suggest.h"
 #include "weavectl/hosts.h"
 
 static const char *const state_names[CTL_HOST_STATES] = {
@@ -217,6 +218,7 @@ hosts_find(const struct report *report, const char *text, bool prefer_gone)
 {
 	const struct ctl_host *host, *found = NULL, *gone = NULL;
 	size_t n = 0, ngone = 0;
+	char advice[TEXT_CLEAN_MAX];
 
 	REPORT_FOREACH(host, report, CTL_HOST) {
 		if (!host_matches(report, host, text))
@@ -231,8 +233,9 @@ hosts_find(const struct report *report, const char *text, bool prefer_gone)
 	if (prefer_gone && ngone == 1)
 		return gone;
 	if (n == 0)
-		print_error(
-		    "no host is called %.100s; see weavectl peer keys", text);
+		print_error("no host is called %.100s; %s", text,
+		    suggest_name(
+			report, text, "see weavectl peer keys", advice));
 	else if (n > 1)
 		print_namesakes(report, text, n);
 	else if (found->state == CTL_HOST_OWN)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/output/spelling.h"
 #include "common/stdfd.h"
 #include "weavectl/parse.h"
 #include "weavectl/pods/names.h"
@@ -62,6 +63,38 @@ take_output_options(char **args, struct call *call)
 	*kept = NULL;
 }
 
+/*
+ * After a failure, names the option that a mistyped one is close to. "command"
+ * may be NULL. Returns false if it has printed nothing.
+ */
+static bool
+suggest_option(char *const *args, const struct command *command)
+{
+	const char *usage = command == NULL || command->argument == NULL
+	    ? ""
+	    : command->argument;
+
+	for (; *args != NULL; args++) {
+		struct spelling spelling = {*args + strspn(*args, "-")};
+
+		if (strncmp(*args, "--", 2) != 0)
+			continue;
+		for (const struct option *at = long_options; at->name != NULL;
+		    at++)
+			spelling_offer(&spelling, at->name, strlen(at->name));
+		for (const char *at = usage; (at = strstr(at, "--")) != NULL;) {
+			at += 2;
+			spelling_offer(&spelling, at, strcspn(at, " ]"));
+		}
+		if (spelling.nearest[0] != '\0' &&
+		    strcmp(spelling.nearest, spelling.typed) != 0) {
+			print_error("did you mean --%s?", spelling.nearest);
+			return true;
+		}
+	}
+	return false;
+}
+
 /* In these commands "-h NAME" means "--name NAME", as in Weave Net. */
 static bool
 h_means_name(const struct command *command)
@@ -98,10 +131,13 @@ run(char **args, struct call *call)
 	}
 	if (!parsed) {
 		print_error("%s", error);
+		suggest_option(args, call->command);
 		return EXIT_USAGE;
 	}
 	call->terminal = !call->json && isatty(STDOUT_FILENO);
 	result = call->command->run(call);
+	if (result != EXIT_DONE)
+		suggest_option(args, call->command);
 	if (call->terminal && call->hint != NULL)
 		print_error("%s", call->hint);
 	ctlclient_close(call->link);
@@ -147,7 +183,8 @@ main(int argc, char *argv[])
 		case 'V':
 			return finish(help_version(&(struct call){0}));
 		default:
-			help_usage(stderr);
+			if (!suggest_option(argv, NULL))
+				help_usage(stderr);
 			return EXIT_USAGE;
 		}
 	}

@@ -12,7 +12,6 @@
 
 #define CHOICES_SIZE 256 /* size of the text that lists possible words, bytes */
 #define ANY_ROW 0 /* for find_best_row(): no flag is required */
-#define TYPOS_MAX 2 /* largest edit distance of a suggested command */
 
 /* A row of either table, and how well it fits the command line. */
 struct match {
@@ -213,7 +212,7 @@ find_nearest(const char *first, const char *two_words)
 	for (size_t i = 0; row_at(i, &row); i++) {
 		const size_t distance =
 		    distance_to_row(row.name.words, first, two_words);
-		const bool is_close = distance <= TYPOS_MAX &&
+		const bool is_close = distance <= SPELLING_TYPOS_MAX &&
 		    distance <= strlen(row.name.words) / 2;
 
 		if (row.command != NULL && is_close && distance < best) {

@@ -18,6 +18,7 @@
 #include "common/net/pod.h"
 #include "weavectl/client/docker_networks.h"
 #include "weavectl/client/settings.h"
+#include "weavectl/client/suggest.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor/selftest.h"
 #include "weavectl/pods/names.h"
@@ -226,10 +227,12 @@ parse_bench(char *const *arguments, struct ctl_bench *bench)
  * weaved finds a peer only by its name or nickname. This function also accepts
  * the other forms that "weavectl doctor" accepts, and replaces them by the
  * peer's name. An unknown peer is no failure here, because weaved reports it
- * later. If weaved does not send its status, prints an error and returns false.
+ * later; "hint" may then get a suggestion. If weaved does not send its status,
+ * prints an error and returns false.
  */
 static bool
-resolve_bench_peer(struct call *call, struct ctl_bench *bench)
+resolve_bench_peer(
+    struct call *call, struct ctl_bench *bench, char hint[TEXT_CLEAN_MAX])
 {
 	struct report report = {.now = time(NULL)};
 	struct doctor doctor;
@@ -240,6 +243,7 @@ resolve_bench_peer(struct call *call, struct ctl_bench *bench)
 	    doctor.peer != NULL &&
 	    strcmp(doctor.peer->nickname, call->arguments[0]) != 0)
 		peername_format(doctor.peer->name, bench->peer);
+	suggest_name(&report, bench->peer, "", hint);
 	report_free(&report);
 	return done;
 }
@@ -249,15 +253,18 @@ show_bench(struct call *call)
 {
 	struct report report = {.now = time(NULL)};
 	struct ctl_bench bench = {0};
+	char hint[TEXT_CLEAN_MAX] = "";
 	bool done;
 
 	if (!parse_bench(call->arguments, &bench))
 		return EXIT_USAGE;
-	if (!resolve_bench_peer(call, &bench) ||
+	if (!resolve_bench_peer(call, &bench, hint) ||
 	    call_connect(
 		call, CTLCLIENT_TIMEOUT_MS + (int)bench.seconds * 1000) == NULL)
 		return EXIT_FAILED;
 	done = call_query(call, CTL_BENCH, &bench, sizeof(bench), &report);
+	if (!done && hint[0] != '\0')
+		print_error("%s", hint);
 	if (done)
 		call_print(call, &report, stdout);
 	report_free(&report);

@@ -3,15 +3,13 @@
 
 #include "common/output/spelling.h"
 
-#define WORD_MAX 32
-
 /* Computes the Levenshtein distance, keeping only one row of the matrix. */
 size_t
 edit_distance(const char *a, const char *b)
 {
-	size_t row[WORD_MAX + 1], n = strlen(b);
+	size_t row[SPELLING_WORD_MAX + 1], n = strlen(b);
 
-	if (strlen(a) > WORD_MAX || n > WORD_MAX)
+	if (strlen(a) > SPELLING_WORD_MAX || n > SPELLING_WORD_MAX)
 		return SIZE_MAX;
 	for (size_t j = 0; j <= n; j++)
 		row[j] = j;
@@ -31,4 +29,21 @@ edit_distance(const char *a, const char *b)
 		}
 	}
 	return row[n];
+}
+
+void
+spelling_offer(struct spelling *spelling, const char *word, size_t len)
+{
+	char offer[SPELLING_WORD_MAX + 1] = "";
+	size_t distance;
+
+	if (len > SPELLING_WORD_MAX)
+		return;
+	memcpy(offer, word, len);
+	distance = edit_distance(spelling->typed, offer);
+	if (distance > SPELLING_TYPOS_MAX || distance > len / 2)
+		return;
+	if (spelling->nearest[0] == '\0' ||
+	    distance < edit_distance(spelling->typed, spelling->nearest))
+		memcpy(spelling->nearest, offer, sizeof(offer));
 }

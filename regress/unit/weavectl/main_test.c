@@ -22,6 +22,11 @@ TEST(h_asks_for_help_unless_it_gives_a_name)
 	    {"dns add -h x", "POD is missing", EXIT_USAGE},
 	    {"ip expose -h x wrong", "wrong is not an", EXIT_USAGE},
 	    {"dance -h x", "unknown command: dance", EXIT_USAGE},
+	    {"--jsno status", "did you mean --json?", EXIT_USAGE},
+	    {"status --jsno", "did you mean --json?", EXIT_USAGE},
+	    {"password stage --genrate", "did you mean --generate?",
+		EXIT_USAGE},
+	    {"--dance", "usage: weavectl", EXIT_USAGE},
 	    {"dns list x", "weavectl: ", EXIT_USAGE},
 	    {"help weaved1_" LONG, "paste it at the prompt\n", EXIT_USAGE}};
 
