@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "weavectl/client/suggest.h"
 #include "weavectl/doctor/doctor.h"
 #include "common/output/keys.h"
 #include "common/net/pod.h"
@@ -210,6 +211,17 @@ examine_absent_owner(
 			doctor->report, doctor->gone, advice));
 }
 
+/* Returns the name of the host that was last seen at the address, or "". */
+static const char *
+last_nickname(const struct doctor *doctor)
+{
+	if (doctor->absent != NULL)
+		return report_nickname(doctor->report, doctor->absent->peer);
+	return doctor->connection == NULL
+	    ? ""
+	    : report_nickname(doctor->report, doctor->connection->peer);
+}
+
 /*
  * Says what the argument names: a peer of the mesh, an absent owner of
  * addresses, a target, or nothing that this host knows.
@@ -219,6 +231,7 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
 	char peer[TEXT_PEER_MAX], at[ENDPOINT_STRLEN], clean[TEXT_CLEAN_MAX];
+	const char *nickname = last_nickname(doctor);
 
 	if (!ipaddr_is_set(doctor->at.addr))
 		strlcpy(at, "an unknown address", sizeof(at));
@@ -231,8 +244,10 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (doctor->gone != NULL)
 		examine_absent_owner(doctor, at, check);
 	else if (doctor->target || (row != NULL && row->outbound))
-		doctor_set_result(
-		    check, DOCTOR_OK, "%s, which this host dials", at);
+		doctor_set_result(check, DOCTOR_OK,
+		    "%s%s%s, which this host dials",
+		    text_clean(nickname, clean),
+		    nickname[0] == '\0' ? "" : " at ", at);
 	else if (ipaddr_is_set(doctor->at.addr)) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "this host knows no peer at %s and does not dial it", at);
@@ -242,7 +257,9 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s is neither a known peer nor an address",
 		    text_clean(doctor->text, clean));
-		doctor_advise(check, "weavectl peer topology lists all peers");
+		doctor_advise(check, "%s",
+		    suggest_name(doctor->report, doctor->text,
+			"weavectl peer topology lists all peers", clean));
 	}
 }
 

@@ -1,5 +1,5 @@
 /*
- * The sandbox of a witness; see confine.h. confine_enter() wipes the
+ * The sandbox of a child of doctor; see confine.h. confine_enter() wipes the
  * environment, drops root, and limits files (Landlock) and system calls
  * (seccomp).
  *
@@ -19,6 +19,7 @@
 #include <limits.h>
 #include <linux/capability.h>
 #include <poll.h>
+#include <sched.h>
 #include <seccomp.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -57,6 +58,20 @@ static struct {
 	int fd;
 	uint64_t deadline; /* ms */
 } program;
+
+bool
+confine_isolate(int ns, int fd)
+{
+	const int null = open("/dev/null", O_RDWR);
+
+	if (setpgid(0, 0) == -1 ||
+	    (ns != -1 && setns(ns, CLONE_NEWNET) == -1) ||
+	    dup2(null, 0) == -1 || dup2(null, 1) == -1 || dup2(null, 2) == -1 ||
+	    dup2(fd, CONFINE_DOCTOR_FD) == -1)
+		return false;
+	closefrom(CONFINE_DOCTOR_FD + 1);
+	return true;
+}
 
 /* In the DaemonSet, the environment may have the password. */
 static void
@@ -122,21 +137,26 @@ allow_programs(int rules)
 
 /* Without Landlock, only the permissions of nobody apply. */
 static bool
-apply_landlock(void)
+apply_landlock(enum confine_job job)
 {
 	int rules;
 
 	if (landlock_version() == 0)
 		return true;
 	rules = landlock_deny((struct landlock_access){LANDLOCK_FILES,
-	    LANDLOCK_TCP, LANDLOCK_ABSTRACT_SOCKET | LANDLOCK_SIGNAL});
+	    job == CONFINE_LOOKUP ? 0 : LANDLOCK_TCP,
+	    LANDLOCK_ABSTRACT_SOCKET | LANDLOCK_SIGNAL});
 	if (rules == -1)
 		return false;
 	for (const char *const *at = directories; *at != NULL; at++)
 		landlock_allow(rules, *at, LANDLOCK_READ | LANDLOCK_EXECUTE);
 	for (const char *const *at = files; *at != NULL; at++)
 		landlock_allow(rules, *at, LANDLOCK_READ_FILE);
-	allow_programs(rules);
+	if (job == CONFINE_LOOKUP) {
+		landlock_allow(rules, "/etc/resolv.conf", LANDLOCK_READ_FILE);
+		landlock_allow(rules, "/etc/hosts", LANDLOCK_READ_FILE);
+	} else
+		allow_programs(rules);
 	return landlock_enforce(rules) == 0;
 }
 
@@ -164,15 +184,19 @@ limit_calls(void)
 }
 
 bool
-confine_enter(bool legacy)
+confine_enter(enum confine_job job)
 {
+	static const uint32_t caps[] = {
+	    [CONFINE_NFTABLES] = 1u << CAP_NET_ADMIN,
+	    [CONFINE_LEGACY] = 1u << CAP_NET_ADMIN | 1u << CAP_NET_RAW,
+	    [CONFINE_LOOKUP] = 0,
+	};
+
 	wipe_environment();
 	/* Change the user first, because that would clear the death signal. */
-	return drop_root(
-		   1u << CAP_NET_ADMIN | (legacy ? 1u << CAP_NET_RAW : 0)) &&
-	    prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
-	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && apply_landlock() &&
-	    limit_calls();
+	return drop_root(caps[job]) && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
+	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+	    apply_landlock(job) && limit_calls();
 }
 
 /* Fails at the deadline, even if another process holds the pipe open. */

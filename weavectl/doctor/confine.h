@@ -1,4 +1,4 @@
-/* The sandbox of a witness (witness.h), and the programs that it runs. */
+/* The sandbox of a witness or a lookup, and the programs that run in it. */
 #ifndef WEAVECTL_DOCTOR_CONFINE_H
 #define WEAVECTL_DOCTOR_CONFINE_H
 
@@ -6,13 +6,25 @@
 #include <stdio.h>
 
 #define CONFINE_PROGRAM_S 4 /* time for one program */
+#define CONFINE_DOCTOR_FD 3 /* the child's socket to doctor */
+
+enum confine_job {
+	CONFINE_NFTABLES, /* keeps CAP_NET_ADMIN */
+	CONFINE_LEGACY, /* also CAP_NET_RAW, for iptables-legacy */
+	CONFINE_LOOKUP /* no capability, but TCP and the resolver's files */
+};
 
 /*
- * Switches to the user nobody, with only CAP_NET_ADMIN, and with CAP_NET_RAW if
- * it needs iptables-legacy. It can then read only installed software. Returns
- * false on failure.
+ * Gives a child its own process group, enters "ns" unless that is -1, and moves
+ * "fd" to CONFINE_DOCTOR_FD. Closes all other descriptors of doctor, such as
+ * sockets of the host.
  */
-bool confine_enter(bool legacy);
+bool confine_isolate(int ns, int fd);
+/*
+ * Switches to the user nobody, who can then read only installed software.
+ * Returns false on failure.
+ */
+bool confine_enter(enum confine_job job);
 /* Runs nft or iptables-legacy-save. Returns its output, or NULL. */
 FILE *confine_run(const char *const argv[]);
 /* Accepts NULL. Returns false if the program has not finished in time. */

@@ -59,6 +59,8 @@ struct diagnosis {
 	size_t n; /* number of places */
 	int bridge; /* its index */
 	char text[DOCTOR_TEXT_MAX]; /* the advice so far */
+	bool entered_overlay;
+	enum doctor_suspect suspect;
 };
 
 /* Extends the advice. Returns true, which callers pass on as "found". */
@@ -211,13 +213,12 @@ blame_route(struct diagnosis *diag, const struct place *place,
 	    place->name, address, link_name(place, in));
 }
 
-/* Like blame_routes(), for this host as the router of a client pod. */
+/* Like blame_routes(), for this host as the router of a pod on "bridge". */
 static bool
-blame_forwarding(struct diagnosis *diag)
+blame_forwarding(struct diagnosis *diag, int bridge)
 {
 	const struct place *host = diag->host;
 	const struct ipaddr client = diag->from, target = diag->to, none = {0};
-	const int bridge = diag->bridge;
 	int out_link;
 
 	/* The host's own routes to both ends. */
@@ -243,6 +244,7 @@ blame_routes(struct diagnosis *diag)
 {
 	const struct place *sender = &diag->places[0], *host = diag->host;
 	const struct place *last = &diag->places[diag->n - 1];
+	const struct doctor_bypass bypass = diag->failure->bypass;
 	const bool inside = diag->failure->inside;
 	const int sender_link =
 	    host_is_sender(diag) && inside ? diag->bridge : 0;
@@ -258,7 +260,9 @@ blame_routes(struct diagnosis *diag)
 		return true;
 	if (host_is_sender(diag) || only_bridged)
 		return false;
-	return blame_forwarding(diag);
+	if (!bypass.taken)
+		return blame_forwarding(diag, diag->bridge);
+	return bypass.link != 0 && blame_forwarding(diag, bypass.link);
 }
 
 /*
@@ -301,6 +305,15 @@ report_evidence(struct diagnosis *diag)
 	return explains;
 }
 
+static void
+refer_to_other_host(struct diagnosis *diag)
+{
+	if (diag->failure->elsewhere == NULL)
+		return;
+	append_clause(diag, "%s", diag->failure->elsewhere);
+	diag->suspect = DOCTOR_SUSPECT_ELSEWHERE;
+}
+
 /*
  * Reports how far the probe has come. With "may_guess", also what may be wrong.
  */
@@ -314,11 +327,14 @@ report_progress(struct diagnosis *diag, bool may_guess)
 	    strcmp(link_name(diag->host, on_host->out), failure->status->tap) ==
 		0;
 
+	diag->entered_overlay = entered_overlay;
+	if (entered_overlay)
+		diag->suspect = DOCTOR_SUSPECT_ELSEWHERE;
 	if (!on_host->traced)
 		append_clause(diag,
 		    "to trace the packet, doctor needs root and Linux 5.13");
 	else if (entered_overlay)
-		append_clause(diag, DOCTOR_LEFT);
+		append_clause(diag, "the packet has left this host");
 	else if (!on_host->answered && on_host->out != 0)
 		append_clause(diag,
 		    "the packet leaves by %s with the source %s, and no answer comes",
@@ -338,16 +354,16 @@ report_progress(struct diagnosis *diag, bool may_guess)
 		    text_clean(text, (char[TEXT_CLEAN_MAX]){0}));
 	}
 	/* A pod's packet has left for the outside without masquerading. */
-	if (may_guess && !failure->inside && !host_is_sender(diag) &&
-	    on_host->out != 0 && !on_host->answered &&
+	if (may_guess && !failure->inside && !failure->bypass.taken &&
+	    !host_is_sender(diag) && on_host->out != 0 && !on_host->answered &&
 	    ipaddr_equal(on_host->source, diag->from))
 		append_clause(diag, "%s",
 		    entered_overlay
 			? "if the client's gateway is another host, run weavectl doctor with this target there"
 			: "look for a notrack rule, or " DOCTOR_MASQUERADE);
 	/* An ARP request may have left, if no packet was seen. */
-	if (failure->elsewhere != NULL && (entered_overlay || !on_host->seen))
-		append_clause(diag, "%s", failure->elsewhere);
+	if (entered_overlay || !on_host->seen)
+		refer_to_other_host(diag);
 }
 
 /*
@@ -368,8 +384,7 @@ explain(struct diagnosis *diag, const char *prior_advice)
 	else {
 		append_clause(diag, "%s", prior_advice);
 		/* A rule of the other host may have caused that, too. */
-		if (diag->failure->elsewhere != NULL)
-			append_clause(diag, "%s", diag->failure->elsewhere);
+		refer_to_other_host(diag);
 	}
 	/* NAT between pods is always a fault. */
 	return diag->failure->inside &&
@@ -444,8 +459,11 @@ doctor_diagnose(
 		diag.bridge = bridge.index;
 		watch_probes(&diag, port);
 		certain = explain(&diag, check->advice);
-		if (certain || !failure->only_certain)
+		if (certain || !failure->only_certain) {
 			doctor_advise(check, "%s", diag.text);
+			check->suspect = diag.suspect;
+			check->entered_overlay = diag.entered_overlay;
+		}
 		check->has_cause = certain;
 	}
 	for (size_t i = 0; i < diag.n; i++)

@@ -27,8 +27,6 @@
 #define DOCTOR_MASQUERADE                                                       \
 	"let weaved masquerade (weavectl ip expose; for IPv6 also the setting " \
 	"masquerade-ipv6), or route the pods' range back to this host"
-/* "kubectl weave doctor" looks for these words. */
-#define DOCTOR_LEFT "the packet has left this host"
 #define DOCTOR_CHECKS_MAX 32
 #define DOCTOR_TEXT_MAX 1024
 
@@ -106,6 +104,13 @@ enum doctor_verdict {
 	DOCTOR_NOTE /* worth knowing, but harmless to pods */
 };
 
+/* What may have lost a probe, if this host has found no cause. */
+enum doctor_suspect {
+	DOCTOR_SUSPECT_NONE,
+	DOCTOR_SUSPECT_ELSEWHERE, /* another host, or the path to it */
+	DOCTOR_SUSPECT_POLICY /* a network policy for the target */
+};
+
 struct doctor_check {
 	const char *name; /* what was checked, such as "address" */
 	enum doctor_verdict verdict;
@@ -115,6 +120,10 @@ struct doctor_check {
 	/* number of the finding that this line shows, or 0 */
 	enum cause number;
 	const char *heading; /* for a terminal, above this line; may be NULL */
+	enum doctor_suspect suspect;
+	bool entered_overlay; /* the probe has, and got no answer */
+	/* of the connection that the line is about, or NULL */
+	const char *address;
 };
 
 struct doctor_checks {
@@ -127,6 +136,12 @@ struct doctor_checks {
 #define DOCTOR_PING 4u
 #define DOCTOR_FULL 8u /* datagrams and pings fill the path MTU */
 #define DOCTOR_REFUSED 16u /* the probe was not lost, but refused */
+
+/* A client's route by an interface that is not on our bridge. */
+struct doctor_bypass {
+	bool taken;
+	int link; /* where the packets enter this host, or 0 if they do not */
+};
 
 /* A probe that has failed. It was sent from the caller's namespace. */
 struct doctor_failure {
@@ -141,6 +156,7 @@ struct doctor_failure {
 	bool only_certain; /* advise only if a rule or route is the cause */
 	struct ipaddr
 	    spoofed; /* send with this address of another host's pod */
+	struct doctor_bypass bypass;
 };
 
 struct call;
@@ -198,15 +214,14 @@ uint32_t doctor_path_mtu(struct endpoint at);
 void doctor_find_route(struct doctor *doctor);
 /* Returns true if the daemon's host has no default route of either family. */
 bool doctor_no_default_route(const struct report *report);
-/*
- * Returns false, with the reason, if a route of the host overlaps
- * ipalloc-range. The daemon checks for such routes only when it starts.
- */
-bool doctor_range_is_free(
-    const struct report *report, char *error, size_t size);
+/* Returns false, with the reason, if a route of the host overlaps the range. */
+bool doctor_range_is_free(const struct report *report, struct reason *why);
 void doctor_examine(const struct doctor *doctor, struct doctor_checks *checks);
 /* Probes the peer for what the daemon's connection does not already prove. */
 void doctor_try(struct doctor *doctor);
+/* If a rule or route of this host stops TCP to the peer, "checks" names it. */
+void doctor_diagnose_peer(
+    const struct doctor *doctor, struct doctor_checks *checks);
 /*
  * Adds a line for each step on the path to a pod or an outside address, up to
  * the first problem, and sets *at. Returns false if "text" has no address, or

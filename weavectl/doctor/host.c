@@ -49,11 +49,12 @@ static void
 report_routes(struct host *host)
 {
 	struct doctor_check check = {"route", DOCTOR_PROBLEM};
+	struct reason why;
 
-	if (!doctor_range_is_free(
-		host->report, check.text, sizeof(check.text))) {
-		doctor_advise(&check,
-		    "or remove that route, because weaved does not start with it");
+	/* The daemon finds that, too, but only in its next round of checks. */
+	if (report_warning(host->report, CAUSE_RANGE_OVERLAPS) == NULL &&
+	    !doctor_range_is_free(host->report, &why)) {
+		reason_parts(&why, check.text, check.advice);
 		add_line(host, "", &check);
 	}
 	/* If there are connections, report_connection() checks their routes. */
@@ -107,6 +108,8 @@ report_connection(struct host *host, const struct ctl_connection *row,
 	bool unconnected = found->number == CAUSE_NOT_ESTABLISHED;
 	struct doctor_checks checks;
 	struct doctor doctor;
+	const char *nickname;
+	uint64_t id;
 
 	doctor_find(host->report,
 	    row->has_peer ? peername_format(row->peer, name) : row->address,
@@ -116,10 +119,11 @@ report_connection(struct host *host, const struct ctl_connection *row,
 		add_line(host, peer, found);
 		return;
 	}
-	if (doctor.peer != NULL)
+	id = doctor.peer != NULL ? doctor.peer->name : row->peer;
+	nickname = report_nickname(host->report, id);
+	if (doctor.peer != NULL || nickname[0] != '\0')
 		snprintf(peer, sizeof(peer), "%s at %s",
-		    text_peer(doctor.peer->name, doctor.peer->nickname, known),
-		    address);
+		    text_peer(id, nickname, known), address);
 	doctor.probe.path_mtu = doctor_path_mtu(doctor.at);
 	if (unconnected && is_worth_probing(&doctor) &&
 	    host->probes < PROBES_MAX) {
@@ -129,6 +133,7 @@ report_connection(struct host *host, const struct ctl_connection *row,
 	}
 	doctor_find_route(&doctor);
 	doctor_examine(&doctor, &checks);
+	doctor_diagnose_peer(&doctor, &checks);
 	for (size_t i = 0; i < checks.count; i++) {
 		struct doctor_check *check = &checks.list[i];
 
@@ -140,6 +145,7 @@ report_connection(struct host *host, const struct ctl_connection *row,
 		} else if (!unconnected || !helps_to_connect(check))
 			continue;
 		check->verdict = found->verdict;
+		check->address = found->address;
 		add_line(host, peer, check);
 	}
 }
@@ -169,8 +175,10 @@ report_finding(void *arg, const struct finding *finding)
 	doctor_set_finding(&check, finding);
 	if (finding->row == NULL)
 		add_line(host, "", &check);
-	else
+	else {
+		check.address = finding->row->address;
 		report_connection(host, finding->row, &check);
+	}
 }
 
 void

@@ -19,6 +19,12 @@ static const char *const verdicts[] = {
     [DOCTOR_NOTE] = "note",
 };
 
+static const char *const suspects[] = {
+    [DOCTOR_SUSPECT_NONE] = "",
+    [DOCTOR_SUSPECT_ELSEWHERE] = "elsewhere",
+    [DOCTOR_SUSPECT_POLICY] = "policy",
+};
+
 struct doctor_check *
 doctor_add(struct doctor_checks *checks, const char *name)
 {
@@ -165,16 +171,23 @@ doctor_text(const struct doctor_checks *checks, FILE *out)
 json_t *
 doctor_check_json(const char *peer, const struct doctor_check *check)
 {
+	const bool is_failed_probe =
+	    check->verdict != DOCTOR_OK && strcmp(check->name, "answer") == 0;
+	char address[TEXT_CLEAN_MAX];
 	bool joined = check->advice[0] != '\0' &&
 	    (strcmp(check->name, "host") == 0 ||
 		(check->verdict == DOCTOR_NOTE && peer != NULL &&
 		    *peer == '\0'));
 
-	return json_pack("{s:s*, s:s, s:s, s:s++, s:s, s:o*}", "Peer", peer,
-	    "Check", check->name, "Result", verdicts[check->verdict], "Text",
-	    check->text, joined ? "; " : "", joined ? check->advice : "",
-	    "Advice", joined ? "" : check->advice, "Number",
-	    check->number == CAUSE_NONE ? NULL : json_integer(check->number));
+	return json_pack("{s:s*, s:s, s:s, s:s++, s:s, s:o*, s:s*, s:s*}",
+	    "Peer", peer, "Check", check->name, "Result",
+	    verdicts[check->verdict], "Text", check->text, joined ? "; " : "",
+	    joined ? check->advice : "", "Advice", joined ? "" : check->advice,
+	    "Number",
+	    check->number == CAUSE_NONE ? NULL : json_integer(check->number),
+	    "PeerAddress",
+	    check->address == NULL ? NULL : text_clean(check->address, address),
+	    "Suspect", is_failed_probe ? suspects[check->suspect] : NULL);
 }
 
 void

@@ -246,22 +246,28 @@ doctor_no_default_route(const struct report *report)
 }
 
 bool
-doctor_range_is_free(const struct report *report, char *error, size_t size)
+doctor_range_is_free(const struct report *report, struct reason *why)
 {
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
 	struct netlink *netlink;
 	struct netlink_link link;
-	bool is_free;
+	struct netcheck_overlap overlap = {0};
+	char range[IPNET_STRLEN], route[IPNET_STRLEN];
 
 	if (report->rows[CTL_IPAM].count == 0 ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return true;
-	is_free = !doctor_find_bridge(netlink, &report->status, &link) ||
-	    netcheck_configured(netlink,
-		(struct subnet){ipam->range_addr, ipam->range_len},
-		report_ip6map(report), report->status.bridge, error, size);
+	if (doctor_find_bridge(netlink, &report->status, &link))
+		netcheck_find_overlap(netlink,
+		    (struct subnet){ipam->range_addr, ipam->range_len},
+		    report_ip6map(report), report->status.bridge, &overlap);
 	netlink_close(netlink);
-	return is_free;
+	if (overlap.route.family == 0)
+		return true;
+	reason_set(why, CAUSE_RANGE_OVERLAPS,
+	    ipnet_format(&overlap.range, range),
+	    ipnet_format(&overlap.route, route));
+	return false;
 }
 
 uint32_t

@@ -552,8 +552,12 @@ try_host(struct sender *pod, const struct ctl_path *path)
 	struct doctor_pings pings;
 
 	text_peer_short(path->peer, path->nickname, host);
-	if (!ping_daemon(pod, path->peer, &pings))
+	if (!ping_daemon(pod, path->peer, &pings)) {
+		doctor_set_result(&check, DOCTOR_UNKNOWN,
+		    "%s was not tried, because it has no range", host);
+		selftest_report(pod->test, &check);
 		return;
+	}
 	doctor_evaluate_pings(&pings, host, &check);
 	if (check.verdict != DOCTOR_OK)
 		doctor_advise(&check, "run weavectl doctor %s",

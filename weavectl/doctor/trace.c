@@ -14,8 +14,8 @@
  * depends on the client:
  *
  *    none was named:         this host; see doctor_trace()
- *    a pod of this host:     that pod. Its probes decide the result, and the
- *                            steps only explain a failure
+ *    a pod of this host:     that pod. Its lookup and its probes decide the
+ *                            result; the steps only explain a failure
  *    a pod of another host:  a "stand-in", a temporary pod that sends with the
  *                            client's address, and also this host
  *    if that is impossible:  this host
@@ -26,6 +26,7 @@
 
 #include "common/net/acd.h"
 #include "common/net/netlink_lookup.h"
+#include "weavectl/client/suggest.h"
 #include "weavectl/doctor/trace_internal.h"
 
 #define ARP_TRIES 3
@@ -112,12 +113,13 @@ trace_diagnose(const struct trace *trace, int host_ns, struct ipaddr from,
 	    .kinds = kinds,
 	    .inside = trace->inside,
 	    .from = from,
-	    .spoofed = trace->spoofed};
+	    .spoofed = trace->spoofed,
+	    .bypass = trace->bypass};
 	char elsewhere[DOCTOR_TEXT_MAX];
 	bool certain;
 
 	if (trace->pod.port.index == 0 && trace->owner != NULL &&
-	    !trace->owner->self) {
+	    !trace->owner->self && !trace->bypass.taken) {
 		advise_other_host(trace, kinds, elsewhere);
 		failure.elsewhere = elsewhere;
 	}
@@ -260,6 +262,26 @@ try_large_pings(const struct trace *trace, int host_ns,
 }
 
 /*
+ * Many hosts limit pings, so their loss is only a note if the port accepts a
+ * connection. A handshake says nothing about large packets, though.
+ */
+static void
+report_lost_pings(struct trace *trace, int host_ns,
+    const struct doctor_pings *pings, struct doctor_check *check)
+{
+	trace_diagnose(
+	    trace, host_ns, pings->from, doctor_ping_probe_kinds(pings), check);
+	if (pings->only_small || trace->at.port == 0 || trace->udp)
+		return;
+	trace_probe(trace, pings->from, &trace->probe);
+	if (trace->probe.tcp_error == 0) {
+		check->verdict = DOCTOR_NOTE;
+		strlcat(check->text, ", but it accepts the connection",
+		    sizeof(check->text));
+	}
+}
+
+/*
  * Probes the target from the namespace of a pod, which the caller has entered,
  * and writes the result to "check". The steps are: the pod's route, pings of
  * both sizes, then TCP or UDP. An outside target gets its few large pings last.
@@ -289,8 +311,7 @@ probe_from_pod(const char *client, struct ipaddr from, int host_ns,
 	/* Writes "does not answer" if no ping was sent or answered. */
 	doctor_evaluate_pings(&pings, trace->address, check);
 	if (pings.answered && check->verdict != DOCTOR_OK) {
-		trace_diagnose(trace, host_ns, from,
-		    doctor_ping_probe_kinds(&pings), check);
+		report_lost_pings(trace, host_ns, &pings, check);
 		return;
 	}
 	*probe = (struct doctor_probe){.has_echo = pings.answered,
@@ -364,26 +385,6 @@ blame_neighbour(const struct trace *trace, struct doctor_check *check)
 }
 
 /*
- * Adds a line if an outside target was given by name. The client may have
- * another name server than this host, or be unable to reach its own.
- */
-static void
-note_lookup(const struct trace *trace, struct doctor_checks *checks)
-{
-	struct doctor_check *check;
-	struct endpoint at;
-
-	if (trace->inside || endpoint_parse(trace->name, &at))
-		return;
-	check = doctor_add(checks, "dns");
-	doctor_set_result(check, DOCTOR_UNKNOWN,
-	    "this host has resolved the name, not the client");
-	doctor_advise(check,
-	    "to try the client's name server, run: weavectl doctor %s SERVER:53/udp",
-	    trace->sender);
-}
-
-/*
  * Sends the client's packets from a new pod. The answers go to the real client,
  * so only the trace shows what becomes of them.
  */
@@ -439,10 +440,17 @@ try_stand_in(
 	return tried == NULL ? NULL : &tried->list[tried->count - 1];
 }
 
+static void
+add_lookup(const struct doctor_check *dns, struct doctor_checks *checks)
+{
+	if (dns->text[0] != '\0')
+		*doctor_add(checks, dns->name) = *dns;
+}
+
 /* Examines both ends if we cannot send from the client's namespace. */
 static void
 walk_from_host(struct call *call, struct trace *client, struct trace *server,
-    struct doctor_checks *checks)
+    const struct doctor_check *dns, struct doctor_checks *checks)
 {
 	const struct doctor_check *tried = try_stand_in(call, client, server);
 	struct doctor_check line = {"client"};
@@ -466,48 +474,70 @@ walk_from_host(struct call *call, struct trace *client, struct trace *server,
 	}
 	if (line.verdict != DOCTOR_PROBLEM)
 		trace_walk(client, NULL, checks);
-	if (!doctor_has_problem(checks) && !ipaddr_is_group(server->at.addr))
+	if (!doctor_has_problem(checks) && !ipaddr_is_group(server->at.addr)) {
 		*doctor_add(checks, line.name) = line;
+		add_lookup(dns, checks);
+	}
+	server->sender = "";
 	trace_walk(server, NULL, checks);
 }
 
-/* Returns true if the client routes to the target by another interface. */
+/* Finds how a pod sends to the target. "pod" is in the pod's namespace. */
+struct doctor_bypass
+trace_find_bypass(const struct trace *trace, struct netlink *pod)
+{
+	struct netlink_link link, port;
+	struct netlink_route route;
+
+	if (netlink_lookup(pod, trace->at.addr, &route) == -1 ||
+	    netlink_get_link_by_index(
+		pod, NETLINK_NSID_NONE, route.index, &link) == -1)
+		return (struct doctor_bypass){false};
+	if (netlink_get_link_by_index(
+		trace->netlink, NETLINK_NSID_NONE, link.peer, &port) == -1 ||
+	    port.peer != link.index)
+		return (struct doctor_bypass){true};
+	return (struct doctor_bypass){port.master != trace->bridge.index,
+	    port.master != 0 ? port.master : port.index};
+}
+
+/* Returns true if the user gave an address that fits the client's route. */
 static bool
-bypasses_mesh(const struct trace *client, const struct trace *target)
+sends_from_given_address(const struct trace *client, const struct trace *server)
 {
 	struct netlink_route route;
 
-	return netlink_lookup(
-		   target->client_netlink, target->at.addr, &route) == 0 &&
-	    route.index != client->pod.port.peer;
+	return client->net.family == server->net.family &&
+	    strcmp(client->name, client->address) == 0 &&
+	    (netlink_lookup(server->client_netlink, server->at.addr, &route) ==
+		    -1 ||
+		route.index == client->pod.port.peer);
 }
 
 /*
  * Probes from the client's namespace, which the caller has entered, and returns
  * to "host_ns". Then adds lines in this order: the client's steps, the server's
- * steps, and the result of the probes.
+ * steps, the lookup, and the result of the probes.
  */
 static void
 walk_from_client(struct trace *client, struct trace *server, int host_ns,
-    struct doctor_checks *checks)
+    const struct doctor_check *dns, struct doctor_checks *checks)
 {
 	const bool group = ipaddr_is_group(server->at.addr);
-	const bool bypasses = !server->inside && bypasses_mesh(client, server);
-	/* Bind to the address that the user gave, if the route fits it. */
-	const bool binds = client->net.family == server->net.family &&
-	    strcmp(client->name, client->address) == 0 && !bypasses;
+	const bool binds = sends_from_given_address(client, server);
+	const struct doctor_check untried = {.verdict = DOCTOR_UNKNOWN};
 	struct doctor_check result = {"answer"};
 	char name[TEXT_CLEAN_MAX];
-	size_t server_first;
+	size_t server_first, result_first;
 
 	if (group)
 		result.name = "route";
-	server->sender = client->address;
+	server->bypass = trace_find_bypass(server, server->client_netlink);
 	probe_from_pod(trace_name_pod(client, name),
 	    binds ? client->at.addr : (struct ipaddr){0}, host_ns, server,
 	    &result);
 	netlink_leave(host_ns);
-	if (group && bypasses) {
+	if (group && server->bypass.taken) {
 		doctor_set_result(&result, DOCTOR_PROBLEM,
 		    "the pod sends to %s by another interface, outside the mesh",
 		    server->address);
@@ -516,7 +546,8 @@ walk_from_client(struct trace *client, struct trace *server, int host_ns,
 	}
 	/* The steps make their own probes, from this host. */
 	server->probe = (struct doctor_probe){0};
-	trace_walk(client, &result, checks);
+	/* Nothing was sent to a group, so its route proves nothing. */
+	trace_walk(client, group ? &untried : &result, checks);
 	checks->list[0].heading = "client:";
 	server_first = checks->count;
 	trace_walk(server, group ? NULL : &result, checks);
@@ -527,15 +558,30 @@ walk_from_client(struct trace *client, struct trace *server, int host_ns,
 	 * still drop the datagrams that carry it.
 	 */
 	if (result.verdict == DOCTOR_PROBLEM &&
-	    doctor_established(&server->host) &&
-	    strstr(result.advice, DOCTOR_LEFT) != NULL)
+	    doctor_established(&server->host) && result.entered_overlay)
 		trace_diagnose_underlay(
 		    server, DOCTOR_UDP | DOCTOR_FULL, &result);
 	if (result.verdict == DOCTOR_PROBLEM && server->inside)
 		blame_neighbour(server, &result);
-	note_lookup(server, checks);
-	result.heading = "from client to server:";
+	result_first = checks->count;
+	add_lookup(dns, checks);
 	*doctor_add(checks, result.name) = result;
+	if (result_first < checks->count)
+		checks->list[result_first].heading = "from client to server:";
+}
+
+static void
+report_unknown(
+    const struct trace *trace, const char *text, struct doctor_checks *checks)
+{
+	struct doctor_check *check = doctor_add(checks, "address");
+	char name[TEXT_CLEAN_MAX];
+
+	doctor_set_result(check, DOCTOR_PROBLEM,
+	    "%s is neither an address nor a pod that this host knows now",
+	    text_clean(text, name));
+	doctor_advise(
+	    check, "%s", suggest_name(trace->report, trace->name, "", name));
 }
 
 void
@@ -546,19 +592,25 @@ doctor_trace_from(struct call *call, const struct report *report,
 		     server = client;
 	bool client_known = trace_resolve(&client, texts[0], false);
 	int host_ns, client_ns = open_ns(&client);
-	char name[TEXT_CLEAN_MAX];
+	struct doctor_check dns = {"dns"};
 
 	server.client_netlink =
 	    client_ns == -1 ? NULL : netlink_open(client_ns);
-	if (!client_known || !trace_resolve(&server, texts[1], false))
-		doctor_set_result(doctor_add(checks, "address"), DOCTOR_PROBLEM,
-		    "%s is neither an address nor a pod that this host knows now",
-		    text_clean(texts[client_known ? 1 : 0], name));
-	else if (server.client_netlink != NULL &&
+	if (client_known) {
+		server.sender = client.address;
+		trace_resolve(&server, texts[1], false);
+		trace_look_up(&server, client_ns, &dns);
+	}
+	if (!client_known)
+		report_unknown(&client, texts[0], checks);
+	else if (server.net.family == 0) {
+		add_lookup(&dns, checks);
+		report_unknown(&server, texts[1], checks);
+	} else if (server.client_netlink != NULL &&
 	    (host_ns = netlink_enter(client_ns)) != -1)
-		walk_from_client(&client, &server, host_ns, checks);
+		walk_from_client(&client, &server, host_ns, &dns, checks);
 	else
-		walk_from_host(call, &client, &server, checks);
+		walk_from_host(call, &client, &server, &dns, checks);
 	*at = server.at;
 	if (client_ns != -1)
 		close(client_ns);

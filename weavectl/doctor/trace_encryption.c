@@ -33,6 +33,30 @@ note_gateway(void *arg, const struct netlink_route *route)
 		search->gateway = route->gw;
 }
 
+/* Returns the node to which the scope sends the packets, or NULL. */
+static const struct ctl_ipam_peer *
+find_node(const struct trace *trace)
+{
+	struct search search = {trace->at.addr};
+	const struct ctl_ipam_peer *owner = NULL;
+
+	netlink_list_routes(trace->netlink, note_gateway, &search);
+	trace_find_in_ring(trace->report, search.gateway, &owner);
+	return owner;
+}
+
+static bool
+is_trusted(const struct trace *trace)
+{
+	const struct ctl_ipam_peer *node = find_node(trace);
+	const struct ctl_connection *row;
+
+	REPORT_FOREACH(row, trace->report, CTL_CONNECTION)
+		if (node != NULL && row->peer == node->peer && row->trusted)
+			return true;
+	return false;
+}
+
 /*
  * Returns true, and reports a problem, if the scope sends the packets to a node
  * that is not in the mesh. A Node can outlive its machine, and then takes the
@@ -42,14 +66,9 @@ static bool
 blame_absent_node(
     const struct trace *trace, const char *whose, struct doctor_check *check)
 {
-	struct search search = {trace->at.addr};
-	const struct ctl_ipam_peer *owner = NULL;
+	const struct ctl_ipam_peer *owner = find_node(trace);
 	char name[TEXT_CLEAN_MAX];
 
-	if (trace->report->rows[CTL_IPAM].count == 0)
-		return false;
-	netlink_list_routes(trace->netlink, note_gateway, &search);
-	trace_find_in_ring(trace->report, search.gateway, &owner);
 	if (owner == NULL || owner->reachable)
 		return false;
 	text_clean(owner->nickname, name);
@@ -83,16 +102,24 @@ examine(struct trace *trace, uint32_t needed, const char *whose,
 	doctor_set_result(check, DOCTOR_NOTE,
 	    "%s packets to %s are not encrypted by weaved", whose,
 	    trace->address);
-	if (scope->setting < needed)
+	if (!trace->report->status.encryption)
+		doctor_advise(check, "no password is set");
+	else if (scope->setting < needed)
 		doctor_advise(check,
 		    "if that is a node, set encryptionScope=%s in the chart",
 		    ctl_scope_name(needed));
+	else if (ipaddr_is_ipv6(trace->at.addr) &&
+	    trace->report->rows[CTL_RANGES].count > 0)
+		doctor_advise(check,
+		    "with host ranges, encryption-scope covers only IPv4");
 	else if (scope->in_force < needed || link != trace->bridge.index)
 		doctor_advise(check,
 		    "encryption-scope covers only the first InternalIP of "
 		    "nodes, and not of those that weavectl status names");
 	else if (is_exempt(scope, trace->at.port))
 		doctor_advise(check, "the port is in encryption-exempt-ports");
+	else if (is_trusted(trace))
+		doctor_advise(check, "both nodes are in trusted-subnets");
 	else if (blame_absent_node(trace, whose, check))
 		return;
 	else if (needed == SCOPE_NODE_TO_NODE &&

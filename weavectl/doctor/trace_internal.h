@@ -13,11 +13,15 @@ struct trace {
 	struct netlink_link bridge;
 	char name[CTL_TEXT_MAX]; /* the argument without its port */
 	struct endpoint at; /* the port is 0 unless the user gave one */
+	bool in_mesh_dns; /* the mesh's DNS has that name */
+	bool is_nickname; /* a peer has that name */
 	bool udp; /* the user wrote "/udp" after the port */
 	struct ipnet net; /* the same address */
 	char address[IPADDR_STRLEN];
 	const char *sender; /* the client's address, or "" for this host */
 	struct ipaddr spoofed; /* as in struct doctor_failure */
+	struct doctor_bypass bypass; /* of the client */
+	bool needs_no_gateway; /* see step_scan() */
 	bool inside; /* the address is in the pods' network */
 	/* this host's address in that network, or unset */
 	struct ipaddr gateway;
@@ -40,8 +44,15 @@ const char *trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX]);
 bool trace_find_in_ring(const struct report *report, struct ipnet net,
     const struct ctl_ipam_peer **owner);
 bool trace_resolve(struct trace *trace, const char *text, bool refuse_peers);
+void trace_retarget(struct trace *trace, struct ipaddr addr);
+
+/* trace_name.c */
+void trace_look_up(
+    struct trace *trace, int client_ns, struct doctor_check *check);
 
 /* trace.c */
+struct doctor_bypass trace_find_bypass(
+    const struct trace *trace, struct netlink *pod);
 void trace_probe(
     struct trace *trace, struct ipaddr from, struct doctor_probe *found);
 bool trace_diagnose(const struct trace *trace, int host_ns, struct ipaddr from,

@@ -17,6 +17,7 @@
 #include "common/ctl_policy.h"
 #include "common/net/acd.h"
 #include "common/net/netlink_lookup.h"
+#include "common/net/route_lookup.h"
 #include "common/output/paths.h"
 #include "weavectl/doctor/trace_internal.h"
 
@@ -28,39 +29,50 @@ enum pod_reply {
 	POD_ANSWERS /* at least ARP */
 };
 
+/* How the pods of this host would send to the target. */
+struct scan {
+	const struct trace *trace;
+	size_t pods;
+	bool bypass; /* one of them has another interface for it */
+};
+
 typedef void step(struct trace *, struct doctor_check *);
 
-static step step_address, step_duplicate, step_link, step_path, step_pod_mtu,
-    step_path_mtu, step_guard, step_firewall, step_answer, step_route,
-    step_forwarding, step_outside, step_masquerade, step_listeners, step_budget;
+static step step_address, step_duplicate, step_scan, step_bypass, step_link,
+    step_path, step_pod_mtu, step_path_mtu, step_guard, step_firewall,
+    step_answer, step_route, step_forwarding, step_outside, step_masquerade,
+    step_listeners, step_budget;
 
 #define LOCAL_POD 1u /* step applies to pods of this host */
 #define REMOTE_POD 2u
 #define OUTSIDE 4u /* step applies to addresses outside the pods' network */
 #define BY_HOST 8u /* step probes from the host, not the client */
-#define EXPLAINS 16u /* only a note if the client's probes succeed */
+#define DESPITE_ANSWER 16u /* a problem even if the client gets an answer */
 #define GROUP 32u /* step applies to multicast groups */
+#define BY_BRIDGE 64u /* step concerns only packets that enter our bridge */
 
 static const struct {
 	const char *name;
 	step *run;
 	unsigned flags;
 } steps[] = {
-    {"address", step_address, LOCAL_POD | REMOTE_POD | OUTSIDE | EXPLAINS},
-    {"address", step_duplicate, LOCAL_POD | REMOTE_POD},
+    {"address", step_address, LOCAL_POD | REMOTE_POD | OUTSIDE},
+    {"address", step_duplicate, LOCAL_POD | REMOTE_POD | DESPITE_ANSWER},
+    {"route", step_scan, OUTSIDE},
+    {"route", step_bypass, LOCAL_POD | REMOTE_POD | OUTSIDE},
     {"link", step_link, LOCAL_POD},
-    {"path", step_path, REMOTE_POD | EXPLAINS},
+    {"path", step_path, REMOTE_POD | BY_BRIDGE},
     {"mtu", step_pod_mtu, LOCAL_POD},
-    {"mtu", step_path_mtu, REMOTE_POD | EXPLAINS},
+    {"mtu", step_path_mtu, REMOTE_POD | BY_BRIDGE},
     {"guard", step_guard, LOCAL_POD},
-    {"route", step_route, OUTSIDE | EXPLAINS},
-    {"forwarding", step_forwarding, OUTSIDE | EXPLAINS},
-    {"encryption", trace_pod_encryption, OUTSIDE},
+    {"route", step_route, OUTSIDE | BY_BRIDGE},
+    {"forwarding", step_forwarding, OUTSIDE | BY_BRIDGE},
+    {"encryption", trace_pod_encryption, OUTSIDE | BY_BRIDGE},
     {"encryption", trace_node_encryption, OUTSIDE},
-    {"firewall", step_firewall, LOCAL_POD | REMOTE_POD | OUTSIDE | EXPLAINS},
+    {"firewall", step_firewall, LOCAL_POD | REMOTE_POD | OUTSIDE | BY_BRIDGE},
     {"answer", step_answer, LOCAL_POD | REMOTE_POD | BY_HOST},
     {"answer", step_outside, OUTSIDE | BY_HOST},
-    {"masquerade", step_masquerade, OUTSIDE | BY_HOST},
+    {"masquerade", step_masquerade, OUTSIDE | BY_HOST | BY_BRIDGE},
     {"listeners", step_listeners, GROUP},
     {"budget", step_budget, GROUP},
 };
@@ -160,6 +172,75 @@ step_duplicate(struct trace *trace, struct doctor_check *check)
 		    strstr(row->text, word) != NULL)
 			doctor_set_result(check, DOCTOR_PROBLEM, "%s",
 			    text_clean(row->text, clean));
+}
+
+static void
+advise_naming_a_pod(struct doctor_check *check)
+{
+	doctor_advise(check, "%s: weavectl doctor POD TARGET",
+	    geteuid() == 0 ? "name a pod of this host first" : "run as root");
+}
+
+static void
+scan_pod(void *arg, const struct pod_row *pod)
+{
+	struct scan *scan = arg;
+	struct netlink *netlink;
+	int ns;
+
+	scan->pods++;
+	if (scan->bypass ||
+	    (ns = doctor_open_ns(scan->trace->netlink, pod->port.nsid, "")) ==
+		-1)
+		return;
+	if ((netlink = netlink_open(ns)) != NULL)
+		scan->bypass = trace_find_bypass(scan->trace, netlink).taken;
+	netlink_close(netlink);
+	close(ns);
+}
+
+/* Without a client, the pods show whether this host must be their gateway. */
+static void
+step_scan(struct trace *trace, struct doctor_check *check)
+{
+	char ignored[POD_ERROR_MAX];
+	struct scan scan = {trace};
+
+	if (trace->client_netlink != NULL || ipaddr_is_set(trace->gateway))
+		return;
+	pod_list(trace->report->status.bridge, scan_pod, &scan, ignored);
+	trace->needs_no_gateway = scan.pods == 0 || scan.bypass;
+	if (scan.pods == 0) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "this host has no pod to try it from, and is no gateway");
+		doctor_advise(check,
+		    "Docker's containers need none; for other pods, run weavectl ip expose");
+	} else if (scan.bypass) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "pods of this host send to %s by another interface, and none has tried",
+		    trace->address);
+		advise_naming_a_pod(check);
+	}
+}
+
+/*
+ * Adds a line only if the client's packets bypass our bridge, as those of
+ * Docker's containers do on their way out.
+ */
+static void
+step_bypass(struct trace *trace, struct doctor_check *check)
+{
+	char route[ROUTE_TEXT_MAX], clean[TEXT_CLEAN_MAX];
+
+	if (!trace->bypass.taken)
+		return;
+	route_lookup(trace->client_netlink, (struct ipaddr){0}, trace->at.addr,
+	    0, route);
+	doctor_set_result(check, trace->inside ? DOCTOR_PROBLEM : DOCTOR_OK,
+	    "the client takes %s, outside the mesh", text_clean(route, clean));
+	if (trace->inside)
+		doctor_advise(
+		    check, "attach both to one subnet, or give both a route");
 }
 
 static void
@@ -358,13 +439,6 @@ host_is_outside_subnet(const struct trace *trace)
 		trace->pod.addresses, trace->pod.naddresses, trace->gateway);
 }
 
-static void
-advise_naming_a_pod(struct doctor_check *check)
-{
-	doctor_advise(check, "%s: weavectl doctor POD TARGET",
-	    geteuid() == 0 ? "name a pod of this host first" : "run as root");
-}
-
 /*
  * Probes the pod from this host. trace->probe.tried_ports is false if the host
  * has no route to the pod by the bridge, so that only ARP could be tried. A pod
@@ -422,6 +496,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	    (reply == POD_ANSWERS || trace->probe.no_cap_net_raw) &&
 	    check->verdict == DOCTOR_PROBLEM && !check->has_cause) {
 		check->verdict = DOCTOR_UNKNOWN;
+		check->suspect = DOCTOR_SUSPECT_POLICY;
 		doctor_advise(check, "a network policy may refuse this host");
 	}
 }
@@ -604,6 +679,47 @@ kind_of_target(const struct trace *trace)
 	return trace->pod.port.index != 0 ? LOCAL_POD : REMOTE_POD;
 }
 
+static bool
+has_succeeded(const struct doctor_check *client_result)
+{
+	return client_result != NULL &&
+	    (client_result->verdict == DOCTOR_OK ||
+		client_result->verdict == DOCTOR_NOTE);
+}
+
+static bool
+step_applies(unsigned flags, const struct trace *trace,
+    const struct doctor_check *client_result)
+{
+	const bool client_ok = has_succeeded(client_result);
+	const bool has_other_gateway =
+	    client_ok && !trace->inside && !ipaddr_is_set(trace->gateway);
+
+	if ((flags & BY_BRIDGE) &&
+	    (trace->bypass.taken || trace->needs_no_gateway ||
+		has_other_gateway))
+		return false;
+	/* Beside a client, this host only explains a failed way out. */
+	if ((flags & BY_HOST) && client_result != NULL &&
+	    (trace->inside || client_ok))
+		return false;
+	return (flags & kind_of_target(trace)) != 0;
+}
+
+/*
+ * Returns true if a step's problem has not stopped the client. A warning of the
+ * daemon is not about this path, so it counts only after a failure.
+ */
+static bool
+is_only_note(unsigned flags, const struct doctor_check *check,
+    const struct doctor_check *client_result)
+{
+	if (client_result == NULL || client_result->verdict == DOCTOR_PROBLEM ||
+	    (flags & DESPITE_ANSWER))
+		return false;
+	return has_succeeded(client_result) || check->number != CAUSE_NONE;
+}
+
 /*
  * Appends a line for each step that applies, until "checks" has a problem.
  * "client_result" is the outcome of the client's probes, or NULL.
@@ -612,30 +728,16 @@ void
 trace_walk(struct trace *trace, const struct doctor_check *client_result,
     struct doctor_checks *checks)
 {
-	const unsigned target_kind = kind_of_target(trace);
-
 	for (size_t i = 0;
 	    i < sizeof(steps) / sizeof(steps[0]) && !doctor_has_problem(checks);
 	    i++) {
 		struct doctor_check check = {steps[i].name};
-		unsigned flags = steps[i].flags;
-		const bool client_ok = client_result != NULL &&
-		    client_result->verdict == DOCTOR_OK;
-		/*
-		 * This host probes if there is no client's result. It also does
-		 * if the client cannot reach an outside address, to show why.
-		 */
-		const bool host_probes =
-		    client_result == NULL || (!trace->inside && !client_ok);
 
-		if ((flags & target_kind) == 0 ||
-		    ((flags & BY_HOST) && !host_probes))
+		if (!step_applies(steps[i].flags, trace, client_result))
 			continue;
 		steps[i].run(trace, &check);
-		/* These faults have not stopped the client. */
-		if (client_ok &&
-		    ((flags & EXPLAINS) || check.number != CAUSE_NONE) &&
-		    check.verdict == DOCTOR_PROBLEM)
+		if (check.verdict == DOCTOR_PROBLEM &&
+		    is_only_note(steps[i].flags, &check, client_result))
 			check.verdict = DOCTOR_NOTE;
 		if (check.text[0] != '\0')
 			*doctor_add(checks, check.name) = check;

@@ -109,10 +109,11 @@ match_name(struct trace *trace)
 
 	names_complete(trace->name, qualified);
 	REPORT_FOREACH(row, trace->report, CTL_NAME) {
+		const bool named = strcasecmp(row->name, qualified) == 0;
 		const bool better = is_better_match(trace, row->id, "") ||
-		    (strcasecmp(row->name, qualified) == 0 &&
-			!is_conclusive(trace));
+		    (named && !is_conclusive(trace));
 
+		trace->in_mesh_dns |= named;
 		if (!better)
 			continue;
 		net = ip6map_display_addr(
@@ -270,6 +271,8 @@ locate(struct trace *trace, const char *text, bool refuse_peers)
 		doctor_find(trace->report, with_port, &host);
 		if (!ipaddr_is_set(host.at.addr))
 			return false;
+		trace->is_nickname = host.peer != NULL &&
+		    strcmp(host.peer->nickname, trace->name) == 0;
 		ipnet_parse_address(ipaddr_format(host.at.addr, address), &net);
 		set_address(trace, &net);
 	}
@@ -277,6 +280,24 @@ locate(struct trace *trace, const char *text, bool refuse_peers)
 		return true;
 	find_owner(trace);
 	return !refuse_peers || !detect_peer(trace, &host);
+}
+
+/* Replaces what trace_resolve() has found, but keeps name and port. */
+void
+trace_retarget(struct trace *trace, struct ipaddr addr)
+{
+	struct trace new = {trace->report, trace->netlink,
+	    trace->client_netlink, .bridge = trace->bridge,
+	    .at.port = trace->at.port, .udp = trace->udp,
+	    .sender = trace->sender};
+	struct ipnet net;
+
+	ipnet_parse_address(ipaddr_format(addr, new.address), &net);
+	set_address(&new, &net);
+	find_owner(&new);
+	/* Only now, because find_owner() would take a pod of that name. */
+	strlcpy(new.name, trace->name, sizeof(new.name));
+	*trace = new;
 }
 
 /* Returns true if a port label's name is empty, a pid or a path ("_run_x"). */

@@ -12,9 +12,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#include <fcntl.h>
 #include <poll.h>
-#include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -22,28 +20,8 @@
 #include "weavectl/doctor/confine.h"
 #include "weavectl/doctor/witness.h"
 
-#define DOCTOR_FD 3 /* the witness's socket to doctor */
 /* for each of the two messages: enough for two programs that hang */
 #define DEADLINE_S (3 * CONFINE_PROGRAM_S)
-
-/*
- * Gives the child its own process group, enters "ns", and moves "fd" to
- * DOCTOR_FD. Closes all other descriptors of doctor, such as sockets of the
- * host.
- */
-static bool
-isolate_child(int ns, int fd)
-{
-	const int null = open("/dev/null", O_RDWR);
-
-	if (setpgid(0, 0) == -1 ||
-	    (ns != -1 && setns(ns, CLONE_NEWNET) == -1) ||
-	    dup2(null, 0) == -1 || dup2(null, 1) == -1 || dup2(null, 2) == -1 ||
-	    dup2(fd, DOCTOR_FD) == -1)
-		return false;
-	closefrom(DOCTOR_FD + 1);
-	return true;
-}
 
 /*
  * Reads the trace until a rule drops the probe, or doctor has sent its last
@@ -52,7 +30,8 @@ isolate_child(int ns, int fd)
 static void
 watch(struct nftrace *trace)
 {
-	struct pollfd wait[] = {{DOCTOR_FD, POLLIN}, {trace->fd, POLLIN}};
+	struct pollfd wait[] = {
+	    {CONFINE_DOCTOR_FD, POLLIN}, {trace->fd, POLLIN}};
 
 	while (wait[0].revents == 0 && trace->dropped.family == 0 &&
 	    poll(wait, 2, -1) != -1)
@@ -67,12 +46,13 @@ witness_main(struct nftrace trace)
 	struct witness_result result = {0};
 
 	drops_open(&drops);
-	if (!confine_enter(drops_has_legacy(&drops)) ||
+	if (!confine_enter(
+		drops_has_legacy(&drops) ? CONFINE_LEGACY : CONFINE_NFTABLES) ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return;
 	nftrace_begin(&trace, netlink);
 	drops_sample(&drops, netlink);
-	send(DOCTOR_FD, "", 1, MSG_NOSIGNAL); /* ready */
+	send(CONFINE_DOCTOR_FD, "", 1, MSG_NOSIGNAL); /* ready */
 	watch(&trace);
 	drops_sample(&drops, netlink);
 	close(trace.fd);
@@ -89,7 +69,7 @@ witness_main(struct nftrace trace)
 		nftrace_describe(&trace.dropped, result.dropped);
 	else if (trace.translated.family != 0)
 		nftrace_describe(&trace.translated, result.translated);
-	send(DOCTOR_FD, &result, sizeof(result), MSG_NOSIGNAL);
+	send(CONFINE_DOCTOR_FD, &result, sizeof(result), MSG_NOSIGNAL);
 }
 
 void
@@ -102,7 +82,7 @@ witness_start(struct witness *witness, int ns, const struct nftrace *probe)
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == -1)
 		return;
 	if ((witness->pid = fork()) == 0) {
-		if (isolate_child(ns, pair[1]))
+		if (confine_isolate(ns, pair[1]))
 			witness_main(*probe);
 		_exit(0);
 	}

@@ -43,8 +43,8 @@ TEST(split_default_routes_are_no_overlap)
 	    pair.a->ns, "%s netcheck 10.32.0.0/12", net_program("weavectl"));
 	ATF_CHECK(!host_doctor_says(pair.a, "overlaps"));
 	net_run(pair.a->ns, "ip route add 10.0.0.0/8 via 10.77.0.254");
-	ATF_CHECK(host_doctor_says(
-	    pair.a, "overlaps with existing route 10.0.0.0/8"));
+	ATF_CHECK(
+	    host_doctor_says(pair.a, "overlaps this host's route 10.0.0.0/8"));
 	net_run(
 	    pair.a->ns, "! %s netcheck 10.32.0.0/12", net_program("weavectl"));
 }

@@ -111,8 +111,7 @@ static const struct fault {
 	"doctor web cache", 1,
 	"in the client, ip neigh has 02:00:00:00:00:01 for 10.32.0.3, but ARP is answered by"},
     {"lookup_by_host_is_not_ok", HOST, ":", "doctor web localhost:1", 1,
-	"unknown  dns        this host has resolved the name",
-	"run: weavectl doctor 10.32.0.2 SERVER:53/udp"},
+	"unknown  dns        this host has resolved the name"},
     {"outside_is_tried_from_new_pod", HOST, ":", "doctor " OUTSIDE ":80", 0,
 	"ok       masquerade " OUTSIDE
 	" accepts the connection, tried from a new pod\n"},

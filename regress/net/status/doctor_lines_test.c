@@ -329,6 +329,52 @@ TEST(scope_encrypts_only_what_is_in_force)
 	scope->in_force = SCOPE_NODE_TO_NODE;
 	CHECK_HAS(doctor("192.0.2.9", NULL), "packets to 192.0.2.9 take");
 	CHECK_HAS(doctor("192.0.2.9:22", NULL), "encryption-exempt-ports");
+	report.status.encryption = 0;
+	CHECK_LACKS(doctor("192.0.2.9", NULL), "ok       encryption");
+	report.status.encryption = 1;
+	SH("ip route add 192.0.2.9 via 10.32.0.7 table %d", SCOPE_TABLE);
+	ADD(CTL_RING_ENTRY, ctl_ring_entry, SAMPLE_NAME(2), POD(0), 256);
+	ADD(CTL_IPAM_PEER, ctl_ipam_peer, SAMPLE_NAME(2), .reachable = 1);
+	ADD(CTL_CONNECTION, ctl_connection, .peer = SAMPLE_NAME(2),
+	    .trusted = 1);
+	CHECK_HAS(doctor("192.0.2.9", NULL), "in trusted-subnets");
+}
+
+TEST(overlapping_route_is_worded_as_by_the_daemon)
+{
+	begin_pod();
+	SH("ip link set lo up && ip route add 10.0.0.0/8 dev lo");
+	CHECK_HAS(doctor("host2", NULL), "can have the same address");
+}
+
+TEST(dead_host_is_called_by_its_name)
+{
+	begin();
+	ADD(CTL_IPAM_PEER, ctl_ipam_peer, SAMPLE_NAME(3), "host3");
+	ADD(CTL_CONNECTION, ctl_connection, CTL_FAILED, 1,
+	    .peer = SAMPLE_NAME(3), .address = AT2);
+	CHECK_HAS(doctor(AT2, NULL), "host3 at " AT2);
+	capture_begin();
+	output_text(&report, OUTPUT_STATUS, stdout);
+	capture_end(doctor_host(&report, NULL, false));
+	CHECK_HAS(printed.out, "(host3 at " AT2);
+	CHECK_HAS(printed.out, "(host3) at " AT2);
+}
+
+TEST(host_without_pods_need_not_be_a_gateway)
+{
+	begin();
+	ADD(CTL_IPAM, ctl_ipam, .range_addr = POD(0), .total = 256);
+	SH("ip link add weave up type bridge && ip link set lo up && ip address add 192.0.2.9 dev lo");
+	CHECK_HAS(doctor("192.0.2.9", NULL), "unknown  route ");
+	CHECK_LACKS(printed.out, "problem");
+}
+
+TEST(mistyped_host_gets_a_suggestion)
+{
+	begin();
+	CHECK_HAS(doctor("hots2", NULL), "did you mean host2?");
+	CHECK_LACKS(doctor("nobody", NULL), "did you mean");
 }
 
 static bool

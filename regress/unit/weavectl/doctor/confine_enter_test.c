@@ -109,7 +109,7 @@ TEST(any_failed_step_fails_the_sandbox)
 	for (int n = 0; !entered; n++) {
 		uid = 0;
 		granted = n;
-		entered = confine_enter(false);
+		entered = confine_enter(CONFINE_NFTABLES);
 		ATF_REQUIRE_EQ_MSG(granted >= 0, entered, "request %d", n);
 	}
 	ATF_CHECK(uid != 0);
@@ -121,17 +121,19 @@ TEST(witness_keeps_only_its_capabilities_and_the_path)
 		    path[] = "PATH=/first:/second";
 
 	environ = (char *[]){secret, path, NULL};
-	ATF_CHECK(confine_enter(false));
+	ATF_CHECK(confine_enter(CONFINE_NFTABLES));
 	ATF_CHECK(kept == ADMIN && ambient == ADMIN);
 	ATF_CHECK(memchr(secret, 's', sizeof(secret)) == NULL);
 	ATF_CHECK(allows_nft);
-	ATF_CHECK(confine_enter(true));
+	ATF_CHECK(confine_enter(CONFINE_LEGACY));
 	ATF_CHECK_EQ(ADMIN | RAW, kept);
+	ATF_CHECK(confine_enter(CONFINE_LOOKUP));
+	ATF_CHECK_EQ(0, kept);
 
 	/* An ordinary user, on a kernel without Landlock. */
 	uid = 1000;
 	permitted = abi = 0;
-	ATF_CHECK(confine_enter(true));
+	ATF_CHECK(confine_enter(CONFINE_LEGACY));
 	ATF_CHECK_EQ(0, kept);
 	ATF_CHECK_EQ(1000, uid);
 }
