@@ -56,6 +56,8 @@ def table: map(map(tostring | clean)) | (transpose | map(map(length) | max)) as 
 def host: sub(":[0-9]+$"; "") | ltrimstr("[") | rtrimstr("]");
 def node_at: $cluster[0].at[host];
 def peer_node: if .NickName != "" then .NickName else .Address | node_at end;
+# Takes a line of doctor, or a finding of the status, whose "Peer" is an address.
+def about_node: .PeerAddress // .Peer // "" | node_at;
 def established: [.connections[]? | select(.State == "established")];
 def guard_findings: select(.status) | .status.Guard |
 	if .On != true then "the guard is off, so a pod can pose as any other; " +
@@ -82,10 +84,9 @@ def apart($nodes): .status.Router.PeerCount | values | select(. < $nodes) |
 	"its mesh has only \(.) of \($nodes) nodes";
 # The list of weavectl, without what follows from a node that is down. The numbers
 # are those of common/cause_table.h. Versions up to 0.3 have no "Findings".
-def follows: (.Peer // "" | sub(".* at "; "") | node_at | node_is_down) or
+def follows: (about_node | node_is_down) or
 	(.Number == 483 and $cluster[0].down != {});
-def sentence: (.Peer // "" | if . == "" then ""
-	else "to \((sub(".* at "; "") | node_at) // .): " end) +
+def sentence: (if (.Peer // "") == "" then "" else "to \(about_node // .Peer): " end) +
 	.Text + (.Advice | if . == "" then "" else "; " + . end);
 def listed($severity): if .status.Findings then
 	[.status.Findings[] | select(.Severity == $severity and (follows | not))] as $all |
@@ -156,6 +157,19 @@ def selects($labels): (.matchLabels // {} | contained_in($labels)) and
 		elif .operator == "DoesNotExist" then $value == null
 		else any(.values[]; . == $value) == (.operator == "In") end);
 def template: (.spec.jobTemplate // .).spec.template;
+'
+
+jq_older='# The only place that reads sentences of weaved. Each function gives an answer of
+# an older version the keys that later ones have.
+
+# Takes a line of doctor, up to 0.8.
+def with_suspect: if .Check != "answer" or .Result == "ok" or has("Suspect") then . else .Suspect = (.Advice |
+	if . == "a network policy may refuse this host" then "policy"
+	elif test("the packet has left this host|run weavectl doctor .* on ") then "elsewhere"
+	else "" end) end;
+def with_peer_address: .PeerAddress //= (.Peer // "" | sub(".* at "; ""));
+# Takes a flow.
+def with_depends_on_names: .DependsOnNames //= (.DecidedBy.Egress // "" | startswith("domainNames"));
 '
 
 jq_records='# Functions for the flows that the nodes have recorded. Both nodes of a
@@ -344,16 +358,17 @@ if $json then . else .[] |
 
 jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is a problem.
 # Variables: cluster json kubelets secret tiers
+'"$jq_older"'
 
 def wrong_password: .CauseNumber | IN(1, 4, 24, 25, 26, 55, 56); # see common/cause_table.h
-def node_changed_password: .Number == 469 and (.Text | split(" ")[0] | IN($cluster[0].nodes[].node));
+def node_changed_password: .Number == 469 and any(.Text | splits("[ ()]"); IN($cluster[0].nodes[].node));
 def refusers: .connections[]? | select(wrong_password) | peer_node | values;
 def refused: [refusers] != [] or any(.doctor.Checks[]?; node_changed_password);
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
 # Without the findings that follow from a wrong password.
 def follows_password($refusers): node_changed_password or (.Number | IN(475, 476, 483, 553, 581, 640, 740)) or
-    (.Check == "password" and (.Peer // "" | sub(".* at "; "") | node_at | IN($refusers[])));
+    (.Check == "password" and (about_node | IN($refusers[])));
 def told_despite_password: [refusers] as $refusers | .doctor.Checks |= [.[]? | select(follows_password($refusers) | not)] |
     told("problem");
 def uses_secret: .status.Router.PasswordSource // "" | contains("WEAVE_PASSWORD");
@@ -366,6 +381,7 @@ def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.diff
 	"run: kubectl weave password finish" end;
 def notes: told("note"), limits, (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
+map(if .doctor.Checks then .doctor.Checks |= map(with_peer_address) else . end) |
 any(refused) as $split |
 all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |
 any(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $some_differ |
@@ -413,12 +429,27 @@ def name_server: [.items[] | select(any(.spec.ports[]?; .port == 53))] |
 	sort_by(.metadata.name != "kube-dns")[0] // empty;
 def node_of($server): [.items[].endpoints[]? |
 	select("\(.targetRef.namespace)/\(.targetRef.name)" == ($server | sub(":.*"; ""))).nodeName][0] // "";
+# These take a Service. The name of a headless one leads to its pods.
+def answers_at($address): any(addresses; IN($address, "None"));
+def is_called($typed; $client): ($typed | contains(".")) or name == "\($client | split("/")[0])/\($typed)";
+def masquerades($address): .spec.externalTrafficPolicy != "Local" and
+	any(.spec.externalIPs[]?, .status.loadBalancer.ingress[]?.ip; . == $address);
+# Takes cluster.json. Returns the node'\''s address in the family of $like.
+def node_address($node; $like): first(.nodes[] | select(.node == $node).internal[] |
+	select(test("\\A[0-9a-f.:]+\\z") and contains(":") == ($like | contains(":"))));
 '
 
 jq_doctor_lines='# Prints the steps from one pod to another. The exit status is 1 after a problem.
-# Variables: json
+# $tried has the lines of the client'\''s own attempts.
+# Variables: json tried
 
-map({Node: ""} + del(.Backends, .Address, .Isolated)) |
+def connected: any(.Check == "client") and all(.Result == "ok" or (.Check == "dns" and .Result != "problem"));
+# A node'\''s failed probe says nothing about a client that has connected.
+def beside_success: select(.Result == "ok" or (.Probe or (.Check | IN("answer", "masquerade", "client")) | not)) |
+    if .Result != "problem" then . elif .Check == "weaved" then .Result = "unknown" else .Result = "note" end;
+
+(if $tried | connected then map(beside_success) else . end) | .[:1] + $tried + .[1:] |
+map({Node: ""} + del(.Backends, .Address, .Isolated, .Probe)) |
 (if any(.Result == "problem") then "problem" else "ok" end) as $result |
 if $json then {Result: $result, Checks: .}
 else .[] | (.Result + " " * 9)[:9] + (.Check + " " * 11)[:11] +
@@ -430,6 +461,7 @@ else .[] | (.Result + " " * 9)[:9] + (.Check + " " * 11)[:11] +
 jq_doctor_way='# Functions that judge one step of "doctor POD POD". Each gets an array with the
 # answer, which is empty if there is none, and prints lines like weavectl'\''s.
 # Variables: cluster port
+'"$jq_older"'
 
 def line($result; $check; $text; $advice):
 	{Check: $check, Result: $result, Text: $text, Advice: $advice};
@@ -449,10 +481,10 @@ def steps($error): .[0] |
 	if . == null then line("problem"; "weaved"; "weavectl did not answer: \($error)"; "")
 	elif .Checks[0].Check == "peer" and .Name == null then
 		line("unknown"; "weaved"; "this version cannot trace the path to a pod"; "upgrade it")
-	else .Checks[] end;
+	else .Checks[] | with_suspect end;
 # The client'\''s node cannot know that no policy isolates another node'\''s pod.
 def steps_to_open_pod($error): steps($error) |
-	if .Advice == "a network policy may refuse this host" then .Result = "problem" |
+	if .Suspect == "policy" then .Result = "problem" | .Suspect = "elsewhere" |
 		.Advice = "no policy isolates the pod, so look on its node for a rule that drops its packets: nft list ruleset"
 	else . end;
 def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" else "ingress" end) as $way |
@@ -469,6 +501,8 @@ def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" els
 			([.DNS, .OtherFamily | values | "; " + .] | join(""));
 			if $refused and .DNS then "see kubectl weave status" elif $refused then "change the policy" else "" end) +
 		{Isolated: ($side == "Server" and (.IsolatedBy != [] or .ClusterRules != null))} end;
+def from_node: if .Result == "problem" then .Advice = "kube-proxy masquerades clients of this address, so the " +
+	"policy sees a node; use the Service'\''s name, or externalTrafficPolicy: Local" else . end;
 # Gets a Service and its EndpointSlices. "Backends" has lines "POD PORT/PROTOCOL".
 def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") as $name |
 	[$service.spec.ports[]? | select($port == "" or
@@ -491,7 +525,7 @@ def encryption($from_pod; $error): [steps($error)] |
 	map(select(.Check == "encryption"))[if $from_pod then 0 else 1 end] //
 	first(.[] | select(.Result == "problem")) //
 	line("unknown"; "encryption"; "this version cannot tell whether that is encrypted"; "upgrade it");
-def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" |
+def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" | .Probe = true |
 	if .Result == "problem" then .Advice = "its pods answer, so check kube-proxy on this node" else . end;
 def dns($side; $error): policy($side; $error) | select(.Result != "unknown") | .Check = "dns" |
 	if .Result == "problem" then .Advice = "the client cannot look up names; " +
@@ -518,6 +552,15 @@ jq_flows_gaps='# Prints what the records lack. The exit status is 1 if they lack
 '"$jq_records"'
 
 (gaps[] | "incomplete: " + .), exit(if gaps == [] then 0 else 1 end)
+'
+
+jq_nearest='# Prints the word of the input that $typed is a typo of, if there is one.
+# Variables: typed
+
+def distance: explode as $word | reduce ($typed | explode[]) as $letter ([range(($word | length) + 1)];
+	. as $above | reduce range($word | length) as $i ([$above[0] + 1];
+		. + [[.[$i] + 1, $above[$i + 1] + 1, $above[$i] + (if $word[$i] == $letter then 0 else 1 end)] | min])) | last;
+[splits("\\s+")] | min_by(distance) | select(distance as $typos | $typos > 0 and $typos <= 2 and 2 * $typos < length)
 '
 
 jq_nodes='# Makes cluster.json from the lists of nodes and of pods. "state" is only for
@@ -670,6 +713,7 @@ jq_policy_suggest='# Prints, as YAML, policies that allow the recorded flows of 
 # $only, and those that will follow from them when pods and nodes are replaced.
 # A grant is {peer, port, note}.
 # Variables: cluster context only
+'"$jq_older"'
 '"$jq_records"'
 '"$jq_objects"'
 '"$jq_blocks"'
@@ -703,7 +747,7 @@ indexes($recorded) as $index |
 def workload: if .Namespace then $workloads[$named[tojson] | identity | id] else . end;
 def resolved: . + {Client: .Client | workload, Server: .Server | workload};
 ($all | map(select(.Passed and .Allowed and
-	(.DecidedBy.Egress // "" | startswith("domainNames") | not)) | resolved)) as $flows |
+	(with_depends_on_names.DependsOnNames | not)) | resolved)) as $flows |
 ($from_own_node | map(resolved) | index_by(.Server.id // empty)) as $from_own_node |
 ($flows | index_by(.Client.id // empty)) as $from |
 ($flows | index_by(.Server.id // empty)) as $to |
@@ -864,8 +908,9 @@ def unrecorded: gaps[],
 	(selects | select(.values == [] and (.key | IN($changes[0].same[]) | not)) |
 		"\(.key) selects no workload; check its labels and namespace");
 def unknown: $changes[0].doubts[], (select($changes[0].changed != []) | unrecorded);
+# A cluster policy'\''s rule is a phrase, while the name of a NetworkPolicy is one word.
 def reason: (.key | ascii_downcase) as $side | .value |
-	if .[0] // "" | startswith("rule ") then "denied by \($side) \(.[0])"
+	if .[0] // "" | contains(" ") then "denied by \($side) \(.[0])"
 	else "no \($side) rule allows it" +
 		if . == [] then "" else "; isolated by " + join(", ") end end;
 
@@ -1138,6 +1183,60 @@ def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .v
     elif $left <= ([.nodes[] | select(.up | not)] | length) then null
     else "\($left) of \($set.status.desiredNumberScheduled) nodes lack the current pod: " +
 	($refusal.message // "see kubectl -n kube-system describe daemonset weave-net") end)
+'
+
+pod_attempt='# Runs in a user'\''s pod, with whatever its image has. The arguments call one of the
+# functions. It prints "yes", "no" or "unknown", and then a detail.
+
+has() { command -v "$1" >/dev/null; }
+
+look_up() {		# name
+	if has getent; then
+		said=$(timeout 15 getent ahosts "$1")
+		case $? in
+		0) echo "yes ${said%%[!0-9a-f.:]*}" ;;
+		1) echo "unknown its getent does not work" ;;
+		*) echo no ;;
+		esac
+		return
+	fi
+	# BusyBox'\''s nslookup bypasses the resolver. Its ping uses that, and prints the
+	# address even if it may not send.
+	said=$(timeout 15 ping -c 1 -W 1 "$1" 2>&1)
+	case $?,$said in
+	*PING*\(*) said=${said#*PING*\(} && echo "yes ${said%%\)*}" ;;
+	124,* | 143,* | *'\''bad address'\''*) echo no ;;
+	*) echo "unknown its image has neither getent nor the ping of BusyBox" ;;
+	esac
+}
+
+# shellcheck disable=SC2016 # for bash
+connect() {		# host port times
+	times=$3
+	if has bash; then
+		set -- timeout 15 bash -c '\''exec 3<>"/dev/tcp/$0/$1"'\'' "$1" "$2"
+	else
+		case $(nc -h 2>&1) in
+		*[[:space:]]-z[[:space:]]*) set -- nc -v -z -w 5 "$1" "$2" ;;
+		*) echo "unknown its image has neither bash nor nc -z"; return ;;
+		esac
+	fi
+	while [ $((times -= 1)) -ge 0 ]; do
+		said=$("$@" 2>&1) && continue
+		case $said in
+		'\'''\'' | Terminated | *'\''in progress'\'') echo "no no answer" ;;
+		*) echo "no ${said##*: }" ;;
+		esac
+		return
+	done
+	echo yes
+}
+
+if timeout 5 sh -c : 2>/dev/null; then
+	"$@"
+else
+	echo "unknown its image has no program timeout"
+fi
 '
 
 pod_client='# What the clients of the test run. Each function prints its faults, one a line.
@@ -1453,53 +1552,20 @@ command_status() {
 	[ "$(query 'findings(warnings) == []')" = true ]
 }
 
-# "doctor": the problems that the nodes and the cluster show, or the way from one
-# pod to another. Each step of that way adds objects to the file "lines", and
-# fails if it has found a problem.
+# Finds the objects that the arguments of "doctor" mean.
 
 BACKENDS=3 # so many pods of a Service or workload are examined
 
-# Prints whether a new kubelet may register this Node: true, false, or null if we
-# may not act as a kubelet. Nothing is stored.
-kubelet_registers() {	# name spec
-	if said=$(printf '{"apiVersion":"v1","kind":"Node","metadata":{"name":"%s"},"spec":%s}' "$1" "$2" |
-	    kube --as system:node:weaved-doctor --as-group system:nodes \
-	    create --dry-run=server --validate=false -f - 2>&1); then
-		echo true
-	else
-		case $said in *impersonate*) echo null ;; *[Ff]orbidden* | *denied*) echo false ;; *) echo null ;; esac
-	fi
+is_address() {
+	echo "$1" | grep -qxE '[0-9.]+|\[.*\]'
 }
 
-# Prints the Secret's name, whether it has a password, and the nodes that were
-# started with another one. Fails if there is no such Secret to read, as for a
-# user who may not read Secrets.
-compare_secret() {
-	find_secret && read_secret && survey || return
-	query '{name: $name, gone: ($has == ""), differs: map(select(.answers and .stale).node)}' \
-	    --arg name "$secret" --arg has "${wanted:+yes}"
+bare() {		# address
+	echo "$1" | tr -d '[]'
 }
 
-doctor_cluster() {
-	secret_state=$(compare_secret 2>/dev/null) || secret_state=null
-	kubelets='{"other": false, "range": false}'
-	! holds 'any(.items[].spec.containers[].command[]?; . == "host-ranges=kubernetes")' "$work/pods.json" ||
-	    kubelets="{\"other\": $(kubelet_registers weaved-other '{}'),
-		\"range\": $(kubelet_registers weaved-doctor '{"podCIDR":"192.0.2.0/24"}')}"
-	ask_nodes 'weavectl -j doctor;'
-	# Most clusters do not have this kind.
-	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
-	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson kubelets "$kubelets" \
-	    --argjson secret "$secret_state" --argjson json "$json"
-}
-
-# Adds the lines that a function of jq/doctor_way.jq makes of the standard input.
-judge() {		# function [option...]
-	function=$1
-	shift
-	jq -s "$@" --slurpfile cluster "$work/cluster.json" --arg port "$port" \
-	    "$jq_doctor_way $function" >>"$work/lines" &&
-	    holds -s 'all(.Result != "problem")' "$work/lines"
+bracketed() {		# address
+	case $1 in *:*) echo "[$1]" ;; *) echo "$1" ;; esac
 }
 
 # Writes the file "object". Fails if there is no such object.
@@ -1546,7 +1612,7 @@ get_by_dns() {		# name
 # Writes the pod, Service or workload that the user means to the file "object".
 get_typed() {		# text
 	if is_address "$1"; then
-		set -- "$(echo "$1" | tr -d '[]')"
+		set -- "$(bare "$1")"
 		# The server can select only by a pod's first address.
 		get_at "$1" pods "--field-selector=status.podIP=$1" || get_at "$1" services ||
 		    get_at "$1" pods
@@ -1579,11 +1645,116 @@ find_members() {	# text
 	    judge 'line("problem"; "pod"; "\($name) has no pod"; "see kubectl describe")' --arg name "$1" </dev/null
 }
 
-# Sets "pod_end" to the pod's name, address and node, and whether it is on weaved.
+# Writes the object that the client reaches by a name to the file "object". Not
+# every user may search all namespaces for the address, so the name comes first.
+get_resolved() {	# name address
+	if get_by_dns "$1" || get_named service "${client%%/*}/$1"; then
+		[ "$(pick 'answers_at($address)' object --arg address "$2")" = false ] || return 0
+	fi
+	get_typed "$(bracketed "$2")"
+}
+
+is_service() {
+	holds '.kind == "Service" or .spec.clusterIP != null' "$work/object"
+}
+
+# Writes the pod's name, address and node, and whether it is on weaved, to "end".
 find_pod() {		# [namespace/]name [address]
 	get_named pod "$1" || : >"$work/object"
 	judge "pod(\$name)" --arg name "$1" <"$work/object" || return
-	pod_end=$(pick 'end_at($typed)' object --arg typed "${2:-}")
+	pick 'end_at($typed)' object --arg typed "${2:-}" >"$work/end"
+}
+
+get_slices() {
+	get_list endpointslices -n "$(pick .metadata.namespace service)" \
+	    -l "kubernetes.io/service-name=$(pick .metadata.name service)"
+}
+
+# What the client itself tries for "doctor POD TARGET". The pods of weaved cannot
+# enter another pod, so this uses "kubectl exec" and the programs of the client's
+# image. The lines go to the file "tried".
+
+add_tried() {		# result check text [advice]
+	jq -n --arg result "$1" --arg check "$2" --arg text "$3" --arg advice "${4:-}" \
+	    '{Check: $check, Result: $result, Text: $text, Advice: $advice}' >>"$work/tried"
+}
+
+# Runs a function of pod/attempt.sh. Sets "outcome" to yes, no or unknown, and
+# "detail". The pod can answer anything.
+in_client() {		# function argument...
+	kube -n "${client%%/*}" exec "${client#*/}" -- sh -c "$pod_attempt" sh "$@" \
+	    </dev/null 2>"$work/error" | head -c 200 >"$work/outcome"
+	read -r outcome detail <"$work/outcome" || :
+	case $outcome in
+	yes | no | unknown) ;;
+	*)
+		# The runtime's error begins with a long chain, up to an ID.
+		outcome=unknown
+		detail="kubectl exec failed: $(last_error "$work/error" | sed 's/.*[0-9a-f]\{64\}": //' | head -c 300)"
+		;;
+	esac
+}
+
+# Sets "resolved" to the address. If the client finds none, sets "unresolved" to
+# the name, and leaves the line to report_unresolved().
+look_up() {		# name
+	looked_up=$1 resolved='' unresolved=''
+	in_client look_up "$1"
+	case $outcome,$detail in
+	yes, | yes,*[!0-9a-f.:]*) add_tried unknown dns "$client gives no valid address for $1" ;;
+	yes,*) resolved=$detail && add_tried ok dns "$client resolves $1 to $resolved" ;;
+	no,*) unresolved=$1 ;;
+	*) add_tried unknown dns "$client has not looked up $1, because $detail" ;;
+	esac
+}
+
+report_unresolved() {	# result advice
+	[ -z "$unresolved" ] || add_tried "$1" dns "$client cannot look up $unresolved" "$2"
+}
+
+# Prints $port if that is one of TCP.
+tcp_port() {
+	case ${port%/[Tt][Cc][Pp]} in */*) ;; *) echo "${port%/*}" ;; esac
+}
+
+# Connects to the name that the client has resolved, or else to this address.
+connect() {		# address [times]
+	case $1 in 22[4-9].* | 23[0-9].* | ff??:*) return ;; esac # a multicast group
+	[ -z "$resolved" ] || set -- "$looked_up" "${2:-}"
+	if [ -z "$(tcp_port)" ]; then
+		outcome=unknown detail='that needs a TCP port'
+	elif [ -z "$1" ]; then
+		outcome=unknown detail='it has no address of the target'
+	else
+		in_client connect "$1" "$(tcp_port)" "${2:-1}"
+	fi
+	set -- "$(bracketed "$1"):$(tcp_port)"
+	case $outcome in
+	yes) add_tried ok client "$client connects to $1" ;;
+	no) add_tried problem client "$client cannot connect to $1${detail:+: $detail}" ;;
+	*) add_tried unknown client "$client has not tried to connect, because $detail" \
+	    "the other lines are inferred from the policies and from the nodes' probes" ;;
+	esac
+}
+
+# "doctor POD TARGET". The client's own attempt decides (doctor_client.sh). The
+# steps here explain it, or stand in for it. Each adds objects to the file
+# "lines", and fails if it has found a problem. They use these variables:
+#
+#   target, port                      as typed; the port may have a protocol
+#   client, server                    NAMESPACE/POD, or an outside address
+#   client_address, server_address
+#   client_node, server_node          empty for an outside address
+#   client_attached, server_attached  true for a pod on weaved's bridge
+#   masqueraded                       true if kube-proxy hides the client
+
+# Adds the lines that a function of jq/doctor_way.jq makes of the standard input.
+judge() {		# function [option...]
+	function=$1
+	shift
+	jq -s "$@" --slurpfile cluster "$work/cluster.json" --arg port "$port" \
+	    "$jq_doctor_way $function" >>"$work/lines" &&
+	    holds -s 'all(.Result != "problem")' "$work/lines"
 }
 
 # Judges the answer of weavectl on a node.
@@ -1596,103 +1767,156 @@ on_node() {		# node function argument...
 	    --arg error "$(last_error "$work/error")" <"$work/said"
 }
 
+doctor_on() {		# node argument...
+	at=$1
+	shift
+	on_node "$at" 'steps($error)' doctor "$@"
+}
+
+# Sets the server's forms for weavectl, quoted for the shell of weaved's pod.
+spell_server() {
+	host=$(bracketed "$server_address") tcp=$(tcp_port)
+	server_at_port="'$host${port:+:$port}'" server_at_tcp="'$host${tcp:+:$tcp}'"
+	# An address tells weaved the family. Pods with hostNetwork share theirs.
+	case $server_attached,$server_address in
+	false,*.*) server_in_policies="'$server${port:+:$port}'" ;;
+	*) server_in_policies=$server_at_port ;;
+	esac
+}
+
 # Says whether traffic to another node's own address is encrypted. If it is not,
 # sets "in_clear", because the overlay's path then says nothing about it.
-judge_encryption() {	# node client attached address address[:port]
+judge_encryption() {
 	in_clear=false
-	holds --arg node "$1" --arg address "$4" '(.at[$address] // $node) != $node' \
-	    "$work/cluster.json" || return 0
-	on_node "$1" "encryption($3; \$error)" doctor "$2" "'$5'" || return
+	holds --arg node "$client_node" --arg address "$server_address" \
+	    '(.at[$address] // $node) != $node' "$work/cluster.json" || return 0
+	on_node "$client_node" "encryption($client_attached; \$error)" \
+	    doctor "$client_address" "$server_at_port" || return
 	holds -s 'last.Result == "ok"' "$work/lines" || in_clear=true
+}
+
+judge_ingress() {
+	source=
+	if $masqueraded && [ "$client_node" != "$server_node" ]; then
+		source=$(pick 'node_address($node; $like)' cluster.json \
+		    --arg node "$client_node" --arg like "$server_address")
+	fi
+	on_node "$server_node" "policy(\"Server\"; \$error) ${source:+| from_node}" \
+	    policy explain "${source:-$client}" "$server_in_policies"
 }
 
 # Probes the server from the client's node, after the server's policies have been
 # judged. Also succeeds if that node finds that the fault is not its own.
-probe_server() {	# node address
+probe_server() {
 	way='steps($error)'
 	! holds -s 'map(select(.Check == "policy")) | last.Isolated == false' "$work/lines" ||
 	    way='steps_to_open_pod($error)'
-	on_node "$1" "$way" doctor "$2" || holds -s 'last.Advice // "" |
-	    test("the packet has left this host|run weavectl doctor .* on |^no policy isolates")' "$work/lines"
+	on_node "$client_node" "$way" doctor "$server_address" ||
+	    holds -s 'last.Suspect == "elsewhere"' "$work/lines"
 }
 
 # Tries a port of a pod with hostNetwork from the client's node. With only that
 # argument, weavectl would examine the pod's node as a peer.
-try_host_port() {	# node client address:port
-	on_node "$1" '[steps($error) | select(.Result == "problem" or .Check == "answer")][-1:][]' \
-	    doctor "$2" "'$3'"
+try_host_port() {
+	on_node "$client_node" '[steps($error) | select(.Result == "problem" or .Check == "answer")][-1:][]' \
+	    doctor "$client_address" "$server_at_tcp"
+}
+
+follow_to_pod() {
+	judge_ingress || return
+	if ! $server_attached && [ -n "$tcp" ]; then
+		try_host_port || return
+	fi
+	if [ "$client_node" != "$server_node" ] && ! $in_clear; then
+		probe_server && doctor_on "$server_node" "$client_address"
+	fi
 }
 
 # Each node knows best about its own pod, so both are asked before the path.
-follow() {		# client address node attached  server address node attached
-	tcp=${port%/[Tt][Cc][Pp]} to=$6
-	case $to in *:*) to="[$to]" ;; esac
-	# An address tells weaved the family. Pods with hostNetwork share theirs.
-	asked=$to${port:+:$port}
-	case $8,$6 in false,*.*) asked=$5${port:+:$port} ;; esac
-	case $tcp in */* | '') ;; *) to="$to:$tcp" ;; esac
-	{ ! $4 || on_node "$3" 'steps($error)' doctor "$2"; } &&
-	    { ! $8 || on_node "$7" 'steps($error)' doctor "'$to'"; } &&
-	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$asked'" &&
-	    judge_encryption "$3" "$2" "$4" "$6" "${to%:"$tcp"}${port:+:$port}" &&
-	    if holds -s '.[0].Server.Group != null' "$work/said"; then
-		on_node "$3" 'steps($error)' doctor "$2" "'$asked'"
-	    elif [ "$7" = - ]; then
-		on_node "$3" 'steps($error)' doctor "'$to'"
-	    else
-		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "'$asked'" &&
-		    { $8 || [ "${to%:"$tcp"}" = "$to" ] || try_host_port "$3" "$2" "$to"; } &&
-		    { [ "$3" = "$7" ] || $in_clear || { probe_server "$3" "$6" &&
-			on_node "$7" 'steps($error)' doctor "$2"; }; }
-	    fi
-}
-
-is_address() {
-	echo "$1" | grep -qxE '[0-9.]+|\[.*\]'
-}
-
-# shellcheck disable=SC2086 # lists of words
-follow_target() {	# pod-or-address [address of the pod]
-	if is_address "$1"; then
-		follow $client "$1" "$(echo "$1" | tr -d '[]')" - false
+follow() {
+	spell_server
+	! $client_attached || doctor_on "$client_node" "$client_address" || return
+	! $server_attached || doctor_on "$server_node" "$server_at_tcp" || return
+	on_node "$client_node" 'policy("Client"; $error)' policy explain "$client" "$server_in_policies" || return
+	judge_encryption || return
+	if holds -s '.[0].Server.Group != null' "$work/said"; then
+		doctor_on "$client_node" "$client_address" "$server_in_policies"
+	elif [ -z "$server_node" ]; then
+		doctor_on "$client_node" "$server_at_tcp"
 	else
-		find_pod "$@" && follow $client $pod_end
+		follow_to_pod
+	fi
+}
+
+find_server() {		# pod-or-address [address of the pod]
+	if is_address "$1"; then
+		server=$1 server_address=$(bare "$1") server_node='' server_attached=false
+	else
+		find_pod "$@" && read -r server server_address server_node server_attached <"$work/end"
 	fi
 }
 
 # Succeeds if the target is a DNS name, and the client has rules for such names.
-has_domain_rule() {	# client address node
+has_domain_rule() {
 	case $target in */*) return 1 ;; *.*[a-z]*) ;; *) return 1 ;; esac
-	on_node "$3" empty policy explain "$1" "$target${port:+:$port}" &&
+	on_node "$client_node" empty policy explain "$client" "$target${port:+:$port}" &&
 	    holds '.Client.DomainRule != null' "$work/said"
 }
 
-get_slices() {
-	get_list endpointslices -n "$(pick .metadata.namespace service)" \
-	    -l "kubernetes.io/service-name=$(pick .metadata.name service)"
+follow_outside() {
+	report_unresolved problem ''
+	if has_domain_rule; then
+		connect "$address"
+		judge 'policy("Client"; "")' <"$work/said"
+	else
+		find_server "$(bracketed "${address:-$target}")" && connect "$address" && follow
+	fi
+}
+
+follow_workload() {
+	case $target in
+	*.*) report_unresolved problem '' ;;
+	*) report_unresolved note 'it must use an address, or a Service' ;;
+	esac
+	find_members "$target" || return
+	while read -r member <&3; do
+		! get_named pod "$member" || connect "${address:-$(pick '.status.podIP // ""' object)}"
+	done 3<"$work/members"
+	while read -r member <&3; do
+		find_server "$member" "$address" && follow || return
+	done 3<"$work/members"
+}
+
+# Unless the user has typed what the client would use, the client gets the
+# Service's full name. It connects several times, to meet several of the pods.
+try_service() {
+	if [ -z "$address" ] && $uses_dns &&
+	    [ "$(pick 'is_called($name; $client)' service --arg name "$looked_up" --arg client "$client")" = false ]; then
+		look_up "$(pick '.metadata | "\(.name).\(.namespace).svc"' service)"
+	fi
+	report_unresolved problem ''
+	[ -n "$port" ] || port=$(pick '.spec.ports[0] // empty | "\(.port)/\(.protocol)"' service)
+	connect "${address:-$(pick '.spec.clusterIP | values | select(. != "None")' service)}" \
+	    "$(pick 'if any(.items[]; .endpoints[1]) then 3 * $n else 1 end' list --argjson n $BACKENDS)"
 }
 
 # The node itself can try kube-proxy's rules only if no policy isolates the pods.
 follow_service() {
 	mv "$work/object" "$work/service"
 	get_slices || give_up "$(last_error "$work/error")"
+	try_service
+	masqueraded=$(pick 'masquerades($address)' service --arg address "$address")
 	cat "$work/service" "$work/list" | judge service || return
-	jq -r -s 'last | .Address, .Backends[:$n][]' --argjson n $BACKENDS "$work/lines" \
-	    >"$work/backends"
-	{
-		read -r front
-		while read -r backend port; do
-			follow_target "$backend" </dev/null || return
-		done
-	} <"$work/backends"
-	# shellcheck disable=SC2086 # a list of words
-	set -- $client
+	front=$(jq -r -s last.Address "$work/lines")
+	jq -r -s 'last.Backends[:$n][]' --argjson n $BACKENDS "$work/lines" >"$work/backends"
+	while read -r backend port <&3; do
+		find_server "$backend" && follow || return
+	done 3<"$work/backends"
 	[ -z "$front" ] || holds -s 'any(.Isolated)' "$work/lines" ||
-	    on_node "$3" 'proxy($error)' doctor "'$front'"
+	    on_node "$client_node" 'proxy($error)' doctor "'$front'"
 }
 
 # Asks whether the policies let the client reach a pod of the name server.
-# shellcheck disable=SC2086 # lists of words
 follow_dns() {
 	get_list services -n kube-system && pick name_server list >"$work/service" &&
 	    [ -s "$work/service" ] && get_slices || return 0
@@ -1700,43 +1924,112 @@ follow_dns() {
 	cat "$work/service" "$work/list" | judge 'service | .Check = "dns"' || return
 	server=$(jq -r -s 'last.Backends[0] | sub(" "; ":")' "$work/lines")
 	there=$(pick 'node_of($server)' list --arg server "$server")
-	set -- $client
-	on_node "$3" 'dns("Client"; $error)' policy explain "$1" "'$server'" &&
-	    on_node "${there:-$3}" 'dns("Server"; $error)' policy explain "$1" "'$server'"
+	on_node "$client_node" 'dns("Client"; $error)' policy explain "$client" "'$server'" &&
+	    on_node "${there:-$client_node}" 'dns("Server"; $error)' policy explain "$client" "'$server'"
+}
+
+find_client() {		# text
+	get_typed "$1" || { judge 'pod($name)' --arg name "$1" </dev/null; return; }
+	find_members "$1" && find_pod "$(head -n 1 "$work/members")" "$1" || return
+	read -r client client_address client_node client_attached <"$work/end"
+	uses_dns=$(pick uses_dns object)
+}
+
+# Succeeds if the client could use the target as it was typed. A single word
+# after "-n OTHER" means an object of that namespace.
+is_host_name() {
+	case $target in
+	*/*) return 1 ;;
+	*.*) ;;
+	*) [ -z "$only" ] || [ "$only" = "${client%%/*}" ] ;;
+	esac
+}
+
+# If a pod and a Service have one name, the resolver would have given the Service.
+get_own_service() {
+	get_named service "${client%%/*}/$target" &&
+	    holds --arg port "${port%/*}" 'any(.spec.ports[]?; "\(.port)" == $port)' "$work/object"
+}
+
+# Writes the target to the file "object", or fails if it is none of the cluster.
+# Sets "address" if the user or the client's resolver has given one.
+find_target() {
+	looked_up='' resolved='' unresolved=''
+	if is_address "$target"; then
+		address=$(bare "$target")
+		get_typed "$target"
+		return
+	fi
+	! is_host_name || look_up "$target"
+	address=$resolved
+	if [ -n "$address" ]; then
+		get_resolved "$target" "$address"
+	elif [ -z "$looked_up" ] || ! get_own_service; then
+		get_typed "$target" || get_named service "${client%%/*}/$target"
+	fi
 }
 
 doctor_way() {		# client target[:port[/protocol]]
-	target=$2 port=
+	target=$2 port='' masqueraded=false
 	case $target in *\]) ;; *:*) port=${target##*:} target=${target%:*} ;; esac
 	printf '%s\n' "$1 $target $port" |
 	    grep -qxE '(([a-z0-9][a-z0-9./-]*|\[[0-9a-f:]+\]) ){2}([0-9]+(/[A-Za-z]+)?)?' ||
 	    die "write doctor [NAMESPACE/]POD [NAMESPACE/]NAME[:PORT[/PROTOCOL]]"
-	get_typed "$1" || { judge 'pod($name)' --arg name "$1" </dev/null; return; }
-	find_members "$1" && find_pod "$(head -n 1 "$work/members")" "$1" || return
-	client=$pod_end resolves=$(pick uses_dns object)
-	# Like the client's resolver, also try the client's namespace.
-	if ! get_typed "$target" && { is_address "$target" || ! get_named service "${client%%/*}/$target"; }; then
-		# shellcheck disable=SC2086 # a list of words
-		if has_domain_rule $client; then
-			judge 'policy("Client"; "")' <"$work/said"
-		else
-			follow_target "$target"
-		fi
-	elif holds '.kind == "Service" or .spec.clusterIP != null' "$work/object"; then
+	find_client "$1" || return
+	if ! find_target; then
+		follow_outside
+	elif is_service; then
 		follow_service
 	else
-		find_members "$target" && while read -r member; do
-			follow_target "$member" "$target" </dev/null || return
-		done <"$work/members"
-	fi && $resolves && follow_dns
+		follow_workload
+	fi || return
+	[ -n "$resolved" ] || ! $uses_dns || follow_dns
+}
+
+# "doctor": the problems that the nodes and the cluster show. With two arguments,
+# see doctor_way.sh.
+
+# Prints whether a new kubelet may register this Node: true, false, or null if we
+# may not act as a kubelet. Nothing is stored.
+kubelet_registers() {	# name spec
+	if said=$(printf '{"apiVersion":"v1","kind":"Node","metadata":{"name":"%s"},"spec":%s}' "$1" "$2" |
+	    kube --as system:node:weaved-doctor --as-group system:nodes \
+	    create --dry-run=server --validate=false -f - 2>&1); then
+		echo true
+	else
+		case $said in *impersonate*) echo null ;; *[Ff]orbidden* | *denied*) echo false ;; *) echo null ;; esac
+	fi
+}
+
+# Prints the Secret's name, whether it has a password, and the nodes that were
+# started with another one. Fails if there is no such Secret to read, as for a
+# user who may not read Secrets.
+compare_secret() {
+	find_secret && read_secret && survey || return
+	query '{name: $name, gone: ($has == ""), differs: map(select(.answers and .stale).node)}' \
+	    --arg name "$secret" --arg has "${wanted:+yes}"
+}
+
+doctor_cluster() {
+	secret_state=$(compare_secret 2>/dev/null) || secret_state=null
+	kubelets='{"other": false, "range": false}'
+	! holds 'any(.items[].spec.containers[].command[]?; . == "host-ranges=kubernetes")' "$work/pods.json" ||
+	    kubelets="{\"other\": $(kubelet_registers weaved-other '{}'),
+		\"range\": $(kubelet_registers weaved-doctor '{"podCIDR":"192.0.2.0/24"}')}"
+	ask_nodes 'weavectl -j doctor;'
+	# Most clusters do not have this kind.
+	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
+	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson kubelets "$kubelets" \
+	    --argjson secret "$secret_state" --argjson json "$json"
 }
 
 command_doctor() {	# [client target]
 	set -f # an IPv6 address in brackets is no pattern
 	find_nodes
 	[ $# != 0 ] || { doctor_cluster; return; }
+	touch "$work/lines" "$work/tried"
 	doctor_way "$@" || :
-	jq -r -s --argjson json "$json" "$jq_doctor_lines" "$work/lines"
+	jq -r -s --argjson json "$json" --slurpfile tried "$work/tried" "$jq_doctor_lines" "$work/lines"
 }
 
 # The test. Each node gets a client and a server, of weaved's own image, which
@@ -2378,7 +2671,7 @@ try_file() {
 			apply_options="$apply_options $word" ;;
 		--delete) delete=true ;;
 		--prune*) die "policy try cannot prune; name those policies after --delete" ;;
-		-*) die "wrong option $word; see kubectl weave help" ;;
+		-*) refuse_mistyped_option "$word"; die "wrong option $word; see kubectl weave help" ;;
 		*) named="$named $word" ;;
 		esac
 	done
@@ -2485,16 +2778,35 @@ usage() {
 	  -n, --namespace NS      the namespace of flows, policies and pods
 	  -A, --all-namespaces    all of them, which is the default for flows
 	  -f, --filename FILE     the policies to try
-	  -o json, -j             print JSON: status, doctor, policy flows, policy denied,
+	  -o json, -j, --json     print JSON: status, doctor, policy flows, policy denied,
 	                          --node
 	END
+}
+
+# Prints a question if one of the words on standard input is close to this one.
+did_you_mean() {	# word
+	jq -R -s -r --arg typed "$1" "$jq_nearest"' | "; did you mean \(.)?"' 2>/dev/null || :
+}
+
+refuse_mistyped_option() {	# word...
+	for word; do
+		case $word in --*) ;; *) continue ;; esac
+		hint=$(usage | grep -oE -e '--[a-z-]+' | did_you_mean "${word%%=*}")
+		[ -z "$hint" ] || die "wrong option $word$hint"
+	done
+}
+
+refuse_command() {	# word...
+	refuse_mistyped_option "$@"
+	die "name the node that shall run this: kubectl weave --node NODE $*"
 }
 
 run_weavectl() {	# node argument...
 	# In an update, only the older pod is sure to run. Both reach the daemon.
 	pod=$(kube -n kube-system get pods -l name=weave-net --sort-by .metadata.creationTimestamp \
 	    --field-selector "spec.nodeName=$1" -o name | head -n 1)
-	[ -n "$pod" ] || die "$1 is no node with a pod of weaved"
+	[ -n "$pod" ] || die "$1 is no node with a pod of weaved$(kube get nodes -o json 2>/dev/null |
+	    jq -r '.items[].metadata.name' 2>/dev/null | did_you_mean "$1")"
 	shift
 	terminal='' file=''
 	for word; do
@@ -2564,14 +2876,14 @@ case $#,${1:-} in
 *,policy)
 	case ${2:-} in
 	try | suggest) ;;
-	*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
+	*) refuse_command "$@" ;;
 	esac
 	;;
 1,status | [13],doctor | 1,flows | 1,denied | 1,test | [12],report | 1,rotate-key) ;;
 2,denied) [ "$2" = --follow ] || die "policy denied: the only option besides -n is --follow" ;;
 2,rotate-key) [ "$2" = finish ] || die "password: use one of: rotate, finish" ;;
 0,) usage >&2; exit 2 ;;
-*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
+*) refuse_command "$@" ;;
 esac
 command -v jq >/dev/null || die "jq is missing; install the package jq"
 work=$(mktemp -d)

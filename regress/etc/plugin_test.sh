@@ -32,12 +32,20 @@ cluster() {
 	pod=$(echo "$*" | sed -n 's/.*\(exec\|logs\) pod-\([a-z]\).*/\2/p')
 	[ ! -e "$pod.silent" ] || { echo 'error: No agent available' >&2; exit 1; }
 	case $* in
+	*'exec web -- sh'*) shift 6
+		[ ! -e a.silent ] && [ -d image ] && PATH=$PWD/image exec /bin/sh "$@"
+		echo 'sh: not found' >&2; exit 1 ;;
+	*'-j policy explain 10.0.0.1 '*) cat node.explain ;;
 	*reason=Unhealthy*) cat probes.json ;;
 	*'--as system:node:'*) case $(cat) in *podCIDR*) said=range ;; *) said=other ;; esac
 		! cat "$said.refusal" 2>/dev/null ;;
 	*'-o name') case $* in *nodeName=[abc]\ *) echo pod/it ;; esac ;;
 	*exec*weave-cni*) for script; do :; done
 		sh -c "cd $pod.cni$(printf %s "${script#*net.d}" | sed "s,/host/opt/cni/bin,../$pod.bin,")" ;;
+	*'exec pod/it'*) [ ! -e b.silent ] || { echo 'error: No agent available' >&2; exit 1; } ;;
+	*'-j flows'* | *'-j policy try'*) echo '{"Flows": [], "RecordedSeconds": 9}' ;;
+	*'-j policy denied') echo '[]' ;;
+	*networkpolicy/p) echo '{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {}}' ;;
 	*'create -f -') cat >>created ;;
 	*'get secret pw'*) cat pw.secret ;;
 	*'get daemonset weave-net -o json') cat daemonset.json 2>/dev/null ;;
@@ -280,6 +288,87 @@ doctor_follows_path_between_pods_body() {
 	weave_says 1 'db is Pending' doctor web db
 }
 
+# Gives web the programs of BusyBox. It knows the names in the file "hosts", and
+# reaches what the file "open" lists. The Service store has the pod db.
+client_with_shell() {
+	two_pods
+	mkdir image
+	ln -s "$(command -v timeout)" "$(command -v grep)" /bin/sh image/
+	cat >image/ping <<-'END'
+	#!/bin/sh
+	grep "^PING $5 " hosts || echo "ping: bad address '$5'"
+	END
+	cat >image/nc <<-'END'
+	#!/bin/sh
+	[ "$1" != -h ] || echo '  -z  Zero-I/O mode'
+	grep -qx "$5:$6" open
+	END
+	chmod +x image/ping image/nc
+	printf 'PING %s (10.96.0.7): 56 data bytes\n' store store.shop.svc >hosts
+	printf '%s\n' store:1 store.shop.svc:1 10.96.0.7:1 10.32.0.2:5432 >open
+	jq -n '{metadata: {namespace: "shop", name: "store"}, status: {loadBalancer: {ingress: [{ip: "192.0.2.1"}]}},
+	    spec: {clusterIP: "10.96.0.7", ports: [{port: 1, protocol: "TCP"}]}}' >store.service
+	jq -n '{items: [{ports: [{port: 5432, protocol: "TCP"}],
+	    endpoints: [{targetRef: {kind: "Pod", namespace: "shop", name: "db"}}]}]}' >slices.json
+}
+
+connection_of_the_client_decides_body() {
+	cluster
+	client_with_shell
+	weave_says 1 '^problem  client  *shop/web cannot connect to 192.0.2.1:1' doctor web 192.0.2.1:1
+	cp "$golden/explain.json" b.explain
+	weave_says 0 '^ok  *client  *shop/web connects to store.shop.svc:1$' doctor web svc/store
+	atf_check -o match:'^note  *policy  *b: .* refused' cat out
+	rm image/nc
+	weave_says 1 '^unknown  client .* neither bash nor nc.* inferred' doctor web db:5432
+}
+
+lookup_of_the_client_decides_body() {
+	cluster
+	client_with_shell
+	cp db.pod store.pod
+	weave_says 0 'ready pods of shop/store' doctor web store:1
+	: >hosts
+	weave_says 1 '^problem  dns  *shop/web cannot look up store$' doctor web store:1
+	weave_says 0 '^note  *dns  *shop/web cannot look up db' doctor web db:5432
+	echo "PING out (1';id;')" >hosts
+	weave_says 1 '^unknown  dns .* no valid address' doctor web out:1
+	atf_check -o not-match:';id;' cat calls
+	rm -r image
+	weave_says 0 'ready pods of shop/store' doctor web store:1
+}
+
+policy_sees_a_node_behind_a_load_balancer_body() {
+	cluster
+	client_with_shell
+	rm -r image
+	change nodes.json '.items[].status.addresses[].type = "InternalIP"'
+	cp "$golden/explain.json" node.explain
+	weave_says 1 '^problem  policy  *b: .* kube-proxy masquerades' doctor web 192.0.2.1:1
+	change store.service '.spec.externalTrafficPolicy = "Local"'
+	weave_says 0 '^unknown  client .* sh: not found' doctor web 192.0.2.1:1
+}
+
+keys_decide_and_not_sentences_body() {
+	cluster
+	two_pods
+	jq '.Checks[0] += {Check: "answer", Result: "unknown", Suspect: "policy", Advice: "reworded"}' well >a.10.32.0.2
+	weave_says 1 'no policy isolates the pod' doctor web db:5432
+	change a.10.32.0.2 '.Checks[0] += {Suspect: "", Advice: "a network policy may refuse this host"}'
+	weave_says 0 '^unknown  answer' doctor web db:5432
+	change a.doctor '.Checks = [{Peer: "reworded", PeerAddress: "10.0.0.3:6783", Result: "problem", Text: "x", Advice: ""}]'
+	weave_says 1 '^problem  a: to c: x$' doctor
+}
+
+typo_gets_a_suggestion_body() {
+	cluster
+	weave_says 2 'did you mean --json\?' status --jsno
+	weave_says 2 'did you mean --delete\?' policy try --delte x
+	weave_says 2 'name the node' peer remove --yes x
+	change nodes.json '.items[1].metadata.name = "host2"'
+	weave_says 2 'did you mean host2\?' --node hots2 status
+}
+
 # "ok" means that pods get our network.
 ok_means_pods_get_our_network_body() {
 	cluster
@@ -476,12 +565,50 @@ cause_is_found_without_exec_and_logs_body() {
 
 # Makes a cluster that passes the test.
 tested_cluster() {
-	cluster
+	cluster_with_secret
 	export PODS_START=yes
 	for node in a b c; do
 		change $node.status '.Policy = {} | .Router.EncryptionScope =
 		    {Setting: "pod-to-node", InForce: "pod-to-node", IPv4: true, IPv6: false}'
 	done
+}
+
+# Runs each command while these nodes are silent. The others are well.
+finds_no_ok_about() {	# node...
+	tested_cluster
+	client_with_shell
+	export KUBECTL_WEAVE_WAIT=0
+	for node; do touch "$node.silent"; done
+	silent=$(echo "$*" | sed 's/ /, /g') any="[$(echo "$*" | tr -d ' ')]"
+	weave_says 1 "^warning: $silent: " status
+	atf_check -o not-match:"^$any +ok" cat out
+	weave status -j >out
+	atf_check -o inline:"$silent\n" jq -r '[.Nodes[] | select(.Warnings != []).Name] | join(", ")' out
+	weave_says 1 "^problem  $silent: " doctor
+	atf_check -o not-match:^ok cat out
+	weave doctor web store:1 >out
+	atf_check -o match:"^(unknown|problem) +weaved +$any: " -o not-match:"^ok +[a-z]+ +$any: " cat out
+	weave_says 1 "^the connections are encrypted +unknown: not checked on $silent\$" test
+	atf_check -o not-match:' ok|Every pair|passed' grep -v '^remove the pods' out
+	weave_says 0 wrote report it.tar.gz
+	atf_check -o match:"^warning: $silent: " -o not-match:"^$any +ok" tar -xzOf it.tar.gz weave-report/status.txt
+	weave_says 0 "^warning: no answer from $1" policy denied
+	weave_says 1 "^incomplete: $silent: " policy flows
+	weave_says 1 "^incomplete: $silent: " policy suggest -n shop
+	weave_says 2 "^cannot tell +$silent: " policy try --delete networkpolicy/p
+	atf_check -o not-match:'0 flows' cat out
+	for step in rotate finish; do
+		weave_says 1 "$silent: weavectl does not answer" password $step
+	done
+	weave_says 1 'No agent' --node b status
+}
+
+one_silent_node_is_never_ok_body() {
+	finds_no_ok_about b
+}
+
+silent_cluster_is_never_ok_body() {
+	finds_no_ok_about a b c
 }
 
 test_waits_until_exec_works_body() {

@@ -4,6 +4,7 @@
 # The sources are:
 #
 #   COMMAND.sh      one for each command, between common.sh and options.sh
+#   doctor_PART.sh  the parts of "doctor POD TARGET"
 #   jq/NAME.jq      a program of jq; the scripts have it as $jq_NAME
 #   jq/lib/NAME.jq  functions of jq, which a program gets by: include "NAME";
 #   pod/NAME.sh     a script that runs in a pod, as $pod_NAME
@@ -39,7 +40,8 @@ set -eu
 END
 embed jq jq/lib/*.jq jq/*.jq
 embed pod pod/*.sh
-for part in common status doctor test report rotate_key flows denied policy options; do
+for part in common status doctor_find doctor_client doctor_way doctor test report \
+    rotate_key flows denied policy options; do
 	echo
 	cat $part.sh
 done

@@ -28,16 +28,35 @@ usage() {
 	  -n, --namespace NS      the namespace of flows, policies and pods
 	  -A, --all-namespaces    all of them, which is the default for flows
 	  -f, --filename FILE     the policies to try
-	  -o json, -j             print JSON: status, doctor, policy flows, policy denied,
+	  -o json, -j, --json     print JSON: status, doctor, policy flows, policy denied,
 	                          --node
 	END
+}
+
+# Prints a question if one of the words on standard input is close to this one.
+did_you_mean() {	# word
+	jq -R -s -r --arg typed "$1" "$jq_nearest"' | "; did you mean \(.)?"' 2>/dev/null || :
+}
+
+refuse_mistyped_option() {	# word...
+	for word; do
+		case $word in --*) ;; *) continue ;; esac
+		hint=$(usage | grep -oE -e '--[a-z-]+' | did_you_mean "${word%%=*}")
+		[ -z "$hint" ] || die "wrong option $word$hint"
+	done
+}
+
+refuse_command() {	# word...
+	refuse_mistyped_option "$@"
+	die "name the node that shall run this: kubectl weave --node NODE $*"
 }
 
 run_weavectl() {	# node argument...
 	# In an update, only the older pod is sure to run. Both reach the daemon.
 	pod=$(kube -n kube-system get pods -l name=weave-net --sort-by .metadata.creationTimestamp \
 	    --field-selector "spec.nodeName=$1" -o name | head -n 1)
-	[ -n "$pod" ] || die "$1 is no node with a pod of weaved"
+	[ -n "$pod" ] || die "$1 is no node with a pod of weaved$(kube get nodes -o json 2>/dev/null |
+	    jq -r '.items[].metadata.name' 2>/dev/null | did_you_mean "$1")"
 	shift
 	terminal='' file=''
 	for word; do
@@ -107,14 +126,14 @@ case $#,${1:-} in
 *,policy)
 	case ${2:-} in
 	try | suggest) ;;
-	*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
+	*) refuse_command "$@" ;;
 	esac
 	;;
 1,status | [13],doctor | 1,flows | 1,denied | 1,test | [12],report | 1,rotate-key) ;;
 2,denied) [ "$2" = --follow ] || die "policy denied: the only option besides -n is --follow" ;;
 2,rotate-key) [ "$2" = finish ] || die "password: use one of: rotate, finish" ;;
 0,) usage >&2; exit 2 ;;
-*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
+*) refuse_command "$@" ;;
 esac
 command -v jq >/dev/null || die "jq is missing; install the package jq"
 work=$(mktemp -d)

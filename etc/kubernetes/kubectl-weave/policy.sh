@@ -60,7 +60,7 @@ try_file() {
 			apply_options="$apply_options $word" ;;
 		--delete) delete=true ;;
 		--prune*) die "policy try cannot prune; name those policies after --delete" ;;
-		-*) die "wrong option $word; see kubectl weave help" ;;
+		-*) refuse_mistyped_option "$word"; die "wrong option $word; see kubectl weave help" ;;
 		*) named="$named $word" ;;
 		esac
 	done

@@ -1,15 +1,16 @@
 # Prints the problems and the notes. The exit status is 1 if there is a problem.
 # Variables: cluster json kubelets secret tiers
+include "older";
 
 def wrong_password: .CauseNumber | IN(1, 4, 24, 25, 26, 55, 56); # see common/cause_table.h
-def node_changed_password: .Number == 469 and (.Text | split(" ")[0] | IN($cluster[0].nodes[].node));
+def node_changed_password: .Number == 469 and any(.Text | splits("[ ()]"); IN($cluster[0].nodes[].node));
 def refusers: .connections[]? | select(wrong_password) | peer_node | values;
 def refused: [refusers] != [] or any(.doctor.Checks[]?; node_changed_password);
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
 # Without the findings that follow from a wrong password.
 def follows_password($refusers): node_changed_password or (.Number | IN(475, 476, 483, 553, 581, 640, 740)) or
-    (.Check == "password" and (.Peer // "" | sub(".* at "; "") | node_at | IN($refusers[])));
+    (.Check == "password" and (about_node | IN($refusers[])));
 def told_despite_password: [refusers] as $refusers | .doctor.Checks |= [.[]? | select(follows_password($refusers) | not)] |
     told("problem");
 def uses_secret: .status.Router.PasswordSource // "" | contains("WEAVE_PASSWORD");
@@ -22,6 +23,7 @@ def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.diff
 	"run: kubectl weave password finish" end;
 def notes: told("note"), limits, (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
+map(if .doctor.Checks then .doctor.Checks |= map(with_peer_address) else . end) |
 any(refused) as $split |
 all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |
 any(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $some_differ |

@@ -21,3 +21,11 @@ def name_server: [.items[] | select(any(.spec.ports[]?; .port == 53))] |
 	sort_by(.metadata.name != "kube-dns")[0] // empty;
 def node_of($server): [.items[].endpoints[]? |
 	select("\(.targetRef.namespace)/\(.targetRef.name)" == ($server | sub(":.*"; ""))).nodeName][0] // "";
+# These take a Service. The name of a headless one leads to its pods.
+def answers_at($address): any(addresses; IN($address, "None"));
+def is_called($typed; $client): ($typed | contains(".")) or name == "\($client | split("/")[0])/\($typed)";
+def masquerades($address): .spec.externalTrafficPolicy != "Local" and
+	any(.spec.externalIPs[]?, .status.loadBalancer.ingress[]?.ip; . == $address);
+# Takes cluster.json. Returns the node's address in the family of $like.
+def node_address($node; $like): first(.nodes[] | select(.node == $node).internal[] |
+	select(test("\\A[0-9a-f.:]+\\z") and contains(":") == ($like | contains(":"))));

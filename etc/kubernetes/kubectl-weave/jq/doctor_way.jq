@@ -1,6 +1,7 @@
 # Functions that judge one step of "doctor POD POD". Each gets an array with the
 # answer, which is empty if there is none, and prints lines like weavectl's.
 # Variables: cluster port
+include "older";
 
 def line($result; $check; $text; $advice):
 	{Check: $check, Result: $result, Text: $text, Advice: $advice};
@@ -20,10 +21,10 @@ def steps($error): .[0] |
 	if . == null then line("problem"; "weaved"; "weavectl did not answer: \($error)"; "")
 	elif .Checks[0].Check == "peer" and .Name == null then
 		line("unknown"; "weaved"; "this version cannot trace the path to a pod"; "upgrade it")
-	else .Checks[] end;
+	else .Checks[] | with_suspect end;
 # The client's node cannot know that no policy isolates another node's pod.
 def steps_to_open_pod($error): steps($error) |
-	if .Advice == "a network policy may refuse this host" then .Result = "problem" |
+	if .Suspect == "policy" then .Result = "problem" | .Suspect = "elsewhere" |
 		.Advice = "no policy isolates the pod, so look on its node for a rule that drops its packets: nft list ruleset"
 	else . end;
 def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" else "ingress" end) as $way |
@@ -40,6 +41,8 @@ def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" els
 			([.DNS, .OtherFamily | values | "; " + .] | join(""));
 			if $refused and .DNS then "see kubectl weave status" elif $refused then "change the policy" else "" end) +
 		{Isolated: ($side == "Server" and (.IsolatedBy != [] or .ClusterRules != null))} end;
+def from_node: if .Result == "problem" then .Advice = "kube-proxy masquerades clients of this address, so the " +
+	"policy sees a node; use the Service's name, or externalTrafficPolicy: Local" else . end;
 # Gets a Service and its EndpointSlices. "Backends" has lines "POD PORT/PROTOCOL".
 def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") as $name |
 	[$service.spec.ports[]? | select($port == "" or
@@ -62,7 +65,7 @@ def encryption($from_pod; $error): [steps($error)] |
 	map(select(.Check == "encryption"))[if $from_pod then 0 else 1 end] //
 	first(.[] | select(.Result == "problem")) //
 	line("unknown"; "encryption"; "this version cannot tell whether that is encrypted"; "upgrade it");
-def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" |
+def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" | .Probe = true |
 	if .Result == "problem" then .Advice = "its pods answer, so check kube-proxy on this node" else . end;
 def dns($side; $error): policy($side; $error) | select(.Result != "unknown") | .Check = "dns" |
 	if .Result == "problem" then .Advice = "the client cannot look up names; " +

@@ -2,6 +2,7 @@
 # $only, and those that will follow from them when pods and nodes are replaced.
 # A grant is {peer, port, note}.
 # Variables: cluster context only
+include "older";
 include "records";
 include "objects";
 include "blocks";
@@ -35,7 +36,7 @@ indexes($recorded) as $index |
 def workload: if .Namespace then $workloads[$named[tojson] | identity | id] else . end;
 def resolved: . + {Client: .Client | workload, Server: .Server | workload};
 ($all | map(select(.Passed and .Allowed and
-	(.DecidedBy.Egress // "" | startswith("domainNames") | not)) | resolved)) as $flows |
+	(with_depends_on_names.DependsOnNames | not)) | resolved)) as $flows |
 ($from_own_node | map(resolved) | index_by(.Server.id // empty)) as $from_own_node |
 ($flows | index_by(.Client.id // empty)) as $from |
 ($flows | index_by(.Server.id // empty)) as $to |

@@ -16,8 +16,9 @@ def unrecorded: gaps[],
 	(selects | select(.values == [] and (.key | IN($changes[0].same[]) | not)) |
 		"\(.key) selects no workload; check its labels and namespace");
 def unknown: $changes[0].doubts[], (select($changes[0].changed != []) | unrecorded);
+# A cluster policy's rule is a phrase, while the name of a NetworkPolicy is one word.
 def reason: (.key | ascii_downcase) as $side | .value |
-	if .[0] // "" | startswith("rule ") then "denied by \($side) \(.[0])"
+	if .[0] // "" | contains(" ") then "denied by \($side) \(.[0])"
 	else "no \($side) rule allows it" +
 		if . == [] then "" else "; isolated by " + join(", ") end end;
 

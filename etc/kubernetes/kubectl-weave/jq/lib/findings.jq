@@ -12,6 +12,8 @@ def table: map(map(tostring | clean)) | (transpose | map(map(length) | max)) as 
 def host: sub(":[0-9]+$"; "") | ltrimstr("[") | rtrimstr("]");
 def node_at: $cluster[0].at[host];
 def peer_node: if .NickName != "" then .NickName else .Address | node_at end;
+# Takes a line of doctor, or a finding of the status, whose "Peer" is an address.
+def about_node: .PeerAddress // .Peer // "" | node_at;
 def established: [.connections[]? | select(.State == "established")];
 def guard_findings: select(.status) | .status.Guard |
 	if .On != true then "the guard is off, so a pod can pose as any other; " +
@@ -38,10 +40,9 @@ def apart($nodes): .status.Router.PeerCount | values | select(. < $nodes) |
 	"its mesh has only \(.) of \($nodes) nodes";
 # The list of weavectl, without what follows from a node that is down. The numbers
 # are those of common/cause_table.h. Versions up to 0.3 have no "Findings".
-def follows: (.Peer // "" | sub(".* at "; "") | node_at | node_is_down) or
+def follows: (about_node | node_is_down) or
 	(.Number == 483 and $cluster[0].down != {});
-def sentence: (.Peer // "" | if . == "" then ""
-	else "to \((sub(".* at "; "") | node_at) // .): " end) +
+def sentence: (if (.Peer // "") == "" then "" else "to \(about_node // .Peer): " end) +
 	.Text + (.Advice | if . == "" then "" else "; " + . end);
 def listed($severity): if .status.Findings then
 	[.status.Findings[] | select(.Severity == $severity and (follows | not))] as $all |
