@@ -6,7 +6,7 @@
 #   check.sh BUILD PACKAGE [STEP...]
 #
 # Each step needs the hosts as the steps before it leave them; "readme", "reinstall",
-# "first_host", "docker" and "move" start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
+# "first_host", "docker", "truth" and "move" start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
 # Net's router in WEAVER. DOCKER names a folder with another dockerd and docker-proxy.
 # With KEEP=yes the hosts stay at the end.
 set -euo pipefail
@@ -556,8 +556,10 @@ step_move() {
 
 # shellcheck source=regress/engines/docker.sh
 . regress/engines/docker.sh
+# shellcheck source=regress/engines/truth.sh
+. regress/engines/truth.sh
 
-[ $# -gt 0 ] || set -- docker nginx networks readme hosts libvirt lxc containers nomad attach remove reinstall first_host ${WEAVER:+move}
+[ $# -gt 0 ] || set -- docker nginx networks readme hosts libvirt lxc containers nomad attach remove reinstall first_host truth ${WEAVER:+move}
 [ -n "${WEAVER:-}" ] || echo "WEAVER is not set, so the move from Weave Net is not tested"
 [ "${KEEP:-}" = yes ] || trap 'hosts down' EXIT
 for step; do
