@@ -152,6 +152,10 @@ established() {		# number count
 		END { exit n != want }'
 }
 
+is_direct() {
+	[ "$(show status | grep -cw direct)" = 2 ]
+}
+
 say "Three hosts share a password. host2 knows host1, and host3 knows host2"
 space under
 ip -n "$id-under" link add under type bridge || die "no bridge"
@@ -167,6 +171,8 @@ daemon 3 10.77.0.2
 for n in 1 2 3; do
 	await 30 "mesh of host$n" established $n 2
 done
+# Routes follow a new connection after a moment; until then, host2 relays.
+await 30 "direct paths" is_direct
 show status
 
 say "Each host starts a pod by the CNI plugin. No server assigns the addresses"
