@@ -18,7 +18,12 @@ The cluster's "failures" is how many requests for a node's pods get no answer.
 With "reordered", the DaemonSet's managers change between its two patches.
 The annotations in "drift" are undone once the first node has a new pod.
 """
-import base64, fcntl, json, os, subprocess, sys
+import base64
+import fcntl
+import json
+import os
+import subprocess
+import sys
 
 words = sys.argv[1:]
 line = ' '.join(words)
