@@ -121,7 +121,8 @@ report_connection(struct host *host, const struct ctl_connection *row,
 	}
 	id = doctor.peer != NULL ? doctor.peer->name : row->peer;
 	nickname = report_nickname(host->report, id);
-	if (doctor.peer != NULL || nickname[0] != '\0')
+	/* Programs expect only the address of an absent host. */
+	if (doctor.peer != NULL || (nickname[0] != '\0' && host->json == NULL))
 		snprintf(peer, sizeof(peer), "%s at %s",
 		    text_peer(id, nickname, known), address);
 	doctor.probe.path_mtu = doctor_path_mtu(doctor.at);
