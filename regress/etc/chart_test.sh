@@ -678,6 +678,20 @@ released_d4e3c984_body() {
 	check_released d4e3c984
 }
 
+released_f63b9cf7_body() {
+	check_released f63b9cf7
+}
+
+named_warnings_can_be_left_out_body() {
+	find_helm
+	render --set metrics.alerts=true
+	mv out.json first.json
+	render --set metrics.alerts=true,metrics.namedWarnings=false
+	differ .PrometheusRule "the value has no effect"
+	says "$(jq -c '.PrometheusRule.spec.groups | map(select(.name != "weaved-named-warnings"))' first.json)" \
+	    .PrometheusRule.spec.groups
+}
+
 monitoring_objects_get_labels_body() {
 	find_helm
 	render --set metrics.serviceMonitor=true,metrics.alerts=true \
