@@ -18,7 +18,8 @@ DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  iputils-ping ipvsadm jq wireguard-tools xz-utils
 DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
 	  curl etcd-server git iproute2 \
-	  iptables jq kmod nftables openssl procps python3 runc tcpdump
+	  iptables jq kmod nftables openssl procps python3 python3-yaml runc skopeo \
+	  tcpdump
 DEPS_ENGINES = iproute2 mmdebstrap procps util-linux
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
 TOOLS_CHECK = helm:kubernetes-helm
@@ -308,6 +309,9 @@ mutable: all $(TESTS) corpora
 # Two of them test a clone, so what is committed counts, too.
 CLUSTER_GROUPS = use services starts updates habits stuck nodes encryption \
 	  passwords releases distributions
+# These need the programs of other projects, in the folder NEIGHBOURS. They always
+# run, so that a skip is not remembered as a success.
+WITH_NEIGHBOURS = $(addprefix check-cluster-,k0s flux crio addons)
 ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-engines \
 	  check-guest check-oldest check-release check-strict prove \
 	  $(CLUSTER_GROUPS:%=check-cluster-%)
@@ -365,8 +369,9 @@ check-oldest-now:
 # Tests image and chart on a real Kubernetes cluster in network namespaces.
 # PROXY=nftables and STACK=46, 64 or 6 choose other kinds of cluster.
 # STEPS="NAME..." runs these steps instead of the groups.
-check-cluster: $(if $(STEPS),check-cluster-steps,$(CLUSTER_GROUPS:%=check-cluster-%))
-check-cluster-steps:
+check-cluster: $(if $(STEPS),check-cluster-steps,$(CLUSTER_GROUPS:%=check-cluster-%) \
+	  $(WITH_NEIGHBOURS))
+check-cluster-steps $(WITH_NEIGHBOURS):
 	@regress/run/alone.sh $(REALLY) $@-now
 check-cluster-%-now:
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER)
@@ -479,6 +484,6 @@ check-strict-now:
 	    SANITIZE=address,undefined
 
 .PHONY: $(ONCE) bench bench-counted bench-recovery check \
-	  check-bare check-cluster check-cluster-steps \
+	  check-bare check-cluster check-cluster-steps $(WITH_NEIGHBOURS) \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
 	  manual mutable mutants programs soak tests tests-slow tidy

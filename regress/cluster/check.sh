@@ -123,7 +123,8 @@ start_traffic() {	# image [last node]
 	next=$(kubectl get pod sink -o 'jsonpath={.status.podIP}')
 	pod relay 2 "$1" "$listen | { sleep 1; nc $next 7000; }"
 	next=$(kubectl get pod relay -o 'jsonpath={.status.podIP}')
-	pod source 1 "$1" "until ping -c 1 -W 1 $next; do :; done
+	# With CRI-O, a pod may not ping at all.
+	pod source 1 "$1" "while ping -c 1 -W 1 $next | grep ' 0 packets received'; do :; done
 	    while echo \$((n += 1)); do sleep 0.2; done | nc $next 7000"
 	eventually 60 numbers_beyond 0
 }
@@ -181,12 +182,13 @@ step_missing_secret() {
 	helm uninstall weaved --wait >/dev/null
 }
 
-# Adds the cluster's name server. Its program comes from this machine.
-add_dns() {
+# Prints the objects of the cluster's name server. Its program comes from this machine.
+dns_objects() {
 	sed "s|@IMAGE@|$image|; s|@ADDRESS@|$dns|; s|@PROGRAM@|$(
-	    realpath "$(command -v coredns)")|" regress/cluster/dns.yaml |
-	    system apply -f - >/dev/null
+	    realpath "$(command -v coredns)")|" regress/cluster/dns.yaml
 }
+
+add_dns() { dns_objects | system apply -f - >/dev/null; }
 
 start_dns() {
 	add_dns
@@ -702,6 +704,18 @@ step_cluster_cidr() {
 . regress/cluster/services.sh
 # shellcheck source=regress/cluster/starts.sh
 . regress/cluster/starts.sh
+# shellcheck source=regress/cluster/truth.sh
+. regress/cluster/truth.sh
+# shellcheck source=regress/cluster/neighbours.sh
+. regress/cluster/neighbours.sh
+# shellcheck source=regress/cluster/with_addons.sh
+. regress/cluster/with_addons.sh
+# shellcheck source=regress/cluster/with_crio.sh
+. regress/cluster/with_crio.sh
+# shellcheck source=regress/cluster/with_flux.sh
+. regress/cluster/with_flux.sh
+# shellcheck source=regress/cluster/with_k0s.sh
+. regress/cluster/with_k0s.sh
 
 finish() {
 	local status=$?
@@ -723,7 +737,7 @@ finish() {
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
 case $*${HOST_RANGES:+,ranges} in
 use)
-	set -- start validation missing_secret install rights pod node_port way cluster_policy \
+	set -- start validation missing_secret install rights pod node_port way truth cluster_policy \
 	    flows names new_node guides report leftover read_only
 	[ "$STACK" != 4 ] || set -- "$@" outside ;;
 use,ranges) set -- start install kubelets rights pod node_port way cluster_policy flows new_node ;;
@@ -749,6 +763,23 @@ releases)
 distributions)
 	set -- k3s cluster_cidr kubeadm external_address chained_bandwidth start_closed
 	[ "$STACK" = 4 ] || set -- ;;
+k0s)
+	needs k0s/bin/k0s
+	set -- k0s works policy k0s_suggest k0s_tunnel k0s_update runtime_restart node_reboot \
+	    k0s_uninstall ;;
+flux)
+	needs flux/{helm-controller.{crds,deployment},source-controller.crds}.yaml
+	set -- flux flux_adopts works policy flux_update flux_rollback flux_drift runtime_restart \
+	    node_reboot flux_uninstall ;;
+crio)
+	needs crio/bin/{crio,pinns,conmon,crun} crio/multus-daemonset.yml
+	set -- crio policy multus works update runtime_restart crio_without_daemon node_reboot uninstall \
+	    containerd policy multus ;;
+addons | addons,ranges)
+	needs addons/{metallb-native,nodelocaldns}.yaml
+	set -- addons dns_cache metallb policy addons_serve addons_suggest addons_scopes works \
+	    addons_speakers runtime_restart node_reboot dns_cache addons_serve uninstall ;;
+k0s,ranges | flux,ranges | crio,ranges) set -- ;;
 habits,ranges | stuck,ranges | nodes,ranges | passwords,ranges | releases,ranges | distributions,ranges) set -- ;;
 esac
 [ $# != 0 ] || { echo "this group has no steps for this kind of cluster"; exit; }

@@ -15,11 +15,11 @@ metadata: {name: kube-dns}
 spec:
   clusterIP: "@ADDRESS@"
   selector: {app: coredns}
-  ports: [{port: 53, protocol: UDP}]
+  ports: [{name: dns, port: 53, protocol: UDP}, {name: dns-tcp, port: 53}]
 ---
 apiVersion: v1
 kind: Pod
-metadata: {name: coredns, labels: {app: coredns}}
+metadata: {name: coredns, labels: {app: coredns, k8s-app: kube-dns}}
 spec:
   nodeName: node2
   serviceAccountName: coredns

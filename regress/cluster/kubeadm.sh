@@ -50,13 +50,7 @@ kubelet_unit() {
 
 node() {
 	local image
-	# CoreDNS refuses a name server that would be itself.
-	echo "nameserver $net.100" >/etc/resolv.conf
-	# The runtime would make this folder for kube-proxy, on this machine.
-	if [ ! -d /lib/modules ]; then
-		mkdir -p /run/lib/{upper/modules,work}
-		mount -t overlay -o lowerdir=/lib/,upperdir=/run/lib/upper,workdir=/run/lib/work layer /lib/
-	fi
+	prepare_system_pods
 	start_containerd "$1"
 	for image in kube-{apiserver,controller-manager,scheduler,proxy}:"$version" coredns:latest; do
 		ctr -n k8s.io images tag docker.io/library/{programs:latest,"$image"}

@@ -21,10 +21,12 @@
 #   SERVICES  a /16 for Services
 #
 # With CLOUD=yes, "up" starts kubelets that leave a Node's addresses to the caller.
-# With INSTALLER=kubeadm, "up" lets kubeadm make the cluster; see kubeadm.sh.
+# With INSTALLER=kubeadm or k0s, "up" lets that program make the cluster, and with
+# INSTALLER=crio the nodes have CRI-O; see the files of these names.
 #
 # Node N has the addresses 10.77.0.N and fd00:77::N, the control plane those with
-# 100. Nothing leads out of these namespaces. Logs are in CLUSTER/N/*.log.
+# 100. Nothing leads out of these namespaces. Logs are in CLUSTER/N/*.log. A node
+# has the process IDs of its programs in /run/*.pid, and restarts those that end.
 set -eu
 
 dir=$(realpath -m "$CLUSTER")
@@ -50,13 +52,16 @@ both() {
 
 primary() { both "$@" | cut -d, -f1; }
 
-[ ! -e "$dir/ranges" ] || IFS=, read -r PODS SERVICES <"$dir/ranges"
+[ ! -e "$dir/ranges" ] || IFS=, read -r PODS SERVICES INSTALLER <"$dir/ranges"
 : "${PODS:=}" "${SERVICES:=10.96.0.0/16}"
 pods=$(both "${PODS:-10.32.0.0/12}" fd00:32::/64)
 services=$(both "$SERVICES" fd00:96::/112)
 api=$(primary "$net.100" "${net6}100")
 server=https://$(primary "$api" "[$api]"):6443
 any=$(primary 0.0.0.0 ::)
+runtime=containerd
+# What outlasts a node's reboot.
+disk=(/etc/cni /etc/weaved /opt/cni/bin /var/lib/{cni,containerd,kubelet,weaved} /var/log/{pods,containers})
 
 # Waits for a command to succeed: until_ok SECONDS COMMAND ...
 until_ok() {
@@ -118,7 +123,9 @@ keep() {
 	local base=$dir/$1
 	shift
 	while :; do
-		"$@" >>"$base.log" 2>&1 </dev/null || true
+		"$@" >>"$base.log" 2>&1 </dev/null &
+		echo $! >"/run/${base##*/}.pid"
+		wait $! || true
 		echo "--- ended: $1" >>"$base.log"
 		sleep 1
 	done &
@@ -179,7 +186,7 @@ _init() {
 	done
 	rm -f /etc/resolv.conf
 	echo nameserver 127.0.0.1 >/etc/resolv.conf
-	for d in /etc/cni /etc/weaved /opt/cni/bin /var/lib/{cni,containerd,kubelet,weaved} /var/log/{pods,containers}; do
+	for d in "${disk[@]}"; do
 		mkdir -p "$dir/$n/disk$d" "$d"
 		mount --bind "$dir/$n/disk$d" "$d"
 	done
@@ -216,6 +223,17 @@ control_plane() {
 	keep 0/kube-scheduler kube-scheduler --leader-elect=false --kubeconfig="$dir/scheduler.conf"
 }
 
+# For installers that run CoreDNS and kube-proxy as pods.
+prepare_system_pods() {
+	# CoreDNS refuses a name server that would be itself.
+	echo "nameserver $net.100" >/etc/resolv.conf
+	# The runtime would make this folder for kube-proxy, on this machine.
+	if [ ! -d /lib/modules ]; then
+		mkdir -p /run/lib/{upper/modules,work}
+		mount -t overlay -o lowerdir=/lib/,upperdir=/run/lib/upper,workdir=/run/lib/work layer /lib/
+	fi
+}
+
 start_containerd() {
 	local i
 	# CAP_SYS_RESOURCE may be missing.
@@ -231,11 +249,11 @@ start_containerd() {
 }
 
 node() {
-	start_containerd "$1"
+	"start_$runtime" "$1"
 	keep "$1/kubelet" kubelet --kubeconfig="$dir/node$1.conf" --cloud-provider="$(cat "$dir/cloud")" \
 	    --hostname-override="node$1" --node-ip="$(both "$net.$1" "$net6$1")" \
 	    --cgroup-driver=cgroupfs \
-	    --container-runtime-endpoint=unix:///run/containerd/containerd.sock \
+	    --container-runtime-endpoint="unix:///run/$runtime/$runtime.sock" \
 	    --cgroups-per-qos=false --enforce-node-allocatable= \
 	    --image-gc-high-threshold=100 --fail-swap-on=false --oom-score-adj=0 --eviction-hard= \
 	    --cluster-dns="$(primary "${SERVICES%.*}.10" fd00:96::a)" --cluster-domain=cluster.local
@@ -302,7 +320,7 @@ prepare() {
 	[ ! -e "$dir" ] || die "$dir exists: nodes.sh down"
 	[ -d /proc/sys/net/bridge ] || modprobe br_netfilter
 	mkdir -p "$dir/images"
-	echo "$PODS,$SERVICES" >"$dir/ranges"
+	echo "$PODS,$SERVICES,${INSTALLER:-}" >"$dir/ranges"
 	echo "${CLOUD:+external}" >"$dir/cloud"
 	for n in $(seq 2 $#); do ln -s "$(realpath "${!n}")" "$dir/images/$n.tar"; done
 }
@@ -331,7 +349,7 @@ down() {
 }
 
 # shellcheck source=/dev/null # it replaces functions of this file
-[ "${INSTALLER:-}" != kubeadm ] || . "${me%/*}/kubeadm.sh"
+[ -z "${INSTALLER:-}" ] || . "${me%/*}/$INSTALLER.sh"
 
 case ${1:-} in
 up | down | start | stop | on | run | _init) "$@" ;;
