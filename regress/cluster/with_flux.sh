@@ -71,6 +71,7 @@ step_flux_rollback() {
 	flux_is_done
 	rolled_out
 	[ "$(daemon_on 1; daemon_on 2)" = "$before" ] || fail "a working pod was replaced"
+	system delete pod weave-net-check --ignore-not-found
 	policy_holds
 }
 
