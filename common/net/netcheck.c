@@ -30,8 +30,10 @@ route_cb(void *arg, const struct netlink_route *route)
 	    (search->bridge != 0 && route->index == search->bridge))
 		return;
 	if (ipnet_contains(&overlap->range, &route->dst) ||
-	    ipnet_contains(&route->dst, &overlap->range))
+	    ipnet_contains(&route->dst, &overlap->range)) {
 		overlap->route = route->dst;
+		overlap->index = route->index;
+	}
 }
 
 static int
@@ -69,43 +71,71 @@ netcheck_find_overlap(struct netlink *netlink, struct subnet range,
 
 static bool
 is_free(struct netlink *netlink, struct subnet range,
-    const struct ip6map *ip6map, const char *bridge, char *error, size_t size)
+    const struct ip6map *ip6map, const char *bridge,
+    struct netcheck_overlap *overlap, char *error, size_t size)
 {
 	char text[IPNET_STRLEN], ours[IPNET_STRLEN];
-	struct netcheck_overlap overlap;
 
-	if (netcheck_find_overlap(netlink, range, ip6map, bridge, &overlap) ==
+	if (netcheck_find_overlap(netlink, range, ip6map, bridge, overlap) ==
 	    -1) {
 		snprintf(error, size, "cannot read the routes of this host: %s",
 		    strerror(errno));
 		return false;
 	}
-	if (overlap.route.family != 0)
+	if (overlap->route.family != 0)
 		snprintf(error, size,
 		    "Network %s overlaps with existing route %s on host",
-		    ipnet_format(&overlap.range, ours),
-		    ipnet_format(&overlap.route, text));
-	return overlap.route.family == 0;
+		    ipnet_format(&overlap->range, ours),
+		    ipnet_format(&overlap->route, text));
+	return overlap->route.family == 0;
 }
 
 bool
 netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
     char *error, size_t size)
 {
+	struct netcheck_overlap overlap;
+
 	return is_free(
-	    netlink, range, &(struct ip6map){0}, bridge, error, size);
+	    netlink, range, &(struct ip6map){0}, bridge, &overlap, error, size);
+}
+
+/* Knows the interfaces of Flannel, Calico, Cilium and kube-router. */
+static bool
+is_of_pod_network(const char *name)
+{
+	static const char *const prefixes[] = {"cni0", "flannel", "cali",
+	    "vxlan.calico", "cilium_", "kube-bridge"};
+
+	for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+		if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
+			return true;
+	return false;
 }
 
 bool
 netcheck_configured(struct netlink *netlink, struct subnet range,
     const struct ip6map *ip6map, const char *bridge, char *error, size_t size)
 {
-	char why[256];
+	const char *advice = "use another range, the same on all hosts";
+	char why[256], interface[64] = "";
+	struct netcheck_overlap overlap;
+	struct netlink_link link;
 
-	if (is_free(netlink, range, ip6map, bridge, why, sizeof(why)))
+	if (is_free(netlink, range, ip6map, bridge, &overlap, why, sizeof(why)))
 		return true;
-	snprintf(error, size,
-	    "ipalloc-range: %s; use another range, the same on all hosts", why);
+	if (overlap.index != 0 &&
+	    netlink_get_link_by_index(
+		netlink, NETLINK_NSID_NONE, overlap.index, &link) == 0) {
+		snprintf(
+		    interface, sizeof(interface), " (interface %s)", link.name);
+		if (is_of_pod_network(link.name))
+			advice =
+			    "that is another pod network: if you have removed it, reboot the node; "
+			    "otherwise see docs/guides/migrate-flannel.md";
+	}
+	snprintf(
+	    error, size, "ipalloc-range: %s%s; %s", why, interface, advice);
 	return false;
 }
 

@@ -17,6 +17,7 @@
 struct netcheck_overlap {
 	struct ipnet range; /* the IPv4 range, or its mapped IPv6 subnet */
 	struct ipnet route; /* its family is 0 if no route overlaps */
+	int index; /* the route's interface, or 0 */
 	size_t routes_read;
 };
 
@@ -36,7 +37,8 @@ bool netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
     char *error, size_t size);
 /*
  * Like netcheck(), but for the range that the configuration sets with the key
- * "ipalloc-range". The error names this key and asks for another range.
+ * "ipalloc-range". The error names this key and the route's interface, and has
+ * advice.
  */
 bool netcheck_configured(struct netlink *netlink, struct subnet range,
     const struct ip6map *ip6map, const char *bridge, char *error, size_t size);

@@ -303,6 +303,20 @@ check_range(struct host *host, const char *range)
 	    net_program("weaved"), range, host->directory);
 }
 
+TEST(route_of_another_pod_network_is_named)
+{
+	struct host *host = net_host(net_new(NET_PLAIN));
+
+	net_run(host->ns,
+	    "ip link add flannel.1 up type vxlan id 1 dstport 8472 && "
+	    "ip route add 10.244.1.0/24 dev flannel.1");
+	ATF_CHECK(check_range(host, "10.244.0.0/16") != 0);
+	net_run(host->ns,
+	    "grep -q 'flannel.1.*reboot.*migrate-flannel' %s/check",
+	    host->directory);
+	ATF_CHECK_EQ(0, check_range(host, "10.244.128.0/17"));
+}
+
 TEST(range_overlapping_a_route_is_refused)
 {
 	static const char message[] = "Network 10.32.0.0/12 overlaps with "
