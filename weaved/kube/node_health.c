@@ -55,12 +55,14 @@ check_families(const struct node_info *own, struct reason *why)
  * A podCIDR is a part of the cluster's range, which kube-proxy usually gets as
  * --cluster-cidr. If the podCIDR is outside our range, the cluster's range
  * probably is, too. An IPv6 range is often larger than our prefix, so /48
- * counts as near.
+ * counts as near. So does the cluster's range, if it is known to contain ours.
  */
 static void
 check_pod_cidr(const struct node_info *own, struct reason *why)
 {
 	const struct settings *set = child_settings();
+	const struct ipnet cluster =
+	    ipnet_from_ipv4(set->cluster_cidr.addr, set->cluster_cidr.len);
 	char theirs[IPNET_STRLEN], text[IPNET_STRLEN];
 	struct ipnet ours[2];
 	size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
@@ -74,6 +76,9 @@ check_pod_cidr(const struct node_info *own, struct reason *why)
 
 		if (ipv6 && near.len > 48)
 			near.len = 48;
+		if (cluster.len != 0 && cluster.len < near.len &&
+		    ipnet_contains(&cluster, range))
+			near = cluster;
 		if (own->cidrs[ipv6].family != 0 &&
 		    !ipnet_contains(&near, &own->cidrs[ipv6]) &&
 		    !ipnet_contains(&own->cidrs[ipv6], range))

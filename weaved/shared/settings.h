@@ -108,6 +108,7 @@ struct settings {
 	bool masquerade_ipv6;
 	/* default subnet for pods; len is 0 if it is all of ipalloc-range */
 	struct subnet ipalloc_subnet;
+	struct subnet cluster_cidr; /* kube-proxy's; len is 0 if unknown */
 	struct conf_ipalloc_init ipalloc_init;
 	/*
 	 * name of the bridge, 1 to 11 bytes: its TAP device is named NAME-tap,

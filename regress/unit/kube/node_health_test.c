@@ -28,3 +28,18 @@ TEST(only_pod_cidr_far_from_our_range_is_reported)
 		    finding_detail(CAUSE_POD_CIDR), "case %zu", i);
 	}
 }
+
+TEST(pod_cidr_may_be_in_another_part_of_the_cluster_cidr)
+{
+	struct node_info own = {0};
+
+	finding_mute();
+	ATF_REQUIRE(ipnet_parse("10.1.1.0/24", &own.cidrs[0]));
+	ATF_REQUIRE(subnet_parse("10.0.0.0/10", &settings.cluster_cidr));
+	node_health_update(&own, true);
+	ATF_CHECK_STREQ("", finding_detail(CAUSE_POD_CIDR));
+	ATF_REQUIRE(subnet_parse("10.0.0.0/11", &settings.cluster_cidr));
+	node_health_update(&own, true);
+	ATF_CHECK_STREQ(
+	    "10.1.1.0/24\t10.32.0.0/12", finding_detail(CAUSE_POD_CIDR));
+}

@@ -172,6 +172,8 @@ const struct conf_key conf_keys[] = {
     {"kubernetes-api", &conf_type_text, FIELD(set.kubernetes_api),
 	.max = CTL_TEXT_MAX - 1, .check = conf_text_check_server,
 	.fallback = "", .fixed = true},
+    {"kubernetes-cluster-cidr", &conf_type_subnet, FIELD(set.cluster_cidr),
+	.fallback = "", .fixed = true},
     {"kubernetes-account", &conf_type_path, FIELD(kubernetes_account), .min = 1,
 	.max = PATH_LEN_MAX,
 	.fallback = "/var/run/secrets/kubernetes.io/serviceaccount",
