@@ -875,6 +875,7 @@ FINDING(507, NO_PLUGIN, WARNING, BY_KUBE, NONE,
 FINDING(508, PODS_ELSEWHERE, WARNING, BY_KUBE, NONE,
     "pods are not on weaved's network, so they are neither encrypted nor "
     "isolated: %s",
+    "during a move from Flannel, follow kubectl weave status; otherwise "
     "remove any other network's file from the node's CNI directory "
     "(/etc/cni/net.d), then drain and reboot the node")
 /* %s: SUBNET | RANGE */

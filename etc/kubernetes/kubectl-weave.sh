@@ -124,6 +124,7 @@ def pods_network: select(.status or unreachable) |
 	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
 		if startswith("weave-") then "delete the pod of weaved on that node, whose successor installs it"
 		else "update it, or remove it from 10-weave.conflist" end),
+	(.move_warning // empty),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it, then drain and reboot the node");
 # What only the cluster shows, after "own", the list of the node itself.
@@ -131,7 +132,8 @@ def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_net
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
 def covers_memberlist: scope | .InForce == "node-to-node" and all(.ExemptPorts[]?; . != 7946);
-def limits: (clear_family | "\(.) traffic to the node'\''s own address is not encrypted, despite encryptionScope"),
+def limits: .move_notes[]?,
+	(clear_family | "\(.) traffic to the node'\''s own address is not encrypted, despite encryptionScope"),
 	(select(covers_memberlist and (.node | IN($cluster[0].speakers[]?))) | "MetalLB'\''s speakers lose each other while " +
 		"weaved is down, and then announce the same addresses; add port 7946 to encryptionExemptPorts"),
 	(select(.status and .foreign == null and .installer == null) |
@@ -552,6 +554,73 @@ jq_flows_gaps='# Prints what the records lack. The exit status is 1 if they lack
 '"$jq_records"'
 
 (gaps[] | "incomplete: " + .), exit(if gaps == [] then 0 else 1 end)
+'
+
+jq_move='# Adds to cluster.json how far the move from Flannel is; see move_advice.jq. The
+# input is that file, the nodes, and a list with all pods and NetworkPolicies.
+
+def number: split(".") | reduce .[] as $byte (0; . * 256 + ($byte | tonumber));
+def within($cidr): ($cidr | split("/")) as [$base, $length] | ("\(.)\($base)" | test("^[0-9.]+$")) and
+	((number - ($base | number)) | . >= 0 and . < pow(2; 32 - ($length | tonumber)));
+def is_ready: any(.status.conditions[]?; .type == "Ready" and .status == "True");
+def is_flannel: any(.metadata.ownerReferences[]?; .name | startswith("kube-flannel"));
+.[1].items as $nodes | .[2].items as $items |
+([$items[] | select(.spec.nodeName)] | group_by(.spec.nodeName) | INDEX(.[0].spec.nodeName)) as $pods |
+.[0] | [.nodes[].node] as $names | .move += {
+    flannel: any($items[]; is_flannel),
+    policies: [$items[] | select(.kind == "NetworkPolicy").metadata | "\(.namespace)/\(.name)"],
+    nodes: [$nodes[] | select(.metadata.name | IN($names[])) | (.spec.podCIDR // "none") as $cidr |
+	($pods[.metadata.name] // []) as $own | {
+	node: .metadata.name,
+	cordoned: (.spec.unschedulable == true),
+	labelled: (.metadata.labels["weaved/network"] == "weave"),
+	old_pods: any($own[] | select(.status.phase == "Running" and (.spec.hostNetwork | not)).status.podIP | values;
+	    within($cidr)),
+	ready: (is_ready and all($own[] | select(is_flannel); is_ready)),
+	clean: any($own[] | select(.metadata.labels.name == "weave-net-move");
+	    is_ready and .spec.containers[0].args == ["finish"])}] | INDEX(.node)}
+'
+
+jq_move_advice='# During the move from Flannel, prints each node'\''s answer with "move_warning" and
+# "move_notes" in place of the findings that advise to remove Flannel'\''s file
+# (508) and its rule for masquerading (661), which the move still needs.
+# Variables: cluster
+
+$cluster[0].move as $move |
+def facts: $move.nodes[.node];
+def stage: if .foreign == null then "unknown"
+	elif .foreign | contains("flannel") then (if facts.labelled then "switching" else "flannel" end)
+	elif facts.old_pods then "reboot" else "moved" end;
+def upgrade($values): "helm upgrade \(.release) etc/helm/weaved -n \($cluster[0].helm_namespace) " +
+	"--reset-then-reuse-values --set \($values)";
+def first_with(condition; text): first(.[] | select(condition) | {node, text: text});
+def without($number): del((.status.Findings, .doctor.Checks)[]? | select(.Number == $number));
+def see_mover: "see the log of its pod of weave-net-move";
+# One node at a time, so a node whose move has begun comes first.
+def next_step:
+	first_with(stage == "unknown" or (facts.ready and .ready | not); "wait until this node and its networks are ready") //
+	first_with(stage == "switching"; "wait until this node follows its label; after a minute, " + see_mover) //
+	first_with(stage == "reboot"; if facts.cordoned then "reboot this node" else "drain and reboot this node" end) //
+	first_with(stage == "flannel" and facts.cordoned; "kubectl label node \(.node) weaved/network=weave; " +
+	    "or, to take it back, reboot and uncordon it") //
+	first_with(facts.cordoned; "kubectl uncordon \(.node)") //
+	first_with(stage == "flannel"; "kubectl drain \(.node) --ignore-daemonsets --delete-emptydir-data") //
+	first_with($move.step == "finish" and (facts.clean | not);
+	    "wait until Flannel'\''s rules are removed from this node; after a minute, " + see_mover) //
+	{text: (.[0] | if $move.flannel then "delete Flannel, after which no node can go back"
+	    elif $move.step != "finish" then upgrade("fromFlannel=finish")
+	    else upgrade("fromFlannel=false,policies=true") end)};
+next_step as $next |
+"move from Flannel: \(map(select(stage == "moved")) | length) of \(length) nodes have moved, and network policies are off; see docs/guides/migrate-flannel.md" as $progress |
+.[] | . + {
+    move_warning: (if stage == "reboot" then "some pods are on Flannel, so their traffic is in clear"
+	elif stage | IN("flannel", "switching") then "still on Flannel, so the pods'\'' traffic is in clear" else null end),
+    move_notes: [$progress,
+	($move.policies | select(. != []) | "the last step turns on NetworkPolicies that Flannel has ignored; " +
+	    "try them first, as that guide says: " + names),
+	(select(($next.node // .node) == .node) | "next step: " + $next.text)]} |
+if .move_warning then without(508) else . end | without(661) |
+if .foreign // "" | contains("flannel") then .foreign = "" else . end
 '
 
 jq_nearest='# Prints the word of the input that $typed is a typo of, if there is one.
@@ -1167,12 +1236,14 @@ def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .v
 	"undo it: kubectl -n kube-system rollout undo daemonset weave-net; " +
 	"with Helm 4, the next upgrade then needs --force-conflicts";
 [edit][0] as $edit |
-[.[2].items[] | select(.kind == "DaemonSet")][0] as $set |
+[.[2].items[].metadata.annotations["weaved/from-flannel"] | values | {step: .}][0] as $move |
+[.[2].items[] | select(.kind == "DaemonSet" and .metadata.name != "weave-net-move")][0] as $set |
 [.[2].items[] | select(.metadata.name == "weave-net-check")][0] as $check |
 ([.[1].items[] | time] | max // 0) as $progress |
 ([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
 ($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
 .[0] | .edit = $edit |
+.move = $move |
 .helm_namespace = ($set.metadata.annotations["meta.helm.sh/release-namespace"] // "kube-system") |
 .check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
     (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |
@@ -1531,12 +1602,26 @@ ask_nodes() {		# [command;]
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_node "${1:-}"
 	merge_answers status
+	follow_move
 	[ -z "$(names_of covers_memberlist)" ] || find_speakers
 }
 
 merge_answers() {	# the field that each good answer has
 	find "$work/answer" -name '*.json' -exec cat {} + |
 	    jq -s --slurpfile cluster "$work/cluster.json" --arg field "$1" "$jq_answers" >"$work/answers.json"
+}
+
+# The move from Flannel, which "status" and "doctor" show.
+
+# Adds to answers.json how far the move is. A user who may not read all pods gets
+# the usual findings about another network.
+follow_move() {
+	holds '.move != null' "$work/cluster.json" || return 0
+	kube get pods,networkpolicies -A -o json >"$work/everything.json" || return 0
+	jq -s "$jq_move" "$work/cluster.json" "$work/nodes.json" "$work/everything.json" >"$work/moved.json"
+	mv "$work/moved.json" "$work/cluster.json"
+	query "$jq_move_advice" >"$work/moved.json"
+	mv "$work/moved.json" "$work/answers.json"
 }
 
 # "status": warnings, and a line for each node.

@@ -148,6 +148,7 @@ ask_nodes() {		# [command;]
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_node "${1:-}"
 	merge_answers status
+	follow_move
 	[ -z "$(names_of covers_memberlist)" ] || find_speakers
 }
 

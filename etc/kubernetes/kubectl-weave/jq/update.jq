@@ -9,12 +9,14 @@ def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .v
 	"undo it: kubectl -n kube-system rollout undo daemonset weave-net; " +
 	"with Helm 4, the next upgrade then needs --force-conflicts";
 [edit][0] as $edit |
-[.[2].items[] | select(.kind == "DaemonSet")][0] as $set |
+[.[2].items[].metadata.annotations["weaved/from-flannel"] | values | {step: .}][0] as $move |
+[.[2].items[] | select(.kind == "DaemonSet" and .metadata.name != "weave-net-move")][0] as $set |
 [.[2].items[] | select(.metadata.name == "weave-net-check")][0] as $check |
 ([.[1].items[] | time] | max // 0) as $progress |
 ([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
 ($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
 .[0] | .edit = $edit |
+.move = $move |
 .helm_namespace = ($set.metadata.annotations["meta.helm.sh/release-namespace"] // "kube-system") |
 .check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
     (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |

@@ -80,6 +80,7 @@ def pods_network: select(.status or unreachable) |
 	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
 		if startswith("weave-") then "delete the pod of weaved on that node, whose successor installs it"
 		else "update it, or remove it from 10-weave.conflist" end),
+	(.move_warning // empty),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it, then drain and reboot the node");
 # What only the cluster shows, after "own", the list of the node itself.
@@ -87,7 +88,8 @@ def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_net
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
 def covers_memberlist: scope | .InForce == "node-to-node" and all(.ExemptPorts[]?; . != 7946);
-def limits: (clear_family | "\(.) traffic to the node's own address is not encrypted, despite encryptionScope"),
+def limits: .move_notes[]?,
+	(clear_family | "\(.) traffic to the node's own address is not encrypted, despite encryptionScope"),
 	(select(covers_memberlist and (.node | IN($cluster[0].speakers[]?))) | "MetalLB's speakers lose each other while " +
 		"weaved is down, and then announce the same addresses; add port 7946 to encryptionExemptPorts"),
 	(select(.status and .foreign == null and .installer == null) |
