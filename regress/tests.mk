@@ -311,7 +311,7 @@ CLUSTER_GROUPS = use services starts updates habits stuck nodes encryption \
 	  passwords releases distributions
 # These need the programs of other projects, in the folder NEIGHBOURS. They always
 # run, so that a skip is not remembered as a success.
-WITH_NEIGHBOURS = $(addprefix check-cluster-,k0s flux crio addons)
+WITH_NEIGHBOURS = $(addprefix check-cluster-,k0s flux crio addons flannel)
 ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-engines \
 	  check-guest check-oldest check-release check-strict prove \
 	  $(CLUSTER_GROUPS:%=check-cluster-%)

@@ -79,7 +79,8 @@ name_first_configuration() {
 	first=$({ echo "$ours"; other_configurations; } | LC_ALL=C sort | head -n 1)
 	grep -qE 'weave|multus' "$first" || [ "$first" = "$ours" ] ||
 	    echo "warning: ${first##*/} comes before ${ours##*/}, so new pods get" \
-	    "another network, without encryption and policies; remove that file"
+	    "another network, without encryption and policies;" \
+	    "see docs/guides/migrate-flannel.md"
 }
 
 # After a reboot the configuration is there before the network. It is set aside

@@ -712,6 +712,8 @@ step_cluster_cidr() {
 . regress/cluster/with_addons.sh
 # shellcheck source=regress/cluster/with_crio.sh
 . regress/cluster/with_crio.sh
+# shellcheck source=regress/cluster/with_flannel.sh
+. regress/cluster/with_flannel.sh
 # shellcheck source=regress/cluster/with_flux.sh
 . regress/cluster/with_flux.sh
 # shellcheck source=regress/cluster/with_k0s.sh
@@ -779,7 +781,10 @@ addons | addons,ranges)
 	needs addons/{metallb-native,nodelocaldns}.yaml
 	set -- addons dns_cache metallb policy addons_serve addons_suggest addons_scopes works \
 	    addons_speakers runtime_restart node_reboot dns_cache addons_serve uninstall ;;
-k0s,ranges | flux,ranges | crio,ranges) set -- ;;
+flannel)
+	needs flannel/kube-flannel.yml
+	set -- flannel application move_begins move_and_back move_nodes move_finishes move_ends moved ;;
+flannel,ranges | k0s,ranges | flux,ranges | crio,ranges) set -- ;;
 habits,ranges | stuck,ranges | nodes,ranges | passwords,ranges | releases,ranges | distributions,ranges) set -- ;;
 esac
 [ $# != 0 ] || { echo "this group has no steps for this kind of cluster"; exit; }

@@ -373,7 +373,7 @@ among() {		# program of jq that changes a cluster without nodes
 	if [ ! -d chart ]; then
 		cp -r "$chart" chart
 		chart=$PWD/chart
-		sed -Ei 's/lookup "[^"]*" "([A-Za-z]*)" "[^"]*" ("[^"]*"|\([^)]*\))/dig (print "\1\/" \2 | trimSuffix "\/") dict ($.Files.Get "objects.json" | fromJson)/' \
+		sed -Ei 's/lookup "[^"]*" "([A-Za-z]*)" [^ ]* ("[^"]*"|\([^)]*\))/dig (print "\1\/" \2 | trimSuffix "\/") dict ($.Files.Get "objects.json" | fromJson)/' \
 		    chart/templates/_cluster.tpl
 		cp chart/templates/NOTES.txt chart/notes
 		printf '%s\n' 'kind: Notes' 'text: {{ tpl (.Files.Get "notes") . | toJson }}' >chart/templates/notes.yaml
@@ -437,6 +437,60 @@ notes_say_what_an_empty_cluster_hides_body() {
 	among '.Node.items = [{metadata: {name: "a"}}] | .["Service/kube-dns"].spec.clusterIPs = ["10.96.0.10"]'
 	render
 	notes -o not-match:'unchecked|policy-dns'
+}
+
+beside_flannel() {	# its range, "podCIDR...", more for jq
+	among '.Node.items = ("'"$2"'" | split(" ") | map({spec: {podCIDR: .},
+	    metadata: {name: "a", annotations: {"flannel.alpha.coreos.com/backend-type": "vxlan"}}})) |
+	    .DaemonSet.items = [{metadata: {name: "kube-flannel-ds", namespace: "kube-flannel"}}] |
+	    .["ConfigMap/kube-flannel-cfg"].data["net-conf.json"] = ({Network: "'"$1"'"} | tojson) | '"${3:-.}"
+}
+
+refusal_beside_flannel_has_a_free_range_body() {
+	find_helm
+	while read -r whole free used; do
+		beside_flannel "$whole" "$used"
+		values=fromFlannel=true,policies=false,range=$free,settings.kubernetes-cluster-cidr=$whole
+		refuses "image=it --set $values\$" --set image=it
+		refuses "$values" --set "range=$whole"
+		render --set "$values" -s templates/daemonset.yaml
+		configuration >/dev/null || atf_fail "the daemon refuses $values"
+	done <<-END
+	10.244.0.0/16 10.244.128.0/17 10.244.0.0/24 10.244.127.0/24
+	10.244.0.0/16 10.244.192.0/18 10.244.0.0/24 10.244.128.0/24
+	172.16.0.0/12 172.24.0.0/14 172.16.0.0/24 172.31.255.0/24
+	10.244.0.0/16 10.244.0.0/17 10.244.200.0/24
+	END
+	beside_flannel 10.244.0.0/23 '10.244.0.0/24 10.244.1.0/24'
+	refuses 'no free part'
+	beside_flannel 10.244.0.0/16 10.244.0.0/24 'del(.DaemonSet)'
+	refuses 'has or had Flannel'
+	render --set range=10.244.0.0/16
+	among '.DaemonSet.items = [{metadata: {name: "calico-node"}}] |
+	    .Node.items = [{metadata: {name: "a"}, status: {conditions: [{type: "Ready", status: "True"}]}}]'
+	render
+	notes -o match:'runs Calico'
+}
+
+steps_of_the_move_cannot_be_skipped_body() {
+	find_helm
+	set -- --set range=10.244.128.0/17,policies=false --set
+	step='.["DaemonSet/weave-net-move"].metadata.annotations["weaved/from-flannel"]'
+	pod='.Pod.items = [{metadata: {namespace: "a", name: "b"}, spec: {}, status: {phase: "Running"}}] | .Pod.items[0].status.podIP'
+	beside_flannel 10.244.0.0/16 10.244.0.0/24 '.NetworkPolicy.items = [{metadata: {namespace: "a", name: "shut"}}]'
+	render "$@" fromFlannel=true
+	notes -o match:'in clear' -o match:a/shut
+	refuses 'needs policies=false' "$@" fromFlannel=true,policies=true
+	refuses 'Flannel still runs' "$@" fromFlannel=finish
+	among "$step = \"true\" | $pod = \"10.244.0.9\""
+	refuses 'a/b is still on Flannel' "$@" fromFlannel=finish
+	refuses 'still have Flannel' "$@" fromFlannel=false
+	among "$step = \"true\" | $pod = \"10.244.128.9\""
+	render "$@" fromFlannel=finish
+	among "$step"' = "finish" | .["DaemonSet/weave-net-move"].status.numberUnavailable = 1'
+	refuses 'still have Flannel' "$@" fromFlannel=false
+	among "$step"' = "finish"'
+	render "$@" fromFlannel=false,policies=true
 }
 
 flux_is_not_asked_for_the_log_of_the_check_body() {

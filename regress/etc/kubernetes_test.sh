@@ -475,3 +475,58 @@ absent_daemon_marks_node_once_body() {
 	    -o match:'^after 16:.*"True".*\[fd00::1\]:443/api/v1/nodes/a/status$' cat patches
 	atf_check grep -q 'Bearer the-token' input
 }
+
+# A node with Flannel's file. from-flannel.sh ends after one round, and the API
+# server answers with the file "node".
+flannel_node() {
+	mkdir -p bin cni host/run/flannel
+	echo flannel | tee cni/10-flannel.conflist >host/run/flannel/subnet.env
+	ln -s /bin/false bin/sleep
+	printf '#!/bin/sh\ncat node 2>/dev/null\n' >bin/call-api.sh
+	printf '#!/bin/sh\nshift; [ ! -e no-tools ] && exec "$@"\n' >bin/chroot
+	chmod +x bin/c*
+	move="env PATH=$PWD/bin:$PATH HOST_ROOT=host CNI_CONF=cni DONE=done sh $WEAVED_SRCDIR/etc/helm/weaved/files/from-flannel.sh"
+}
+
+new_pods_get() {	# network
+	atf_check -x "$move follow a"
+	atf_check -o inline:"$1\n" -x 'cat cni/* | head -n 1'
+}
+
+label_chooses_the_network_of_a_node_body() {
+	flannel_node
+	echo '{"items":[{"metadata":{"labels":{"weaved/network":"weave"}}}]}' >node
+	new_pods_get flannel
+	echo weave >cni/10-weave.conflist
+	new_pods_get weave
+	rm node
+	new_pods_get weave
+	echo '{"items":[{"metadata":{"labels":{}}}]}' >node
+	new_pods_get flannel
+}
+
+finish_removes_all_of_flannel_and_nothing_else_head() {
+	atf_set require.progs "iptables unshare"
+	atf_set require.user root
+}
+finish_removes_all_of_flannel_and_nothing_else_body() {
+	flannel_node
+	echo weave >cni/10-weave.conflist
+	ln -s 10-weave.conflist cni/05-weave.conflist
+	atf_check -o match:'drain and reboot' unshare -n sh -ec "
+	    state() { ip -br link; ip route; iptables -S; iptables -t nat -S; }
+	    iptables -t nat -A POSTROUTING -s 192.0.2.1 -j MASQUERADE
+	    state >before
+	    ip link add flannel.1 up type vxlan id 1 dstport 8472
+	    ip route add 10.244.1.0/24 dev flannel.1
+	    iptables -t nat -N FLANNEL-POSTRTG
+	    iptables -t nat -A POSTROUTING -m comment --comment 'flanneld masq' -j FLANNEL-POSTRTG
+	    iptables -t nat -A FLANNEL-POSTRTG -s 10.244.0.0/16 -j MASQUERADE
+	    iptables -N FLANNEL-FWD
+	    iptables -A FORWARD -j FLANNEL-FWD
+	    touch no-tools; $move finish; test ! -e done
+	    rm no-tools; $move finish; test -e done
+	    state >after"
+	atf_check -o file:before cat after
+	atf_check -o inline:'10-weave.conflist\n' ls cni
+}

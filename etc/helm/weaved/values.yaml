@@ -71,6 +71,9 @@ metrics:
 # While nodes still run Weave Net: speak its protocol, too, and replace a node's
 # pod only when it is deleted. See docs/guides/migrate-kubernetes.md.
 #fromWeaveNet: false
+# For the move from Flannel: true while nodes move, and then "finish", which removes
+# what Flannel has left. See docs/guides/migrate-flannel.md.
+#fromFlannel: false
 
 # Any other setting of weaved.conf(5), such as {connection-limit: 500} or
 # {workers: 8}. The value null removes a setting.

@@ -17,6 +17,9 @@ no cluster, and then "service" is empty.
   podToNode  the same for encryption-scope=pod-to-node
   morePorts  the same for the exempt ports of "weaved.newExemptPorts"
   apiPort    with "listNodes" and "findApi", the API server's port if a node has it
+  move       the value fromFlannel that is installed, as a string, or empty
+  moveWaits  the number of nodes that have not done their part in it
+  networks   at a first installation and during that move, see "weaved.readNetworks"
   secret     the Secret that has the password
 */}}
 {{- define "weaved.cluster" -}}
@@ -83,12 +86,62 @@ no cluster, and then "service" is empty.
 {{- end }}
 {{- end }}
 {{- $first := and (ne $service "") (empty $running) }}
+{{- $mover := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net-move" }}
+{{- $networks := dict }}
+{{- if or $first $mover .Values.fromFlannel }}{{ $networks = include "weaved.readNetworks" . | fromJson }}{{ end }}
 {{- dict "dns" $dns "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
   "service" $service "apiPort" $apiPort
+  "move" (dig "metadata" "annotations" "weaved/from-flannel" "" $mover) "networks" $networks
+  "moveWaits" (dig "status" "numberUnavailable" 0 $mover)
   "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
   "snooping" (or $first (toJson $running | contains "multicast-snooping=yes"))
   "podToNode" (or $first (toJson $running | contains "encryption-scope=pod-to-node"))
   "morePorts" (or $first (toJson $running | contains (print "-o encryption-exempt-ports=" (include "weaved.newExemptPorts" .) `"`)))
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}
+{{- end }}
+
+{{/*
+What the cluster shows of other pod networks, as a JSON object.
+
+  name      of a network whose DaemonSet exists, or empty
+  traces    whether a Node has Flannel's annotations, which outlast Flannel
+  range     Flannel's range, if its ConfigMap is found
+  podCIDRs  those of all nodes
+  pods      with fromFlannel=finish, the address of each running pod, by its name
+  policies  with fromFlannel, the names of the NetworkPolicies
+*/}}
+{{- define "weaved.readNetworks" -}}
+{{- $found := dict "name" "" "range" "" "podCIDRs" list "pods" dict "policies" list }}
+{{- $anyReady := false }}
+{{- range (lookup "v1" "Node" "" "").items }}
+{{- with dig "spec" "podCIDR" "" . }}{{ $_ := set $found "podCIDRs" (append $found.podCIDRs .) }}{{ end }}
+{{- if dig "metadata" "annotations" "flannel.alpha.coreos.com/backend-type" "" . }}{{ $_ := set $found "traces" true }}{{ end }}
+{{- range dig "status" "conditions" list . }}{{ if and (eq .type "Ready") (eq .status "True") }}{{ $anyReady = true }}{{ end }}{{ end }}
+{{- end }}
+{{- $names := dict "calico-node" "Calico" "canal" "Canal" "rke2-canal" "Canal" "cilium" "Cilium" "kube-router" "kube-router" "kindnet" "kindnet" }}
+{{- /* In a cluster without a network, Helm needs no permission for this. */}}
+{{- if or $anyReady $found.traces }}
+{{- range (lookup "apps/v1" "DaemonSet" "" "").items }}
+{{- if hasPrefix "kube-flannel" .metadata.name }}
+{{- $_ := set $found "name" "Flannel" }}
+{{- $text := lookup "v1" "ConfigMap" .metadata.namespace "kube-flannel-cfg" | dig "data" "net-conf.json" "{}" }}
+{{- $_ := set $found "range" (get (fromJson $text) "Network" | toString | regexFind "^[0-9.]+/[0-9]+$") }}
+{{- else if not $found.name }}{{ $_ := set $found "name" (get $names .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if .Values.fromFlannel }}
+{{- range (lookup "networking.k8s.io/v1" "NetworkPolicy" "" "").items }}
+{{- $_ := set $found "policies" (append $found.policies (print .metadata.namespace "/" .metadata.name)) }}
+{{- end }}
+{{- end }}
+{{- if eq (toString .Values.fromFlannel) "finish" }}
+{{- range (lookup "v1" "Pod" "" "").items }}
+{{- if and (eq .status.phase "Running") .status.podIP (not .spec.hostNetwork) }}
+{{- $_ := set $found.pods (print .metadata.namespace "/" .metadata.name) .status.podIP }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- toJson $found }}
 {{- end }}

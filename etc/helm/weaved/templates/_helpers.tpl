@@ -147,6 +147,11 @@ imagePullSecrets:
 {{- end }}
 {{- end }}
 
+{{/* The resources of a container that runs only a script. */}}
+{{- define "weaved.smallResources" -}}
+{{ .Values.cni.resources | default (merge (dict "requests" (dict "cpu" "1m" "memory" "4Mi")) (pick .Values.resources "limits")) | toYaml }}
+{{- end }}
+
 {{/* The range for pods. */}}
 {{- define "weaved.range" -}}
 {{ include "weaved.value" .Values.range | default "10.32.0.0/12" }}
@@ -158,14 +163,15 @@ ranges. The chart cannot choose one, because nodes tell only their part of it.
 */}}
 {{- define "weaved.checkRange" -}}
 {{- $cluster := include "weaved.cluster" . | fromJson }}
+{{- $other := include "weaved.otherNetwork" . }}
 {{- $inside := `^10\.(3[2-9]|4[0-7])\.` }}
 {{- if or .Values.range (get (.Values.settings | default dict) "ipalloc-range") .Values.fromWeaveNet $cluster.installed }}
 {{- else if and $cluster.podCIDR (not (regexMatch $inside $cluster.podCIDR)) }}
-{{- fail (printf "this cluster has its own range for pods, of which a node has %s. Give weaved the whole range%s"
-  $cluster.podCIDR (include "weaved.guessRange" $cluster.podCIDR)) }}
+{{- fail (printf "this cluster has its own range for pods, of which a node has %s. Give weaved the whole range%s%s"
+  $cluster.podCIDR (include "weaved.guessRange" $cluster.podCIDR) $other) }}
 {{- else if regexMatch $inside $cluster.service }}
-{{- fail (printf "the Service address %s is inside the default range 10.32.0.0/12, so pods could reach no Service. Give weaved the cluster's range for pods%s"
-  $cluster.service (include "weaved.guessRange" $cluster.podCIDR)) }}
+{{- fail (printf "the Service address %s is inside the default range 10.32.0.0/12, so pods could reach no Service. Give weaved the cluster's range for pods%s%s"
+  $cluster.service (include "weaved.guessRange" $cluster.podCIDR) $other) }}
 {{- end }}
 {{- end }}
 

@@ -10,7 +10,7 @@ the names of those that were given in .Values.given. Each template calls it firs
 {{- range $name, $default := dict "range" "" "mtu" "" "policies" true "guard" true "hostRanges" false
   "staticPodLabels" (list "component" "tier") "noMasqSubnets" list "encryption" true
   "encryptionScope" "" "encryptionExemptPorts" list
-  "password.secret" "" "password.key" "weave-passwd" "fromWeaveNet" false "settings" dict
+  "password.secret" "" "password.key" "weave-passwd" "fromWeaveNet" false "fromFlannel" false "settings" dict
   "extraEnv" list "cni.binDir" "/opt/cni/bin" "cni.confDir" "/etc/cni/net.d"
   "affinity" (dict "nodeAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution"
   (dict "nodeSelectorTerms" (list (dict "matchExpressions" $virtual))))) }}
@@ -78,6 +78,7 @@ reads the earlier values from the installed DaemonSet, which works for all relea
 {{- if and $name (ne .hostPath.path (get $.Values.cni $name)) }}{{ $_ := set $had (print "cni." $name) .hostPath.path }}{{ end }}
 {{- end }}
 {{- with dig "metadata" "annotations" "weaved/static-pod-labels" "" $old }}{{ $_ := set $had "staticPodLabels" . }}{{ end }}
+{{- with (include "weaved.cluster" . | fromJson).move }}{{ $_ := set $had "fromFlannel" . }}{{ end }}
 {{- $lost := list }}
 {{- range $name, $value := $had }}
 {{- if not (has $name $.Values.given) }}{{ $lost = append $lost (printf "%s (%s)" $name $value) }}{{ end }}

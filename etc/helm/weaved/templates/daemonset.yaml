@@ -1,6 +1,7 @@
 {{- include "weaved.defaults" . }}
-{{- include "weaved.checkRange" . }}
 {{- include "weaved.checkForgotten" . }}
+{{- include "weaved.checkMove" . }}
+{{- include "weaved.checkRange" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
 {{- $password := include "weaved.password" . | fromJson }}
 {{- $most := .Values.maxUnavailable | default 1 | include "weaved.value" }}
@@ -247,8 +248,7 @@ spec:
               value: {{ quote . }}
             {{- end }}
           resources:
-            {{- .Values.cni.resources | default (merge (dict "requests" (dict "cpu" "1m" "memory" "4Mi"))
-              (pick .Values.resources "limits")) | toYaml | nindent 12 }}
+            {{- include "weaved.smallResources" . | nindent 12 }}
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
