@@ -26,8 +26,8 @@ TOOLS_CHECK = helm:kubernetes-helm
 TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
 	  kube-apiserver:kubernetes-server=1.34 kubelet:kubernetes-node=1.34 \
 	  kubectl:kubernetes-client=1.34
-DEPS_LINT = $(DEPS) binutils clang-format-19 clang-tidy jq libatf-dev libssl-dev \
-	  libclang-rt-dev mandoc python3-yaml shellcheck
+DEPS_LINT = $(DEPS) binutils clang-format-19 clang-tidy flake8 jq libatf-dev \
+	  libssl-dev libclang-rt-dev mandoc python3-yaml shellcheck
 DEPS_PROVE = gcc libc6-dev spin
 DEPS_FUZZ = $(DEPS) libclang-rt-dev
 DEPS_COVERAGE = $(DEPS_CHECK) $(DEPS_SLOW) libclang-rt-dev llvm
