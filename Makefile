@@ -35,6 +35,7 @@
 #   check-cluster    image and chart on Kubernetes; also check-cluster-GROUP
 #   check-engines    the guides, with real Docker and podman
 #   check-release    make, publish and install a release
+#   check-all        all of these, check-strict and prove, with a list of results
 #
 # Search for faults
 #   soak             long tests; SOAKS selects some
@@ -277,6 +278,13 @@ release:
 	@$(MAKE) --no-print-directory image
 	@$(WITH_TOOLS) etc/release/build.sh $(BUILD) "$(REGISTRY)"
 
+# All checks that a release needs, each with the variable that it cannot run without.
+check-all:
+	@regress/run/all.sh $(BUILD)/check-all check-oldest check-strict:WEAVER \
+	    check-bare check-arm64 check-guest check-engines \
+	    $(CLUSTER_GROUPS:%=check-cluster-%) $(WITH_NEIGHBOURS:=:NEIGHBOURS) \
+	    check-release prove:PROVERIF
+
 # Uploads and signs it. COSIGNFLAGS are options of "cosign sign".
 publish:
 	@etc/deps.sh ca-certificates jq skopeo
@@ -355,6 +363,6 @@ help:
 include regress/tests.mk regress/select.mk
 -include $(shell find $(OUT)/obj -name '*.d' 2>/dev/null)
 
-.PHONY: FORCE all clean deb deps help image push install print-deps \
+.PHONY: FORCE all check-all clean deb deps help image push install print-deps \
 	  publish release uninstall
 .SECONDARY:

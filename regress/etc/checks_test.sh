@@ -96,3 +96,12 @@ one_program_runs_although_the_others_are_not_built_body() {
 	touch regress/b_test.c
 	atf_check -o match:'^1 passed, 0 failed$' env PROGRAMS=a_test regress/run/check.sh . a_test:plain
 }
+
+all_checks_run_after_a_failure_and_are_listed_body() {
+	printf '%s\n' 'bad:; @false' 'good:; @true' 'lacks:; @echo "missing programs: x"; false' >Makefile
+	all=$WEAVED_SRCDIR/regress/run/all.sh
+	atf_check -s exit:1 -o match:'^FAILED +bad' -o match:'^passed +good' -o match:'run +lacks: missing' \
+	    -o match:'run +other: set GIVEN' -o match:'^1 passed, 1 failed, 2 skipped$' \
+	    "$all" logs bad good lacks other:GIVEN
+	atf_check -o match:'^1 passed, 0 failed' env GIVEN=yes "$all" logs good:GIVEN
+}
