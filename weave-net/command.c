@@ -219,7 +219,7 @@ choose_gateway(
 	const struct ctl_expose any = {0};
 	char why[CTLCLIENT_ERROR_MAX];
 	struct ctl_expose got;
-	enum gateway_rating rating;
+	enum gateway_rating rating = GATEWAY_ELSEWHERE;
 	bool in_default_subnet, is_podman;
 
 	if (first->gateway.family != 0 || result->nroutes > 0)
