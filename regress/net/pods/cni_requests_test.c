@@ -238,12 +238,17 @@ TEST(wrong_request_is_refused_with_its_code)
 	    {COMMAND_GC, VALID, 0}};
 
 	for (size_t i = 0; i < 2 * NROWS(rows); i++) {
+		int code = rows[i / 2].code;
+
 		begin();
 		host.program = i % 2 == 0 ? PROGRAM_NET : PROGRAM_IPAM;
+		/* IPAM objects only to an address that another pod has. */
+		if (host.program == PROGRAM_IPAM && code == CNI_CHECK)
+			code = 0;
 		if (host.program == PROGRAM_IPAM &&
 		    strstr(rows[i / 2].members, "'ips': 1") != NULL)
 			continue;
-		ATF_CHECK_EQ_MSG(rows[i / 2].code,
+		ATF_CHECK_EQ_MSG(code,
 		    run(rows[i / 2].command, rows[i / 2].members), "%zu: %s", i,
 		    error.msg);
 	}
@@ -263,7 +268,7 @@ TEST(wrong_request_is_refused_with_its_code)
 	    run(COMMAND_CHECK,
 		PREV(OUR_IP ", {'address': '10.1.0.1/8', 'interface': 2}")));
 	refuse(CTL_SHOW, 1);
-	ATF_CHECK_EQ(CNI_AGAIN, run(COMMAND_CHECK, PREV(OUR_IP)));
+	ATF_CHECK_EQ(0, run(COMMAND_CHECK, PREV(OUR_IP)));
 	ATF_CHECK_EQ(CNI_CONFIG, run(COMMAND_ADD, DHCP ", 'bridge': 'other'"));
 }
 
@@ -272,7 +277,7 @@ TEST(host_without_ipam_has_nothing_to_give_or_release)
 	begin();
 	ATF_REQUIRE_EQ(0, run(COMMAND_ADD, ""));
 	ipam.off = true;
-	ATF_CHECK_EQ(CNI_IPAM, run(COMMAND_CHECK, PREV(OUR_IP)));
+	ATF_CHECK_EQ(0, run(COMMAND_CHECK, PREV(OUR_IP)));
 	ATF_CHECK_EQ(CNI_IPAM, run(COMMAND_ADD, ""));
 	ATF_CHECK_EQ(CNI_UNAVAILABLE, run(COMMAND_STATUS, ""));
 	ATF_CHECK_EQ(0, run(COMMAND_GC, VALID));
@@ -432,7 +437,7 @@ seconds_waited(enum cni_command command)
 TEST(status_waits_only_for_a_daemon_that_has_just_answered)
 {
 	ATF_CHECK_EQ(15, seconds_waited(COMMAND_ADD));
-	ATF_CHECK_EQ(15, seconds_waited(COMMAND_CHECK));
+	ATF_CHECK_EQ(0, seconds_waited(COMMAND_CHECK));
 	ATF_CHECK_EQ(1, seconds_waited(COMMAND_DEL));
 	begin();
 	ATF_CHECK_EQ(0, run(COMMAND_ADD, ""));
