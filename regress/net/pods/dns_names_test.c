@@ -249,7 +249,7 @@ TEST(attach_and_expose_register_names)
 	weavectl_require(host, "hide");
 	ATF_CHECK(dig_finds(host, "gate", ""));
 	weavectl_require(host, "expose net:10.32.0.128/25");
-	ATF_CHECK_STREQ("10.32.0.129/25\n", printed);
+	ATF_CHECK_MATCH("all of 10.32.0.0/24 .*\n10.32.0.129/25\n$", printed);
 }
 
 TEST(server_answers_only_this_host_and_its_pods)
