@@ -369,6 +369,8 @@ rules_apply(const struct rules *rules, struct reason *why)
 		write_untracked(&batch, rules);
 	if (masquerades(rules))
 		write_masquerading(&batch, rules);
+	if (rules->no_policies)
+		nft_add_chain(&batch, "no_policies");
 	return nft_commit(&batch, why);
 }
 
@@ -378,6 +380,15 @@ rules_exist(const char *bridge)
 	char table[RULES_TABLE_NAME_SIZE];
 
 	return nft_has_chain(NFPROTO_INET, rules_table(bridge, table), "input");
+}
+
+bool
+rules_had_no_policies(const char *bridge)
+{
+	char table[RULES_TABLE_NAME_SIZE];
+
+	return nft_has_chain(
+	    NFPROTO_INET, rules_table(bridge, table), "no_policies");
 }
 
 bool

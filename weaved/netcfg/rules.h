@@ -21,6 +21,7 @@ struct rules {
 	size_t nno_masq;
 	struct ip6map ip6map;
 	bool masquerade6; /* masquerade IPv6 like IPv4 */
+	bool no_policies; /* see rules_had_no_policies() */
 	bool to_nodes; /* pods reach other nodes by way of the bridge */
 	/*
 	 * range whose source addresses may come only from the bridge; len is 0
@@ -44,6 +45,11 @@ const char *rules_table(const char *bridge, char buf[RULES_TABLE_NAME_SIZE]);
  */
 bool rules_apply(const struct rules *rules, struct reason *why);
 bool rules_exist(const char *bridge);
+/*
+ * Returns true if the table in the kernel is from a Kubernetes node on which
+ * network policies were off.
+ */
+bool rules_had_no_policies(const char *bridge);
 /* Succeeds also if there is no table. */
 bool rules_remove(const char *bridge, struct reason *why);
 

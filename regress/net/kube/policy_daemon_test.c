@@ -69,6 +69,27 @@ TEST(rules_outlive_netcfg_and_daemon)
 	ATF_CHECK(!has_table(pair.a));
 }
 
+/* The API server is unreachable, so the policies stay unknown. */
+TEST(turning_policies_on_cuts_off_no_running_pod)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	pair_option_all(&pair);
+	host_option(pair.a, "expect-npc", "no");
+	pair_start(&pair, PAIR_MTU);
+	host_stop(pair.a);
+	host_option(pair.a, "expect-npc", "yes");
+	host_option(pair.a, "kubernetes-api", "127.0.0.1:1");
+	host_start(pair.a);
+	NET_WAIT(pod_pings(pair.y, pair.x, 56));
+	ATF_CHECK(!has_table(pair.a));
+
+	/* The next daemon cannot know that the pods were never isolated. */
+	host_stop(pair.a);
+	host_start(pair.a);
+	NET_WAIT(has_table(pair.a));
+}
+
 TEST(reset_removes_policy_table)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);

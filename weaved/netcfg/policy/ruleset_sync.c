@@ -10,7 +10,8 @@
  *  policies   Built from the mirror, or inherited from an earlier process.
  *
  *  1. ruleset_sync_start() keeps an earlier process's table, or else installs
- *     block-all. So no pod is open while the policies are unknown.
+ *     block-all. So no pod is open while the policies are unknown, unless
+ *     they have only just been turned on: then the pods were open anyway.
  *  2. ruleset_sync_fail_open() removes block-all, but never a table with
  *     policies, if the API server forbids us to read the policies.
  *  3. ruleset_sync_replace() builds a table in the other slot, one transaction
@@ -436,7 +437,7 @@ ruleset_sync_start(const struct ruleset_conf *conf, struct netlink *netlink)
 			syncer.state = has_chain(i, "closed") ? TABLE_BLOCK_ALL
 							      : TABLE_POLICIES;
 		}
-	if (syncer.state == TABLE_NONE)
+	if (syncer.state == TABLE_NONE && !conf->were_off)
 		block_all_pods();
 	else if (syncer.state == TABLE_POLICIES)
 		take_over();

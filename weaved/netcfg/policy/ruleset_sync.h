@@ -40,7 +40,7 @@ void ruleset_sync_init(
 /*
  * Begins to enforce policies. Must be called before the bridge is up. Keeps the
  * table of an earlier daemon. If there is none, blocks the new connections of
- * all pods until the first ruleset_sync_replace().
+ * all pods until the first ruleset_sync_replace(), unless conf->were_off.
  */
 void ruleset_sync_start(
     const struct ruleset_conf *conf, struct netlink *netlink);
