@@ -71,8 +71,12 @@ is_cluster_policy(const json_t *type, bool in_typed_list)
 	const char *kind =
 	    in_typed_list ? "ClusterNetworkPolicyList" : "ClusterNetworkPolicy";
 
+	/* Both versions have the same fields. */
 	return has_text(type, "kind", kind) &&
-	    has_text(type, "apiVersion", "policy.networking.k8s.io/v1alpha2");
+	    (has_text(
+		 type, "apiVersion", "policy.networking.k8s.io/v1alpha2") ||
+		has_text(
+		    type, "apiVersion", "policy.networking.k8s.io/v1beta1"));
 }
 
 static bool

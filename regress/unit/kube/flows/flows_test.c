@@ -235,7 +235,7 @@ TEST(wrong_file_is_an_error_and_no_refusal)
 	ATF_CHECK_EQ(0, count(WITH_PORT("1, 'endPort': 65535"), "'Error'"));
 	ATF_CHECK_EQ(1,
 	    count(
-		"{'apiVersion': 'policy.networking.k8s.io/v1alpha2', "
+		"{'apiVersion': 'policy.networking.k8s.io/v1beta1', "
 		"'kind': 'ClusterNetworkPolicy', 'metadata': {'name': 'p'}, 'spec': {'egress': "
 		"[{'protocols': [{'tcp': {'destinationPort': {'number': '1'}}}]}]}}",
 		"each port"));
