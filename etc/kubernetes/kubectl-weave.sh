@@ -363,15 +363,18 @@ jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is
 '"$jq_older"'
 
 def wrong_password: .CauseNumber | IN(1, 4, 24, 25, 26, 55, 56); # see common/cause_table.h
-def node_changed_password: .Number == 469 and any(.Text | splits("[ ()]"); IN($cluster[0].nodes[].node));
+# Warning 469 has no key for its peer, which is surely a node only if all peers are.
+def node_changed_password: any(.doctor.Checks[]?; .Number == 469) and
+    all(established[]; peer_node | IN($cluster[0].nodes[].node));
 def refusers: .connections[]? | select(wrong_password) | peer_node | values;
-def refused: [refusers] != [] or any(.doctor.Checks[]?; node_changed_password);
+def refused: [refusers] != [] or node_changed_password;
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
 # Without the findings that follow from a wrong password.
-def follows_password($refusers): node_changed_password or (.Number | IN(475, 476, 483, 553, 581, 640, 740)) or
+def follows_password($refusers): (.Number | IN(475, 476, 483, 553, 581, 640, 740)) or
     (.Check == "password" and (about_node | IN($refusers[])));
-def told_despite_password: [refusers] as $refusers | .doctor.Checks |= [.[]? | select(follows_password($refusers) | not)] |
+def told_despite_password: [refusers] as $refusers | node_changed_password as $changed |
+    .doctor.Checks |= [.[]? | select(follows_password($refusers) or ($changed and .Number == 469) | not)] |
     told("problem");
 def uses_secret: .status.Router.PasswordSource // "" | contains("WEAVE_PASSWORD");
 def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.differs[]?))) |
