@@ -2689,12 +2689,12 @@ follow_denied() {
 
 command_denied() {	# [--follow]
 	find_nodes
-	[ $# = 0 ] || { follow_denied; return; }
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_denied
 	merge_answers denied
-	query "$jq_denied" --argjson json "$json" --arg only "$only"
+	[ $# != 0 ] || query "$jq_denied" --argjson json "$json" --arg only "$only"
 	query '.[] | select(.denied == null) | "warning: no answer from \(.node) \(.error)"' >&2
+	[ $# = 0 ] || follow_denied
 }
 
 # "policy try" and "policy suggest", which work on the recorded flows.

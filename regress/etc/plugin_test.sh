@@ -631,6 +631,8 @@ finds_no_ok_about() {	# node...
 	weave_says 0 wrote report it.tar.gz
 	atf_check -o match:"^warning: $silent: " -o not-match:"^$any +ok" tar -xzOf it.tar.gz weave-report/status.txt
 	weave_says 0 "^warning: no answer from $1" policy denied
+	weave policy denied --follow >out 2>&1
+	atf_check -o match:"^warning: no answer from $1" cat out
 	weave_says 1 "^incomplete: $silent: " policy flows
 	weave_says 1 "^incomplete: $silent: " policy suggest -n shop
 	weave_says 2 "^cannot tell +$silent: " policy try --delete networkpolicy/p
