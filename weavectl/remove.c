@@ -120,7 +120,10 @@ remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
 	FILE *out = call->json ? stderr : stdout;
 	const struct ctl_removal_host *row;
 	struct report answers = {0};
-	char name[PEERNAME_STRLEN];
+	/* Scripts rely on the ID. */
+	const char *nickname =
+	    call->terminal ? report_nickname(report, peer) : "";
+	char name[TEXT_PEER_MAX];
 	size_t nfinished = 0;
 	bool done;
 
@@ -131,7 +134,7 @@ remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
 			nfinished++;
 	if (done) {
 		fprintf(out, "%s is forgotten on %zu of %zu reachable hosts\n",
-		    peername_format(peer, name), nfinished,
+		    text_peer(peer, nickname, name), nfinished,
 		    answers.rows[CTL_REMOVAL_HOST].count);
 		print_tasks(report, &answers, out);
 	} else
