@@ -26,7 +26,7 @@ in_cluster() {		# program of jq that changes a new cluster
 	[ -d chart ] || cp -r "$chart" chart
 	chart=$PWD/chart
 	echo '{{ define "weaved.cluster" }}{{ .Files.Get "cluster.json" }}{{ end }}' \
-	    >chart/templates/_cluster.tpl
+	    >chart/templates/cluster/_cluster.tpl
 	jq -n --slurpfile out out.json '{service: "10.96.0.1", podCIDR: "", secret: {}} | '"$1" \
 	    >chart/cluster.json
 }
@@ -374,7 +374,7 @@ among() {		# program of jq that changes a cluster without nodes
 		cp -r "$chart" chart
 		chart=$PWD/chart
 		sed -Ei 's/lookup "[^"]*" "([A-Za-z]*)" [^ ]* ("[^"]*"|\([^)]*\))/dig (print "\1\/" \2 | trimSuffix "\/") dict ($.Files.Get "objects.json" | fromJson)/' \
-		    chart/templates/_cluster.tpl
+		    chart/templates/cluster/*
 		cp chart/templates/NOTES.txt chart/notes
 		printf '%s\n' 'kind: Notes' 'text: {{ tpl (.Files.Get "notes") . | toJson }}' >chart/templates/notes.yaml
 		touch out.json

@@ -1,7 +1,4 @@
 {{- include "weaved.defaults" . }}
-{{- include "weaved.checkForgotten" . }}
-{{- include "weaved.checkMove" . }}
-{{- include "weaved.checkRange" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
 {{- $password := include "weaved.password" . | fromJson }}
 {{- $most := .Values.maxUnavailable | default 1 | include "weaved.value" }}
@@ -10,19 +7,6 @@
 {{- $httpProbe := (include "weaved.cluster" . | fromJson).httpProbe }}
 {{- $canSurge := semverCompare ">=1.22.0-0" .Capabilities.KubeVersion.Version }}
 {{- $handOver := and (ne (toString .Values.handOver) "false") (not $httpProbe) $canSurge }}
-{{- if hasKey (.Values.podLabels | default dict) "name" }}
-{{- fail "podLabels cannot have the label name, by which the DaemonSet selects its pods" }}
-{{- end }}
-{{- range $key, $path := dict "state-directory" "/var/lib/weaved" "control-socket" "/run/weaved/weaved.sock" }}
-{{- if ne (get $settings $key | default $path | toString) $path }}
-{{- fail (printf "settings.%s must be %s, because the pods mount only that path; remove it with --set settings.%s=null" $key $path $key) }}
-{{- end }}
-{{- end }}
-{{- range .Values.extraEnv }}
-{{- if has .name (include "weaved.ownVariables" $ | splitList " ") }}
-{{- fail (print "extraEnv cannot have " .name ", which the chart sets; use its value, or settings") }}
-{{- end }}
-{{- end }}
 {{- with $password.object }}
 {{- toYaml . }}
 ---

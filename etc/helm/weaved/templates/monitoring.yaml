@@ -20,8 +20,6 @@ spec:
       port: {{ $metrics.port }}
       targetPort: {{ $metrics.port }}
       protocol: TCP
-{{- else if or $metrics.serviceMonitor $metrics.alerts $metrics.dashboard }}
-{{- fail "serviceMonitor, alerts and dashboard need metrics.enabled" }}
 {{- end }}
 {{- if $metrics.serviceMonitor }}
 ---

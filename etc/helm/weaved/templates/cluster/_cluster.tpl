@@ -1,0 +1,39 @@
+{{/*
+All that the chart knows of the cluster, as a JSON object. Only this folder calls
+"lookup". "helm template" sees no cluster, and then "service" is empty.
+
+  service    the address of the Service "kubernetes"
+  dns        the addresses of the Service "kube-dns", as subnets
+  secret     the Secret that has the password
+  networks   at a first installation and during a move, see _networks.tpl
+
+It also has the keys of _release.tpl. A list of nodes is slow in a large cluster,
+so it has those of _nodes.tpl only where the range must be checked, or if the
+argument has "listNodes".
+*/}}
+{{- define "weaved.cluster" -}}
+  {{- /* Many templates ask, so the answer is kept among the values. */}}
+  {{- if or .listNodes (not .Values.cluster) }}
+    {{- $_ := set .Values "cluster" (include "weaved.readCluster" .) }}
+  {{- end }}
+  {{- .Values.cluster }}
+{{- end }}
+
+{{- define "weaved.readCluster" -}}
+  {{- $service := lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "" }}
+  {{- $dns := list }}
+  {{- range lookup "v1" "Service" "kube-system" "kube-dns" | dig "spec" "clusterIPs" list }}
+    {{- if ne . "None" }}{{ $dns = append $dns (print . (contains ":" . | ternary "/128" "/32")) }}{{ end }}
+  {{- end }}
+  {{- $secret := lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd") }}
+  {{- $release := include "weaved.readRelease" . | fromJson }}
+  {{- $nodes := dict "podCIDR" "" }}
+  {{- if or .listNodes .Values.hostRanges (not (or $release.installed .Values.range)) }}
+    {{- $nodes = include "weaved.readNodes" . | fromJson }}
+  {{- end }}
+  {{- $networks := dict }}
+  {{- if or $release.first $release.move .Values.fromFlannel }}
+    {{- $networks = include "weaved.readNetworks" . | fromJson }}
+  {{- end }}
+  {{- merge (dict "service" $service "dns" $dns "secret" $secret "networks" $networks) $release $nodes | toJson }}
+{{- end }}

@@ -1,0 +1,51 @@
+{{/*
+What is installed of weaved, as a JSON object.
+
+  installed  whether the DaemonSet exists
+  daemonSet  its labels, annotations, UID and pod template
+  httpProbe  whether another program than Helm owns its readiness probe by HTTP
+  first      whether Helm sees a cluster, and no weaved runs in it
+  snooping   whether this is a first installation, or the running pods have
+             multicast-snooping; an update must not switch that on
+  podToNode  the same for encryption-scope=pod-to-node
+  morePorts  the same for the exempt ports of "weaved.newExemptPorts"
+  move       the value fromFlannel that is installed, as a string, or empty
+  moveWaits  the number of nodes that have not done their part in it
+*/}}
+{{- define "weaved.readRelease" -}}
+  {{- $daemonSet := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net" }}
+  {{- $mover := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net-move" }}
+  {{- $running := dig "spec" dict $daemonSet }}
+  {{- /* After "kubectl delete daemonset --cascade=orphan", only the pods show what ran. */}}
+  {{- if not $daemonSet }}
+    {{- range (lookup "v1" "Pod" "kube-system" "").items }}
+      {{- if and (eq (dig "metadata" "labels" "name" "" .) "weave-net") (not .metadata.ownerReferences) }}
+        {{- $running = .spec }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- $first := and (empty $running) (lookup "v1" "Service" "default" "kubernetes" | empty | not) }}
+  {{- $morePorts := print "-o encryption-exempt-ports=" (include "weaved.newExemptPorts" .) `"` }}
+  {{- $metadata := pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid" }}
+  {{- dict
+    "installed" ($daemonSet | empty | not)
+    "daemonSet" (dict "metadata" $metadata "spec" (dig "spec" dict $daemonSet))
+    "httpProbe" (include "weaved.hasForeignProbe" $daemonSet | empty | not)
+    "first" $first
+    "snooping" (or $first (toJson $running | contains "multicast-snooping=yes"))
+    "podToNode" (or $first (toJson $running | contains "encryption-scope=pod-to-node"))
+    "morePorts" (or $first (toJson $running | contains $morePorts))
+    "move" (dig "metadata" "annotations" "weaved/from-flannel" "" $mover)
+    "moveWaits" (dig "status" "numberUnavailable" 0 $mover)
+    | toJson }}
+{{- end }}
+
+{{/* Takes the DaemonSet. A program that embeds Helm has its own name, but writes Helm's annotation. */}}
+{{- define "weaved.hasForeignProbe" -}}
+  {{- range dig "metadata" "managedFields" list . }}
+    {{- $annotation := dig "fieldsV1" "f:metadata" "f:annotations" "f:meta.helm.sh/release-name" "" . }}
+    {{- $isHelm := or (contains "helm" (toString .manager)) (kindIs "map" $annotation) }}
+    {{- $container := dig "fieldsV1" "f:spec" "f:template" "f:spec" "f:containers" `k:{"name":"weave"}` dict . }}
+    {{- if and (not $isHelm) (dig "f:readinessProbe" "f:httpGet" "" $container | kindIs "map") }}yes{{ end }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,69 @@
+{{/* Turns the chart's values into the daemon's settings. */}}
+
+{{/* A value as weaved.conf(5) has it. YAML's numbers arrive as floats. */}}
+{{- define "weaved.value" -}}
+  {{- if kindIs "bool" . }}{{ ternary "yes" "no" . }}
+  {{- else if kindIs "slice" . }}{{ join "," . }}
+  {{- else if kindIs "float64" . }}{{ int64 . }}
+  {{- else }}{{ . }}
+  {{- end }}
+{{- end }}
+
+{{/* Not empty unless the value is one of the daemon's words for "no". */}}
+{{- define "weaved.isOn" -}}
+  {{- if not (has (include "weaved.value" . | lower) (list "no" "false" "off")) }}on{{ end }}
+{{- end }}
+
+{{/* The daemon's options, as a JSON object. "settings" has the last word. */}}
+{{- define "weaved.settings" -}}
+  {{- $all := dict "kubernetes" true "guard" .Values.guard }}
+  {{- if not .Values.encryption }}
+    {{- $_ := set $all "encryption" "none" }}
+    {{- /* Without a password the daemon uses IPv6 only if it is told to. */}}
+    {{- if contains ":" (toString .Values.range) }}{{ $_ := set $all "listen" "::" }}{{ end }}
+  {{- end }}
+  {{- with .Values.encryptionScope }}{{ $_ := set $all "encryption-scope" . }}{{ end }}
+  {{- with .Values.encryptionExemptPorts }}{{ $_ := set $all "encryption-exempt-ports" . }}{{ end }}
+  {{- if .Values.fromWeaveNet }}{{ $_ := set $all "protocol" "mixed" }}{{ end }}
+  {{- with .Values.noMasqSubnets }}{{ $_ := set $all "no-masq-subnets" . }}{{ end }}
+  {{- if .Values.hostRanges }}{{ $_ := set $all "host-ranges" "kubernetes" }}{{ end }}
+  {{- if ne (toString .Values.fastPath) "auto" }}
+    {{- $_ := set $all "fast-path" .Values.fastPath }}
+  {{- end }}
+  {{- range $key, $value := .Values.settings }}{{ $_ := set $all $key $value }}{{ end }}
+  {{- if and (include "weaved.cluster" . | fromJson).podToNode (not (has "encryptionScope" .Values.given))
+    (ne (get $all "encryption" | toString) "none") }}
+    {{- $_ := set $all "encryption-scope" (get $all "encryption-scope" | default "pod-to-node") }}
+  {{- end }}
+  {{- toJson $all }}
+{{- end }}
+
+{{/* The range for pods. */}}
+{{- define "weaved.range" -}}
+{{ include "weaved.value" .Values.range | default "10.32.0.0/12" }}
+{{- end }}
+
+{{- define "weaved.scope" -}}
+{{ get (include "weaved.settings" . | fromJson) "encryption-scope" | default "pod-to-pod" }}
+{{- end }}
+
+{{/*
+A new release also exempts MetalLB's memberlist and konnectivity, which must work
+while weaved is down. An update must not uncover these ports.
+*/}}
+{{- define "weaved.newExemptPorts" -}}
+22,2379,2380,6443,7946,8132,10250
+{{- end }}
+
+{{/* The exempt ports that the chart has chosen, if it has. */}}
+{{- define "weaved.chosenExemptPorts" -}}
+  {{- if and (include "weaved.cluster" . | fromJson).morePorts
+    (not (or (has "encryptionExemptPorts" .Values.given) (hasKey .Values.settings "encryption-exempt-ports"))) }}
+    {{- include "weaved.newExemptPorts" . }}
+  {{- end }}
+{{- end }}
+
+{{- define "weaved.exemptPorts" -}}
+  {{- $default := include "weaved.chosenExemptPorts" . | default "22,2379,2380,6443,10250" }}
+  {{- include "weaved.settings" . | fromJson | dig "encryption-exempt-ports" $default | include "weaved.value" | nospace }}
+{{- end }}

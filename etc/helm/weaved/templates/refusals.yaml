@@ -1,0 +1,8 @@
+{{- /* Makes no object. Each check has a file in refusals/, and only these call "fail". */}}
+{{- include "weaved.defaults" . }}
+{{- include "weaved.checkHostRanges" . }}
+{{- include "weaved.checkScope" . }}
+{{- include "weaved.checkForgotten" . }}
+{{- include "weaved.checkMove" . }}
+{{- include "weaved.checkRange" . }}
+{{- include "weaved.checkValues" . }}

@@ -1,0 +1,29 @@
+{{/* Refuses values that contradict each other or the chart, in any cluster. */}}
+{{- define "weaved.checkValues" -}}
+  {{- $settings := include "weaved.settings" . | fromJson }}
+  {{- if and .Values.password.secret .Values.password.value }}
+    {{- fail "set only one of password.secret and password.value" }}
+  {{- end }}
+  {{- if and .Values.fromWeaveNet .Values.encryption (not .Values.password.secret) }}
+    {{- fail "fromWeaveNet needs Weave Net's password: set password.secret, or encryption=false if it has none" }}
+  {{- end }}
+  {{- if hasKey (.Values.podLabels | default dict) "name" }}
+    {{- fail "podLabels cannot have the label name, by which the DaemonSet selects its pods" }}
+  {{- end }}
+  {{- range $key, $path := dict "state-directory" "/var/lib/weaved" "control-socket" "/run/weaved/weaved.sock" }}
+    {{- if ne (get $settings $key | default $path | toString) $path }}
+      {{- fail (printf "settings.%s must be %s, because the pods mount only that path; remove it with --set settings.%s=null" $key $path $key) }}
+    {{- end }}
+  {{- end }}
+  {{- $own := list "HOSTNAME" "WEAVE_PASSWORD" "IPALLOC_RANGE" "WEAVE_MTU" "WEAVE_METRICS_ADDR" "WEAVE_STATUS_ADDR"
+    "NO_MASQ_LOCAL" "EXPECT_NPC" "WEAVE_NET_CONFIG" "WEAVED_DEFAULTS" "WEAVED_HANDOVER" }}
+  {{- range .Values.extraEnv }}
+    {{- if has .name $own }}
+      {{- fail (print "extraEnv cannot have " .name ", which the chart sets; use its value, or settings") }}
+    {{- end }}
+  {{- end }}
+  {{- $metrics := .Values.metrics }}
+  {{- if and (not $metrics.enabled) (or $metrics.serviceMonitor $metrics.alerts $metrics.dashboard) }}
+    {{- fail "serviceMonitor, alerts and dashboard need metrics.enabled" }}
+  {{- end }}
+{{- end }}
