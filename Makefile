@@ -33,6 +33,7 @@
 #   check-guest      the tests that need ESP or IPVS, in an emulator
 #   check-oldest     compile with the oldest supported compiler and libraries
 #   check-cluster    image and chart on Kubernetes; also check-cluster-GROUP
+#   check-conformance  Kubernetes' own suites, on such a cluster
 #   check-engines    the guides, with real Docker and podman
 #   check-release    make, publish and install a release
 #   check-all        all of these, check-strict and prove, with a list of results
@@ -272,7 +273,7 @@ push: $(if $(REGISTRY),image)
 TAGGED	= $(shell git tag --points-at HEAD 'v[0-9]*' 2>/dev/null)
 release:
 	@etc/release/check.sh $(VERSION) "$(REGISTRY)"
-	@[ -z "$(TAGGED)" ] || $(MAKE) --no-print-directory check-strict
+	@[ -z "$(TAGGED)" ] || $(MAKE) --no-print-directory check-strict check-conformance
 	@etc/deps.sh jq skopeo
 	@regress/cluster/tools.sh $(BUILD)/tools helm:kubernetes-helm syft:syft
 	@$(MAKE) --no-print-directory image
@@ -283,7 +284,7 @@ check-all:
 	@regress/run/all.sh $(BUILD)/check-all check-oldest check-strict:WEAVER \
 	    check-bare check-arm64 check-guest check-engines \
 	    $(CLUSTER_GROUPS:%=check-cluster-%) $(WITH_NEIGHBOURS:=:NEIGHBOURS) \
-	    check-release prove:PROVERIF
+	    $(CONFORMANCE) check-release prove:PROVERIF
 
 # Uploads and signs it. COSIGNFLAGS are options of "cosign sign".
 publish:

@@ -26,8 +26,8 @@ TOOLS_CHECK = helm:kubernetes-helm
 TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
 	  kube-apiserver:kubernetes-server=1.34 kubelet:kubernetes-node=1.34 \
 	  kubectl:kubernetes-client=1.34
-DEPS_LINT = $(DEPS) binutils clang-format-19 clang-tidy flake8 jq libatf-dev \
-	  libssl-dev libclang-rt-dev mandoc python3-yaml shellcheck
+DEPS_LINT = $(DEPS) binutils clang-format-19 clang-tidy flake8 golang-go jq \
+	  libatf-dev libssl-dev libclang-rt-dev mandoc python3-yaml shellcheck
 DEPS_PROVE = gcc libc6-dev spin
 DEPS_FUZZ = $(DEPS) libclang-rt-dev
 DEPS_COVERAGE = $(DEPS_CHECK) $(DEPS_SLOW) libclang-rt-dev llvm
@@ -312,8 +312,8 @@ CLUSTER_GROUPS = use services starts updates habits stuck nodes encryption \
 # These need the programs of other projects, in the folder NEIGHBOURS. They always
 # run, so that a skip is not remembered as a success.
 WITH_NEIGHBOURS = $(addprefix check-cluster-,k0s flux crio addons flannel)
-ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-engines \
-	  check-guest check-oldest check-release check-strict prove \
+ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-conformance \
+	  check-engines check-guest check-oldest check-release check-strict prove \
 	  $(CLUSTER_GROUPS:%=check-cluster-%)
 PRODUCT	= Makefile regress/tests.mk common etc weaved weavectl weave-net
 MANUAL	= $(wildcard *.md) docs $(MANUALS)
@@ -324,6 +324,7 @@ check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
 check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
 check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/guides/kubernetes-tasks.md \
 	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*/*.md)
+check-conformance: INPUTS = $(PRODUCT) regress/cluster regress/conformance
 check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
 check-guest: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,bench guest net/kube/scope_fixture.h)
@@ -378,6 +379,22 @@ check-cluster-%-now:
 	@etc/deps.sh $(DEPS_CLUSTER)
 	@$(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) image
 	@regress/cluster/check.sh $(BUILD) $(or $(STEPS),$*)
+
+# Runs Kubernetes' own suites on such a cluster; see regress/conformance/README.md.
+# Debian's Go is too old even to fetch the version that go.mod names.
+check-conformance-now:
+	@$(WITH_TOOLS) go -C regress/conformance list -m >/dev/null 2>&1 || \
+	    regress/cluster/tools.sh $(BUILD)/tools go:go-nocgo
+	@$(REALLY) check-cluster-conformance-now
+
+# The other kinds of cluster that the manual promises.
+CONFORMANCE = check-conformance $(addprefix check-conformance-,dual ipv6 nodes ranges)
+check-conformance-dual: KIND = STACK=46 PROXY=nftables
+check-conformance-ipv6: KIND = STACK=6
+check-conformance-nodes: KIND = ONLY=Conformance VALUES=encryptionScope=node-to-node
+check-conformance-ranges: KIND = ONLY=Conformance HOST_RANGES=yes
+$(filter check-conformance-%,$(CONFORMANCE)):
+	@$(REALLY) check-conformance $(KIND)
 
 # Makes a release twice, publishes it in a namespace, and installs it from there.
 check-release-now:
@@ -483,7 +500,7 @@ check-strict-now:
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes \
 	    SANITIZE=address,undefined
 
-.PHONY: $(ONCE) bench bench-counted bench-recovery check \
+.PHONY: $(ONCE) $(CONFORMANCE) bench bench-counted bench-recovery check \
 	  check-bare check-cluster check-cluster-steps $(WITH_NEIGHBOURS) \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
 	  manual mutable mutants programs soak tests tests-slow tidy

@@ -25,6 +25,8 @@ image=weaved:$(sed -n 's/^appVersion: //p' $chart/Chart.yaml)
 old_manifest=$build/cluster/173ffb0b old_chart=$build/cluster/6bd124bc
 before_hand_over=$build/cluster/cbfe96fc
 last_release=$build/cluster/$(grep -oE '\b[0-9a-f]{7,8}\b' regress/lib/hosts/releases.h | tail -n 1)
+more_images=() # for the nodes of the step "start"
+totals= # the last line, if a step counts tests
 case $STACK in
 4) range=10.32.0.0/12 dns=10.96.0.10 ;;
 46) range='10.32.0.0/12\,fd00:32::/64' dns=10.96.0.10 ;;
@@ -141,7 +143,7 @@ end_traffic() {
 }
 
 step_start() {
-	local images=("$build/weaved-image.tar") old cloud=
+	local images=("$build/weaved-image.tar" "${more_images[@]}") old cloud=
 	for old in upgrade="$old_manifest" upgrade_chart="$old_chart" \
 	    before_hand_over="$before_hand_over" last_release="$last_release"; do
 		[[ " $steps " = *" ${old%%=*} "* ]] || continue
@@ -690,6 +692,8 @@ step_cluster_cidr() {
 	prints '10\.244\.' kubectl weave doctor || fail "doctor does not name the cluster's range"
 }
 
+# shellcheck source=regress/cluster/conformance.sh
+. regress/cluster/conformance.sh
 # shellcheck source=regress/cluster/encryption.sh
 . regress/cluster/encryption.sh
 # shellcheck source=regress/cluster/handover.sh
@@ -734,6 +738,7 @@ finish() {
 		nodes down
 	fi
 	[ $status != 0 ] || echo "passed in $SECONDS s, with PROXY=$PROXY STACK=$STACK${HOST_RANGES:+ HOST_RANGES=yes}"
+	[ -z "$totals" ] || echo "$totals"
 }
 
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
@@ -765,6 +770,7 @@ releases)
 distributions)
 	set -- k3s cluster_cidr kubeadm external_address chained_bandwidth start_closed
 	[ "$STACK" = 4 ] || set -- ;;
+conformance | conformance,ranges) set -- suites_cluster suites_network suites ;;
 k0s)
 	needs k0s/bin/k0s
 	set -- k0s works policy k0s_suggest k0s_tunnel k0s_update runtime_restart node_reboot \

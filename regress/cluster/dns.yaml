@@ -31,8 +31,12 @@ spec:
         - sh
         - -c
         - |
-          printf '. {\n kubernetes cluster.local\n}\n' >/tmp/Corefile
-          cat >>/tmp/Corefile <<'END'
+          cat >/tmp/Corefile <<'END'
+          . {
+            kubernetes cluster.local in-addr.arpa ip6.arpa {
+              pods insecure
+            }
+          }
           example.com example.org {
             template IN A {
               match ^h-(?P<a>[0-9]+)-(?P<b>[0-9]+)[.]

@@ -261,7 +261,7 @@ node() {
 	    --hostname-override="node$1" --cluster-cidr="$pods" --oom-score-adj=0 \
 	    --proxy-mode="$proxy" --bind-address="$any" \
 	    --conntrack-max-per-core=0 --conntrack-min=0 \
-	    --conntrack-tcp-timeout-established=0 --conntrack-tcp-timeout-close-wait=0
+	    --conntrack-tcp-timeout-established=0
 }
 
 # Gives a device the addresses that end in a number: address NAMESPACE DEVICE N

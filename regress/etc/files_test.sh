@@ -78,7 +78,7 @@ kyua_knows_every_program_body() {
 	atf_check -o save:list kyua --config=none list \
 	    --kyuafile="$WEAVED_SRCDIR/regress/Kyuafile" \
 	    --build-root="$WEAVED_BUILDDIR/regress"
-	find "$WEAVED_SRCDIR/regress" -name '*_test.*' -o -name '*_fuzz.c' |
+	find "$WEAVED_SRCDIR/regress" -name '*_test.c' -o -name '*_test.sh' -o -name '*_fuzz.c' |
 	    while read -r source; do
 		name=${source#"$WEAVED_SRCDIR/regress/"}
 		name=${name%.*}

@@ -84,6 +84,7 @@ regress/manual/findings_page.py | diff docs/reference/findings.md - ||
     wrong 'docs/reference/findings.md is not current; run "make manual"'
 regress/lint/plugin.sh || failed=1
 flake8 etc regress || failed=1
+! gofmt -d regress 2>&1 | grep . || failed=1
 
 # shellcheck disable=SC2046 # lists of words
 {

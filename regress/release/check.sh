@@ -39,7 +39,7 @@ clone() {		# directory [origin]
 }
 
 release() {		# directory [variable...]
-	# An empty TAGGED leaves out check-strict, which is not the subject here.
+	# An empty TAGGED leaves out the long checks, which are not the subject here.
 	make -s -C "$1" release TAGGED= REGISTRY=$registry ARCHITECTURES="$architectures" "${@:2}"
 }
 

@@ -111,7 +111,7 @@ count() {		# status, as the last line of a report has it
 link_programs() {
 	root=$state/root
 	find regress -name Kyuafile -printf '%h\n' | (mkdir "$root" && cd "$root" && xargs mkdir -p)
-	find regress -name '*_test.*' -o -name '*_fuzz.c' | sed 's/_fuzz\./_fuzz_test./; s/\.[a-z]*$//' |
+	find regress -name '*_test.c' -o -name '*_test.sh' -o -name '*_fuzz.c' | sed 's/_fuzz\./_fuzz_test./; s/\.[a-z]*$//' |
 	    (cd "$root" && xargs touch)
 	for program in $programs; do
 		ln -sf "$WEAVED_BUILDDIR/regress/$program" "$root/regress/$program"

@@ -13,10 +13,10 @@ shift 2
 inputs() {
 	local name
 	echo "$@"
-	for name in ARCHITECTURES BARE_USER CC CFLAGS DOCKER HOST_RANGES LOSS_MS ONLY PROXY RELEASE SANITIZE STACK STEPS; do
+	for name in ARCHITECTURES BARE_USER CC CFLAGS DOCKER HOST_RANGES LOSS_MS ONLY PROXY RELEASE SANITIZE STACK STEPS VALUES; do
 		echo "$name=${!name:-}"
 	done
-	for name in PROVERIF WEAVER; do
+	for name in E2E_TEST PROVERIF WEAVER; do
 		[ -z "${!name:-}" ] || sha256sum "$(command -v "${!name}")" || return
 	done
 	find "${paths[@]}" ! -type d -printf '%m %p %l\n' | LC_ALL=C sort &&

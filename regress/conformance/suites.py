@@ -1,0 +1,115 @@
+#!/usr/bin/python3
+"""Runs both suites, side by side, on the cluster that KUBECONFIG names.
+
+  suites.py PROGRAMS RESULTS VERSION TRAIT...
+
+PROGRAMS is the directory of build.sh, and VERSION that of weaved. The traits of
+the cluster select parts of the file "skips". RESULTS gets the logs, the suites'
+own reports, and the file "results" with a line for each test. The variable ONLY
+is a regular expression that selects tests by name.
+"""
+import concurrent.futures
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+# Most tests mostly wait. More at once would starve the probes, which allow a second.
+PROCESSES = min(4 * os.cpu_count(), 16)
+# These address the Internet or a cloud's metadata, whatever another e2e.test calls them in full.
+NEVER = "Internet connection|Provider:|DNS configMap"
+
+programs, results = map(pathlib.Path, sys.argv[1:3])
+version, traits = sys.argv[3], {"always", *sys.argv[4:]}
+only = os.environ.get("ONLY", "")
+
+
+def read_skips():
+    """Returns the reason for each name that this cluster skips."""
+    skips = {}
+    for line in pathlib.Path(__file__).with_name("skips").read_text().splitlines():
+        if heading := re.fullmatch(r"(\w[\w ,=-]*): (.*)", line):
+            applies, reason = traits & set(heading[1].split(", ")), heading[2]
+        elif line.startswith("\t") and applies:
+            skips["[sig-network] " + line.strip()] = reason
+    return skips
+
+
+def run(name, command, total, marker):
+    """Returns whether the command has succeeded. It prints a line with the marker for each test."""
+    count = 0
+    with open(results / f"{name}.log", "w", buffering=1) as log, subprocess.Popen(
+            command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as process:
+        for line in process.stdout:
+            log.write(line)
+            if re.match(marker, line):
+                count += 1
+                if count % 10 == 0 or "FAILED" in line:
+                    print(f"{name}: test {count} of {total}", "has failed" * ("FAILED" in line), flush=True)
+    return process.returncode == 0
+
+
+def ginkgo(*options):
+    return [programs / "bin/ginkgo", "--no-color", "--silence-skips", "--force-newlines", "--timeout=3h",
+            f"--json-report={results}/kubernetes.json", *options, (programs / "e2e.test").resolve(), "--",
+            "--provider=skeleton", "--disable-log-dump", "--dump-logs-on-failure=false"]
+
+
+def read_report():
+    """Returns the state of each test in Ginkgo's last report."""
+    tests = json.loads((results / "kubernetes.json").read_text())[0]["SpecReports"]
+    return {" ".join(test["ContainerHierarchyTexts"] + [test["LeafNodeText"]]).strip(): test["State"]
+            for test in tests if test["LeafNodeType"] == "It"}
+
+
+def kubernetes():
+    """Returns the result of each selected test, by its name."""
+    subprocess.run(ginkgo("--dry-run"), stdout=subprocess.DEVNULL, check=True)
+    names = [name for name in read_report() if name.startswith("[sig-network]") and re.search(only, name)]
+    (results / "kubernetes.json").unlink()
+    skips = read_skips()
+    found = {name: "skipped: " + skips[name] for name in names if name in skips}
+    wanted = [name for name in names if name not in skips]
+    if not wanted:
+        return found
+    focus = [f"--focus={re.escape(name)} *$" for name in wanted]
+    succeeded = run("kubernetes", ginkgo(f"--procs={PROCESSES}", f"--skip={NEVER}", *focus), len(wanted), "•")
+    states = read_report()
+    for name in wanted:
+        state = states.get(name, "not run")
+        found[name] = state if state in ("passed", "failed") else f"failed: {state}"
+    return with_exit_status(found, "kubernetes", succeeded)
+
+
+def policy():
+    """The same for the suite of ClusterNetworkPolicy."""
+    sources = "".join(file.read_text() for file in programs.glob("network-policy-api/conformance/tests/*.go"))
+    names = re.findall(r'ShortName: +"(\w+)"', sources)
+    wanted = [name for name in names if re.search(only, name)]
+    if only and not wanted:
+        return {}
+    command = [programs / "bin/policy.test", "-test.v", f"-test.run=TestConformanceProfiles/^({'|'.join(wanted)})$",
+               "--all-features", "--conformance-profiles=ClusterNetworkPolicy", "--organization=weaved",
+               "--project=weaved", "--url=none", f"--version={version}", "--additional-info=make check-conformance"
+               + (", with SCTP as a handshake on raw sockets" if "no-sctp" in traits else "")]
+    # The report would count the other tests as passed.
+    if wanted == names:
+        command.append(f"--report-output={results}/policy-report.yaml")
+    succeeded = run("policy", command, len(wanted), r"=== RUN +\w+/\w+$")
+    passed = re.findall(r"--- PASS: \w+/(\w+) ", (results / "policy.log").read_text())
+    found = {name: "passed" if name in passed else "failed" for name in wanted}
+    return with_exit_status(found, "policy", succeeded and bool(names))
+
+
+def with_exit_status(found, suite, succeeded):
+    """A suite can also fail outside its tests."""
+    if not succeeded and not any(result.startswith("failed") for result in found.values()):
+        found[f"the suite {suite}"] = "failed"
+    return found
+
+
+with concurrent.futures.ThreadPoolExecutor() as pool, open(results / "results", "w") as file:
+    for suite in [pool.submit(kubernetes), pool.submit(policy)]:
+        file.writelines(f"{result}\t{name}\n" for name, result in sorted(suite.result().items()))
