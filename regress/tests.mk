@@ -47,13 +47,13 @@ BUILDING = regress/run/progress.sh building files $(MAKE) --no-print-directory $
 # Each test program has one source file, NAME_test.c or NAME_test.sh; shared
 # code is in regress/lib. A fuzz target NAME_fuzz.c becomes two programs: one
 # for libFuzzer, and the test NAME_fuzz_test, which runs the corpus.
-TESTLIB	:= $(OUT)/libtest.a
+TESTLIB	:= $(OUT)/libtest$(if $(NEEDED),-needed).a
 TEST_SRC := $(sort $(shell find regress -name '*.c' 2>/dev/null))
 TESTS_C	:= $(patsubst %.c,$(OUT)/%,$(filter %_test.c,$(TEST_SRC)))
 TESTS	:= $(TESTS_C) $(patsubst %.sh,$(OUT)/%,$(wildcard regress/*/*_test.sh))
 FUZZ	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/fuzz/*_fuzz.c))
 
-$(TESTLIB): $(patsubst %.c,$(OUT)/obj/%.o,$(filter regress/lib/%,$(TEST_SRC)))
+$(TESTLIB): $(patsubst %.c,$(OUT)/obj/%.o,$(filter regress/lib/%,$(or $(NEEDED),$(TEST_SRC))))
 
 # A program that defines __wrap_NAME() replaces the function NAME() by it.
 WRAPPED	= $$(nm $< | sed -n 's/.* T __wrap_/-Wl,--wrap=/p')

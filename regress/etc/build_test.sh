@@ -142,3 +142,18 @@ installing_enables_no_service_body() {
 	atf_check test -L root/etc/rc2.d/K01sample
 	atf_check find root/etc -name 'S*sample' -o -name sample.service
 }
+
+unit_test_builds_only_what_it_needs_body() {
+	begin
+	atf_check -o ignore ./mk units ONLY=unit/common/sort_test
+	atf_check -o not-empty b/regress/unit/common/sort_test -l
+	atf_check test -e b/obj/common/sort.o -a ! -e b/obj/weaved
+}
+
+source_of_every_symbol_is_found_body() {
+	export LC_ALL=C
+	(cd "$WEAVED_SRCDIR" && regress/run/needed.sh) >found
+	nm -gj --defined-only "$WEAVED_BUILDDIR/libweaved.a" | sed 's/_RB_.*//' | grep '^[a-z][^.]*$' | sort -u >symbols
+	atf_check test -s symbols
+	atf_check join -v 1 symbols found
+}
