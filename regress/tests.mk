@@ -152,6 +152,15 @@ manual: $(OUT)/regress/manual/all_metrics
 	$Qcp $(OUT)/metrics.md docs/reference/
 	$Qregress/manual/findings_page.py >docs/reference/findings.md
 
+# Renews all committed files that are made from others.
+generated: manual
+	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK)
+	$Qetc/helm/schema.sh >$(OUT)/values.schema.json
+	$Qcp $(OUT)/values.schema.json etc/helm/weaved/
+	$Q$(WITH_TOOLS) etc/helm/manifest.sh >$(OUT)/weaved.yaml
+	$Qcp $(OUT)/weaved.yaml etc/kubernetes/
+	$Qetc/kubernetes/kubectl-weave/build.sh >etc/kubernetes/kubectl-weave.sh
+
 programs: all $(TESTS_C) $(OUT)/regress/manual/all_metrics
 guest: all $(filter $(OUT)/regress/guest/%,$(TESTS_C))
 fuzzers: $(FUZZ)
@@ -503,4 +512,4 @@ check-strict-now:
 .PHONY: $(ONCE) $(CONFORMANCE) bench bench-counted bench-recovery check \
 	  check-bare check-cluster check-cluster-steps $(WITH_NEIGHBOURS) \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
-	  manual mutable mutants programs soak tests tests-slow tidy
+	  generated manual mutable mutants programs soak tests tests-slow tidy

@@ -1,8 +1,6 @@
 #!/bin/sh
-# Prints the plain manifest, which is what the chart gives by default. After a
-# change of the chart:
-#
-#   etc/helm/manifest.sh >etc/kubernetes/weaved.yaml
+# Prints the plain manifest, which is what the chart gives by default.
+# "make generated" writes it to etc/kubernetes/weaved.yaml.
 set -eu
 
 manifest=$(helm template weaved "$(dirname "$0")/weaved" -n kube-system \

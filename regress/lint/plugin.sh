@@ -21,7 +21,7 @@ if grep -nE '(jq|query) .*-e( |$)' ./*.sh; then
 	failed=1
 fi
 ./build.sh | cmp -s - ../kubectl-weave.sh || {
-	echo "etc/kubernetes/kubectl-weave.sh is outdated; see kubectl-weave/build.sh"
+	echo 'etc/kubernetes/kubectl-weave.sh is outdated; run "make generated"'
 	failed=1
 }
 shellcheck --shell=sh pod/*.sh || failed=1

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints kubectl-weave, the one file that is installed. After a change, renew the
-# copy that users take from a checkout: ./build.sh >../kubectl-weave.sh
+# Prints kubectl-weave, the one file that is installed. "make generated" renews
+# the copy that users take from a checkout, ../kubectl-weave.sh.
 # The sources are:
 #
 #   COMMAND.sh      one for each command, between common.sh and options.sh
