@@ -6,8 +6,6 @@ probe.py tcp|udp ADDRESS PORT [n=COUNT] [size=BYTES] [src=ADDRESS] [sport=PORT]
 The server answers "NAME CLIENT LENGTH", padded to the length of the request.
 The client prints each distinct "NAME CLIENT", or why it got no answer.
 """
-import os
-import signal
 import socket
 import sys
 import threading
@@ -53,10 +51,6 @@ def start(function, *arguments):
 
 
 def serve(name, port):
-    """Goes on for LINGER seconds after SIGTERM."""
-    linger = int(os.environ.get("LINGER", 0))
-    signal.signal(signal.SIGTERM,
-                  lambda *_: threading.Timer(linger, os._exit, [0]).start())
     start(serve_datagrams, name, port)
     server = socket.create_server(("::", port), family=socket.AF_INET6,
                                   dualstack_ipv6=True, backlog=256)

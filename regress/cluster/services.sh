@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
-# The steps of check.sh that try, in small, those cases of Kubernetes' own network
-# tests that depend on the pod network. They use the cluster's primary family.
+# The steps of check.sh that try Services and hostPorts at each encryption scope, as
+# far as Kubernetes' Conformance tests do not. They use the cluster's primary family.
 #
 # Each node N has the pods webN and hostN, the latter with hostNetwork. A client is
 # a pod's name, a node's number, or 0 for a machine outside the cluster.
@@ -94,7 +94,6 @@ step_services_pods() {
 		probe_service one name=web2
 		probe_service empty app=none
 		probe_service moving app=moving
-		probe_service ending app=ending "$direct"
 		probe_service near name=web2 "$near"
 		probe_service near-host name=host2 "$near" 8090
 		probe_service direct name=web2 "$direct"', "type": "LoadBalancer"'
@@ -108,23 +107,6 @@ step_services_pods() {
 }
 
 # Only pods send in these cases, so pod-to-node must encrypt all of them.
-from_pods_to_pods() {
-	local from to
-	for from in 1 2 3; do
-		for to in 1 2 3; do answers "web$to $(pod_ip web$from)" web$from "$(pod_ip web$to)" 8080; done
-	done
-}
-
-from_pods_to_services() {
-	local client
-	for client in client1 web1; do
-		all_answer $WEBS $client "$(cluster_ip web)" 80
-		all_answer $WEBS $client "$N1" web
-		all_answer $WEBS $client "$N2" web
-	done
-	for client in client1 client2; do answers "web2 $(pod_ip $client)" $client "$(cluster_ip one)" 80; done
-}
-
 from_pods_to_host_network() {
 	all_answer $HOSTS client1 "$(cluster_ip hosts)" 80
 	all_answer $HOSTS client1 "$N1" hosts
@@ -135,11 +117,6 @@ from_pods_large_requests() {
 	all_answer $WEBS client1 "$(cluster_ip web)" 80 size=2000
 	all_answer $HOSTS client1 "$(cluster_ip hosts)" 80 size=2000
 	answer_is web2 client1 tcp "$N3" one size=2000000
-}
-
-from_pods_with_affinity() {
-	answers 'web.' client1 "$(cluster_ip sticky)" 80 n=15
-	answers 'web.' client1 "$N2" sticky n=15
 }
 
 from_pods_to_themselves() {
@@ -168,18 +145,6 @@ from_pods_to_other_addresses() {
 }
 
 # Nodes send in these cases, or pass on what comes from outside.
-from_nodes_to_pods() {
-	local to
-	for to in 1 2 3; do answers web$to 1 "$(pod_ip web$to)" 8080; done
-}
-
-from_nodes_to_services() {
-	all_answer $WEBS 1 "$(cluster_ip web)" 80
-	all_answer $WEBS 1 "$N1" web
-	all_answer $WEBS 1 "$N2" web
-	answer_is refused 1 tcp "$(cluster_ip empty)" 80
-}
-
 from_nodes_to_host_network() {
 	all_answer $HOSTS 1 "$(cluster_ip hosts)" 80
 	all_answer $HOSTS 1 "$(cluster_ip hosts)" 80 size=2000
@@ -227,20 +192,6 @@ from_nodes_for_outside_clients() {
 	answers "web2 $OUTSIDE" 0 "$N2" direct
 	answers "host2 $OUTSIDE" 0 "$N2" direct-host
 	answer_is "$NOBODY" 0 tcp "$N1" direct
-}
-
-from_nodes_to_terminating_pod() {
-	probe_pod ending 2 ending '"terminationGracePeriodSeconds": 200' \
-	    '"env": [{"name": "LINGER", "value": "190"}]' | apply_pods
-	eventually 60 answer_is ending 1 tcp "$N2" ending
-	kubectl delete pod ending --wait=false >/dev/null
-	eventually 60 prints true kubectl get endpointslices -l kubernetes.io/service-name=ending \
-	    -o 'jsonpath={..terminating}'
-	answers ending client1 "$(cluster_ip ending)" 80
-	answers ending 1 "$N2" ending
-	# After "delete --force", the kubelet would still wait out the grace period.
-	kill -KILL "$(server_pid ending)"
-	kubectl delete pod ending --ignore-not-found --timeout 2m >/dev/null
 }
 
 # These clients keep their source ports, so conntrack remembers the old backend.
