@@ -20,13 +20,14 @@ edge_on() { kubectl get pods -l app=edge --field-selector "spec.nodeName=node$1"
 in_edge() { kubectl exec "$(edge_on "$1" metadata.name)" -- "${@:2}"; }
 edge_serves() { nodes on 0 curl -fsm 3 --noproxy '*' "http://10.77.0.$1:8080/"; }
 
-# Runs a command while a client on each of these nodes uses the one before it.
+# Runs a command while a client on each of these nodes uses the one before it. A
+# request may take "patience" seconds; the default leaves no time to repeat a lookup.
 without_loss() {	# "node..." command...
 	local n other=${1##* } lost=
 	for n in $1; do
 		# shellcheck disable=SC2016 # for the pod's shell
 		in_edge "$n" sh -c 'rm -f /tmp/log; setsid sh -c "$0" visitor "$@" >/dev/null 2>&1 &' \
-		    "$(cat regress/cluster/visitor.sh)" "10.77.0.$other" "$(edge_on "$other" status.podIP)"
+		    "$(cat regress/cluster/visitor.sh)" "10.77.0.$other" "$(edge_on "$other" status.podIP)" "${patience:-4}"
 		eventually 30 in_edge "$n" grep -q ok /tmp/log
 		other=$n
 	done
@@ -117,7 +118,8 @@ step_move_finishes() {
 
 step_move_ends() {
 	guide 'Turn policies on' 1
-	without_loss '1 2 3' guide 'Turn policies on' 2
+	# As the guide says, the resolver may have to ask again, which it does after 5 s.
+	patience=9 without_loss '1 2 3' guide 'Turn policies on' 2
 	eventually 60 prints '^would refuse +default/edge to default/web:80' guide 'Turn policies on' 3
 	sed -i 's/^\( *\)policyTypes:/\1ingress: [{}]\n&/' "$work/policies.yaml"
 	guide 'Turn policies on' 3
