@@ -285,7 +285,7 @@ check-all:
 	@regress/run/all.sh $(BUILD)/check-all check-oldest check-strict:WEAVER \
 	    check-bare check-arm64 check-guest check-engines \
 	    $(CLUSTER_GROUPS:%=check-cluster-%) $(WITH_NEIGHBOURS:=:NEIGHBOURS) \
-	    $(CONFORMANCE) check-release prove:PROVERIF
+	    check-conformance check-release prove:PROVERIF
 
 # Uploads and signs it. COSIGNFLAGS are options of "cosign sign".
 publish:

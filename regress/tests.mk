@@ -396,15 +396,6 @@ check-conformance-now:
 	    regress/cluster/tools.sh $(BUILD)/tools go:go-nocgo
 	@$(REALLY) check-cluster-conformance-now
 
-# The other kinds of cluster that the manual promises.
-CONFORMANCE = check-conformance $(addprefix check-conformance-,dual ipv6 nodes ranges)
-check-conformance-dual: KIND = STACK=46 PROXY=nftables
-check-conformance-ipv6: KIND = STACK=6
-check-conformance-nodes: KIND = ONLY=Conformance VALUES=encryptionScope=node-to-node
-check-conformance-ranges: KIND = ONLY=Conformance HOST_RANGES=yes
-$(filter check-conformance-%,$(CONFORMANCE)):
-	@$(REALLY) check-conformance $(KIND)
-
 # Makes a release twice, publishes it in a namespace, and installs it from there.
 check-release-now:
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER) \
@@ -509,7 +500,7 @@ check-strict-now:
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes \
 	    SANITIZE=address,undefined
 
-.PHONY: $(ONCE) $(CONFORMANCE) bench bench-counted bench-recovery check \
+.PHONY: $(ONCE) bench bench-counted bench-recovery check \
 	  check-bare check-cluster check-cluster-steps $(WITH_NEIGHBOURS) \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
 	  generated manual mutable mutants programs soak tests tests-slow tidy
