@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs both suites, side by side, on the cluster that KUBECONFIG names.
+"""Runs both suites on the cluster that KUBECONFIG names.
 
   suites.py PROGRAMS RESULTS VERSION TRAIT...
 
@@ -16,8 +16,8 @@ import re
 import subprocess
 import sys
 
-# Most tests mostly wait. More at once would starve the probes, which allow a second.
-PROCESSES = min(4 * os.cpu_count(), 16)
+# Tests at a time. With more, starting a probe can take longer than the suites allow.
+PROCESSES = min(3 * os.cpu_count(), 16)
 # These address the Internet or a cloud's metadata, whatever another e2e.test calls them in full.
 NEVER = "Internet connection|Provider:|DNS configMap"
 
@@ -46,41 +46,40 @@ def run(name, command, total, marker):
             log.write(line)
             if re.match(marker, line):
                 count += 1
-                if count % 10 == 0 or "FAILED" in line:
+                if count % 5 == 1 or "FAILED" in line:
                     print(f"{name}: test {count} of {total}", "has failed" * ("FAILED" in line), flush=True)
     return process.returncode == 0
 
 
-def ginkgo(*options):
+def ginkgo(part, *options):
     return [programs / "bin/ginkgo", "--no-color", "--silence-skips", "--force-newlines", "--timeout=3h",
-            f"--json-report={results}/kubernetes.json", *options, (programs / "e2e.test").resolve(), "--",
-            "--provider=skeleton", "--disable-log-dump", "--dump-logs-on-failure=false"]
+            f"--json-report={results}/{part}.json", *options, (programs / "e2e.test").resolve(), "--",
+            "--provider=skeleton", "--num-nodes=3", "--disable-log-dump", "--dump-logs-on-failure=false"]
 
 
-def read_report():
-    """Returns the state of each test in Ginkgo's last report."""
-    tests = json.loads((results / "kubernetes.json").read_text())[0]["SpecReports"]
+def read_report(part):
+    """Returns the state of each test in Ginkgo's report."""
+    tests = json.loads((results / f"{part}.json").read_text())[0]["SpecReports"]
     return {" ".join(test["ContainerHierarchyTexts"] + [test["LeafNodeText"]]).strip(): test["State"]
             for test in tests if test["LeafNodeType"] == "It"}
 
 
-def kubernetes():
-    """Returns the result of each selected test, by its name."""
-    subprocess.run(ginkgo("--dry-run"), stdout=subprocess.DEVNULL, check=True)
-    names = [name for name in read_report() if name.startswith("[sig-network]") and re.search(only, name)]
-    (results / "kubernetes.json").unlink()
-    skips = read_skips()
-    found = {name: "skipped: " + skips[name] for name in names if name in skips}
-    wanted = [name for name in names if name not in skips]
-    if not wanted:
-        return found
-    focus = [f"--focus={re.escape(name)} *$" for name in wanted]
-    succeeded = run("kubernetes", ginkgo(f"--procs={PROCESSES}", f"--skip={NEVER}", *focus), len(wanted), "•")
-    states = read_report()
-    for name in wanted:
+def kubernetes_tests():
+    subprocess.run(ginkgo("list", "--dry-run"), stdout=subprocess.DEVNULL, check=True)
+    return {name for name in read_report("list") if name.startswith("[sig-network]") and re.search(only, name)}
+
+
+def kubernetes(part, names):
+    """Returns the result of each of these tests, by its name."""
+    if not names:
+        return {}
+    focus = [f"--focus={re.escape(name)} *$" for name in names]
+    succeeded = run(part, ginkgo(part, f"--procs={PROCESSES}", f"--skip={NEVER}", *focus), len(names), "•")
+    states, found = read_report(part), {}
+    for name in names:
         state = states.get(name, "not run")
         found[name] = state if state in ("passed", "failed") else f"failed: {state}"
-    return with_exit_status(found, "kubernetes", succeeded)
+    return with_exit_status(found, part, succeeded)
 
 
 def policy():
@@ -110,6 +109,21 @@ def with_exit_status(found, suite, succeeded):
     return found
 
 
-with concurrent.futures.ThreadPoolExecutor() as pool, open(results / "results", "w") as file:
-    for suite in [pool.submit(kubernetes), pool.submit(policy)]:
-        file.writelines(f"{result}\t{name}\n" for name, result in sorted(suite.result().items()))
+def main():
+    selected = kubernetes_tests()
+    found = {name: f"skipped: {reason}" for name, reason in read_skips().items() if name in selected}
+    wanted = selected - set(found)
+    # These need all processors, for thousands of probes or for a least throughput.
+    netpol = {name for name in wanted if "[Feature:NetworkPolicy]" in name}
+    throughput = {name for name in wanted if "[Feature:Networking-Performance]" in name}
+    # The others mostly wait, so they run side by side.
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        cluster_policies = pool.submit(policy)
+        found |= kubernetes("network", wanted - netpol - throughput)
+        found |= cluster_policies.result()
+    found |= kubernetes("netpol", netpol)
+    found |= kubernetes("throughput", throughput)
+    (results / "results").write_text("".join(f"{found[name]}\t{name}\n" for name in sorted(found)))
+
+
+main()
