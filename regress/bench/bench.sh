@@ -25,13 +25,19 @@ parts=${parts:-${BENCH_OLD:+compare}}
 parts=${parts:-apps pinned lanes quota overlays way ipv6 punched shared links \
 names ciphers policies flows meshes scope attach guard multicast}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
-openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave} \
+openvpn tinc wireguard-go ${WEAVER:+weave} \
 $($here/kernel_peers.sh)}
 export WEAVED_SRCDIR="$PWD" WEAVED_BUILDDIR="$build"
 
 # Prints the variables that are set, if their line in env(1) begins like this.
 variables() {		# pattern
 	env | grep -E "^($1)" | grep -v '^[A-Z_]*=$' | sort | paste -sd ' '
+}
+
+# Prints the version of the program, or else of Debian's package.
+version() {		# package program
+	if [ -n "$2" ]; then "$2" --version; else dpkg-query -W -f '${source:Upstream-Version}' "$1"; fi |
+	    grep -om 1 '[0-9]\+\.[0-9][^ +]*' || echo of an unknown version
 }
 
 machine() {
@@ -43,12 +49,11 @@ machine() {
 	echo "tcp $(sysctl -n net.ipv4.tcp_congestion_control)"
 	echo "weaved $("$build/weaved" -V)"
 	echo "packages $(dpkg-query -W -f '${Package} ${Version}, ' fastd \
-	    nebula openvpn tinc wireguard-go iperf3 nginx redis-server | sed 's/, $//')"
-	# Its version is a date, such as 0.0.20250522.
-	[ -z "${WIREGUARD_GO:-}" ] || echo "wireguard $("$WIREGUARD_GO" --version |
-	    sed -n '1s/.*0\.0\.\(20..\).*/\1/p' | grep . || echo an unknown year)"
+	    openvpn tinc iperf3 nginx redis-server | sed 's/, $//')"
+	echo "wireguard $(version wireguard-go "${WIREGUARD_GO:-}")"
+	echo "nebula $(version nebula "${NEBULA:-}")"
 	echo "command $(variables 'BENCH_(ROUNDS|SECONDS)=')" \
-	    "${WEAVER:+WEAVER=PATH} ${WIREGUARD_GO:+WIREGUARD_GO=PATH} make bench"
+	    "${WEAVER:+WEAVER=PATH} ${NEBULA:+NEBULA=PATH} ${WIREGUARD_GO:+WIREGUARD_GO=PATH} make bench"
 	# What the page does not describe; page.sh refuses such a run.
 	variables 'BENCH_(PARTS|PEERS|OLD|UNDERLAY|WEAVED|MESHES|LIMITED)=|'\
 'OPT=|SANITIZE=|CFLAGS=.*-O' | sed -n 's/^./unusual &/p'
@@ -72,9 +77,9 @@ part_apps() {
 	tests=$(printf 'app_%s ' gigabit ten keepalive redis connect \
 	    download single)
 	if [ -n "${BENCH_OLD:-}" ]; then
-		compare "$tests" old-weaved-guard weaved-guard
+		compare "$tests" old-weaved-guard weaved-guard ${NEBULA:+nebula-nat}
 	else
-		measure "$range" "$tests" vxlan-nat weaved-guard wireguard-go-nat
+		measure "$range" "$tests" vxlan-nat weaved-guard nebula-nat wireguard-go-nat
 	fi
 }
 

@@ -28,7 +28,8 @@ across() {		# heading cell subject...
 
 app() {			# metric heading unit
 	echo "| $2 | {vxlan-nat $1} $3 | {%weaved-guard:vxlan-nat $1} |" \
-	    "{%wireguard-go-nat:vxlan-nat $1} | {#weaved-guard $1} |"
+	    "{%nebula-nat:vxlan-nat $1} | {%wireguard-go-nat:vxlan-nat $1} |" \
+	    "{weaved-guard:nebula-nat $1} | {#weaved-guard $1} |"
 }
 
 pinned() {		# heading metric unit
@@ -48,13 +49,10 @@ policies='policies-20 policies-1000'
 cat <<END
 == headline
 With both hosts on {machine cores} cores, one encrypted TCP stream gets **{~weaved-guard ten 1000} Gbit/s** on a link of 10 Gbit/s.
-That is {%weaved-guard:vxlan-nat ten} of what unencrypted VXLAN gets;
-?wireguard-go-new wireguard-go of {machine wireguard} gets {%wireguard-go-nat:vxlan-nat ten}.
-!wireguard-go-new wireguard-go of 2022 gets {%wireguard-go-nat:vxlan-nat ten}. Newer versions are much faster, and were not measured.
+That is {%weaved-guard:vxlan-nat ten} of what unencrypted VXLAN gets. Of the other overlays that encrypt in user space, the fastest
+>nebula-nat:wireguard-go-nat:ten is Nebula {machine nebula}, with {%nebula-nat:vxlan-nat ten}.
+<nebula-nat:wireguard-go-nat:ten is wireguard-go {machine wireguard}, with {%wireguard-go-nat:vxlan-nat ten}.
 In brackets are the quartiles of the rounds; [Performance](docs/reference/performance.md) has the method and more figures.
-== pinned-headline
-If both hosts' daemons have [one core to themselves](docs/reference/performance.md#if-the-daemons-are-the-limit), the stream gets {~pinned-weaved-guard pinned 1000} Gbit/s,
-or {~rps-weaved-guard pinned 1000} with [RPS](docs/reference/performance.md#one-fast-stream); wireguard-go gets {~pinned-wireguard-go-nat pinned 1000} or {~rps-wireguard-go-nat pinned 1000}.
 == machine
 | condition | value |
 |---|---|
@@ -63,9 +61,8 @@ or {~rps-weaved-guard pinned 1000} with [RPS](docs/reference/performance.md#one-
 | software | {machine weaved}; {machine kernel}, TCP with {machine tcp}; {machine packages} |
 | other work | {machine busy} % of the machine, in the median before a round |
 == apps
-?wireguard-go-new | | unencrypted VXLAN | weaved | wireguard-go of {machine wireguard} | rounds |
-!wireguard-go-new | | unencrypted VXLAN | weaved | wireguard-go of 2022 | rounds |
-|---|--:|--:|--:|--:|
+| | unencrypted VXLAN | weaved | Nebula {machine nebula} | wireguard-go {machine wireguard} | weaved, divided by Nebula | rounds |
+|---|--:|--:|--:|--:|--:|--:|
 $(app gigabit 'TCP on a link of 1 Gbit/s' Mbit/s
 app ten 'TCP on a link of 10 Gbit/s' Mbit/s
 app keepalive 'HTTP on 32 open connections' requests/s
@@ -74,11 +71,10 @@ app connect 'HTTP, a connection for each request' requests/s
 app download 'HTTP, downloads of 1 MB' files/s
 app single 'Redis, one client' requests/s)
 
-On the link of 10 Gbit/s, weaved's two daemons need {weaved-guard ten_cpu} s of CPU time for a gigabyte, and the busier engine {weaved-guard ten_engine} s.
+On the link of 10 Gbit/s, weaved carries {~weaved-guard ten 1000} Gbit/s. Its two daemons need {weaved-guard ten_cpu} s of CPU time for a gigabyte, and the busier engine {weaved-guard ten_engine} s.
 By calculation, one lane with a core of its own can therefore carry {~weaved-guard ten_engine 8/} Gbit/s.
 == pinned
-?wireguard-go-new | | weaved | with RPS, divided by that | wireguard-go of {machine wireguard} | with RPS, divided by that | rounds |
-!wireguard-go-new | | weaved | with RPS, divided by that | wireguard-go of 2022 | with RPS, divided by that | rounds |
+| | weaved | with RPS, divided by that | wireguard-go {machine wireguard} | with RPS, divided by that | rounds |
 |---|--:|--:|--:|--:|--:|
 $(pinned 'one TCP stream' pinned Mbit/s
 pinned "use of the daemons' core by that stream" pinned_busy %
@@ -97,9 +93,8 @@ rows "{@ tcp1} | {weaved:@ tcp1} | $overlay | -" \
     '?wireguard-kernel=WireGuard in the kernel' \
     '?weaved-esp=weaved with fast-path: yes (ESP in the kernel)'
 rows "{@ tcp1} | {weaved:@ tcp1} | $overlay | {@ tcp1_cpu}" fastd=fastd \
-    nebula=nebula openvpn=openvpn tinc=tinc \
-    'wireguard-go=wireguard-go of 2022' \
-    '?wireguard-go-new=wireguard-go of {machine wireguard}' \
+    'nebula=Nebula {machine nebula}' openvpn=openvpn tinc=tinc \
+    'wireguard-go=wireguard-go {machine wireguard}' \
     '?weave=Weave Net 2.8.1, encrypted')
 
 One stream has {#weaved tcp1} rounds, the other tests {#weaved tcp8}.
@@ -112,7 +107,7 @@ One stream has {#weaved tcp1} rounds, the other tests {#weaved tcp8}.
 | TCP on a [punched path](../guides/paths.md), to an ordinary connection | {punched:ordinary tcp1} | {#punched tcp1} |
 | time to look up a [name](../guides/containers.md#dns-names) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
 == links
-| round trip, loss in each direction | bare link, kbit/s | wireguard-go of 2022 | weaved | weaved, to wireguard-go |
+| round trip, loss in each direction | bare link, kbit/s | wireguard-go {machine wireguard} | weaved | weaved, to wireguard-go |
 |---|---|---|---|---|
 $(for rtt in 20 300; do for loss in 0 1 5 10; do
 	rows '{@-bare link} | {@-wireguard-go link} | {@-weaved link} | '\

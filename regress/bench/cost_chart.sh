@@ -29,21 +29,23 @@ function legend(x, colour, words) {
 }
 /^[|] [|]/ {
 	print "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"800\" " \
-	    "height=\"300\" font-family=\"sans-serif\" font-size=\"12\">"
-	print "<rect width=\"800\" height=\"300\" fill=\"white\"/>"
+	    "height=\"400\" font-family=\"sans-serif\" font-size=\"12\">"
+	print "<rect width=\"800\" height=\"400\" fill=\"white\"/>"
 	print "<text x=\"400\" y=\"18\" text-anchor=\"middle\" " \
 	    "font-weight=\"bold\">Speed as a share of unencrypted VXLAN: " \
 	    "median and quartiles</text>"
-	legend(270, "#6fa3d6", $4)
-	legend(350, "#bbbbbb", $5)
-	print "<path d=\"M570 50V295\" stroke=\"#888888\"/>"
+	legend(20, "#6fa3d6", $4)
+	legend(100, "#d6b06f", $5)
+	legend(320, "#bbbbbb", $6)
+	print "<path d=\"M570 50V395\" stroke=\"#888888\"/>"
 	text(570, 42, "middle", "100 %")
 	y = 58
 }
 /^[|] [A-Z]/ {
-	text(260, y + 17, "end", $2)
+	text(260, y + 24, "end", $2)
 	bar(y, $4, "#6fa3d6")
-	bar(y + 14, $5, "#bbbbbb")
-	y += 34
+	bar(y + 14, $5, "#d6b06f")
+	bar(y + 28, $6, "#bbbbbb")
+	y += 48
 }
 END { print "</svg>" }' >"$2"

@@ -17,6 +17,8 @@
 #   {~...}		one of the above, rounded to two digits
 #   ?A LINE		a line that appears only if A was measured
 #   !A LINE		a line that appears only if A was not measured
+#   >A:B:METRIC LINE	a line that appears only if A has more than B
+#   <A:B:METRIC LINE	a line that appears only otherwise
 #
 # A value that is missing, or that is no number, is an error.
 
@@ -156,6 +158,14 @@ FILENAME == ARGV[1] {
 	values[key, ++count[key]] = $3
 	measured[$1] = 1
 	next
+}
+
+/^[<>]/ {
+	split(substr($1, 2), compared, ":")
+	sort(compared[1] " " compared[3], compared[2] " " compared[3])
+	if ((quantile(0.5) > 1) != ($1 ~ /^>/))
+		next
+	sub(/^[^ ]* /, "")
 }
 
 /^[?!]/ {

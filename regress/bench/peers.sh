@@ -246,20 +246,21 @@ start_wireguard_kernel() {
 	wireguard_hosts kernel
 }
 
-# Routes between WireGuard and a bridge for pods, as Flannel does.
-wireguard_router() {	# namespace letter pod other-pod
-	ip -n "$1" address flush dev "$id$2" &&
-	    ip -n "$1" link add weave mtu 1420 up type bridge &&
+# Routes between a tunnel and a bridge for pods, as Flannel does.
+router() {		# namespace device pod other-pod
+	mtu=$(within "$1" cat "/sys/class/net/$2/mtu") &&
+	    ip -n "$1" address flush dev "$2" &&
+	    ip -n "$1" link add weave mtu "$mtu" up type bridge &&
 	    ip -n "$1" route add "$3" dev weave &&
-	    ip -n "$1" route add "$4" dev "$id$2" &&
+	    ip -n "$1" route add "$4" dev "$2" &&
 	    within "$1" sysctl -qw net.ipv4.ip_forward=1 \
 		net.ipv4.conf.weave.proxy_arp=1
 }
 
 start_wireguard_pods() {	# [program]
 	wireguard_hosts "${1:-kernel}" &&
-	    wireguard_router "$a" a "$over_a" "$over_b" &&
-	    wireguard_router "$b" b "$over_b" "$over_a" && pods
+	    router "$a" "${id}a" "$over_a" "$over_b" &&
+	    router "$b" "${id}b" "$over_b" "$over_a" && pods
 }
 
 # On one CPU, WireGuard's GRO gets batches only if NAPI has a thread.
@@ -271,11 +272,7 @@ start_wireguard_threaded() {
 }
 
 start_wireguard_go() {
-	wireguard_hosts wireguard-go
-}
-
-start_wireguard_go_new() {
-	wireguard_hosts "$WIREGUARD_GO"
+	wireguard_hosts "${WIREGUARD_GO:-wireguard-go}"
 }
 
 start_wireguard_go_nat() {
@@ -283,28 +280,38 @@ start_wireguard_go_nat() {
 	    masquerade "$a" && masquerade "$b"
 }
 
+nebula=$(realpath "$(command -v "${NEBULA:-nebula}")" 2>/dev/null)
+
+# With AES-GCM, its default, and with large buffers.
 nebula_host() {		# namespace letter address
-	(cd "$work" && nebula-cert sign -name "$2" -ip "$3/24") &&
+	(cd "$work" && "$nebula-cert" sign -name "$2" -ip "$3/24") &&
 	    cat >"$work/nebula-$2.yml" <<-END &&
 	pki:
 	  {ca: $work/ca.crt, cert: $work/$2.crt, key: $work/$2.key}
 	static_host_map:
 	  {$over_a: ["$under_a:4242"], $over_b: ["$under_b:4242"]}
 	lighthouse: {am_lighthouse: false, hosts: []}
-	listen: {host: 0.0.0.0, port: 4242}
+	listen:
+	  {host: 0.0.0.0, port: 4242, read_buffer: 10485760, write_buffer: 10485760}
 	tun: {dev: nebula, mtu: 1440}
 	logging: {level: warning}
 	firewall:
 	  outbound: [{port: any, proto: any, host: any}]
 	  inbound: [{port: any, proto: any, host: any}]
 	END
-	    daemon "$1" "nebula-$2" nebula -config "$work/nebula-$2.yml" &&
-	    device "$1" nebula
+	    daemon "$1" "nebula-$2" "$nebula" -config "$work/nebula-$2.yml" &&
+	    await 10 ip -n "$1" route get 10.91.0.3
 }
 
 start_nebula() {
-	(cd "$work" && nebula-cert ca -name bench) &&
+	(cd "$work" && "$nebula-cert" ca -name bench) &&
 	    nebula_host "$a" a "$over_a" && nebula_host "$b" b "$over_b"
+}
+
+start_nebula_nat() {
+	start_nebula && router "$a" nebula "$over_a" "$over_b" &&
+	    router "$b" nebula "$over_b" "$over_a" && pods &&
+	    masquerade "$a" && masquerade "$b"
 }
 
 tinc_keys() {		# letter under

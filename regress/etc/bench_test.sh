@@ -47,7 +47,7 @@ no_old_figure_survives_body() {
 	    $1 != "machine" { $3 = ($3 + 9) * factor[$1] } 1' raw >other
 	write other
 	grep -Fxf first after |
-	    sed -n '/^<!-- bench: machine/,/^<!-- end/d
+	    sed -n '/^<!-- bench: machine/,/^<!-- end/d; s/1.11.0//; s/0.0.20250522//
 		/^<!-- bench: /,/^<!-- end/p' >same
 	atf_check -s exit:1 grep -E '.\| [0-9]+ (\||\(|/|ms|µs)|[0-9]\.[0-9]' same
 }
@@ -95,13 +95,18 @@ optional_peers_appear_only_if_measured_body() {
 	prepare
 	write raw
 	atf_check -o inline:'1\n' grep -c '^| Weave Net 2.8.1, enc' after
-	atf_check -o inline:'4\n' grep -c 'wireguard-go of 2025' after
-	atf_check -s exit:1 grep 'Newer versions' after
-	grep -vE '^(weave|wireguard-go-new|machine wireguard) ' raw >less
+	grep -v '^weave ' raw >less
 	write less
-	atf_check -s exit:1 grep -E \
-	    'Weave Net 2.8.1, enc|wireguard-go of 2025' after
-	atf_check grep -q 'Newer versions .* not measured' README.md
+	atf_check -s exit:1 grep 'Weave Net 2.8.1, enc' after
+}
+
+readme_names_the_fastest_peer_body() {
+	prepare
+	write raw
+	atf_check -o match:'is Nebula 1.11.0, ' -o not-match:wireguard-go cat README.md
+	sed 's/^nebula-nat ten .*/nebula-nat ten 100/' raw >other
+	write other
+	atf_check -o match:'is wireguard-go 0.0.20250522, ' -o not-match:Nebula cat README.md
 }
 
 broken_block_marker_is_an_error_head() {
