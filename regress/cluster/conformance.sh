@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of check.sh
 # The steps of check.sh that run Kubernetes' own suites; see ../conformance/README.md.
 
 suites=$build/conformance results=$work/conformance
