@@ -470,6 +470,7 @@ refusal_beside_flannel_has_a_free_range_body() {
 	    .Node.items = [{metadata: {name: "a"}, status: {conditions: [{type: "Ready", status: "True"}]}}]'
 	render
 	notes -o match:'runs Calico'
+	refuses 'only with Flannel' --set fromFlannel=true,policies=false,range=10.245.0.0/16
 }
 
 steps_of_the_move_cannot_be_skipped_body() {

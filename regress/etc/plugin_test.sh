@@ -152,6 +152,9 @@ status_leads_through_the_move_from_flannel_body() {
 	touch c.silent
 	weave_says 1 'c: next step: wait' status
 	rm c.silent
+	echo other >c.cni/10-calico.conflist
+	weave_says 1 '2 of 3 nodes have moved' status
+	rm c.cni/10-calico.conflist
 	weave_says 0 'next step: delete Flannel' status
 	change everything.json 'del(.items[1])'
 	weave_says 0 'next step: helm .*fromFlannel=finish' status

@@ -7,6 +7,7 @@ $cluster[0].move as $move |
 def facts: $move.nodes[.node];
 def stage: if .foreign == null then "unknown"
 	elif .foreign | contains("flannel") then (if facts.labelled then "switching" else "flannel" end)
+	elif .foreign != "" then "unknown"
 	elif facts.old_pods then "reboot" else "moved" end;
 def upgrade($values): "helm upgrade \(.release) etc/helm/weaved -n \($cluster[0].helm_namespace) " +
 	"--reset-then-reuse-values --set \($values)";

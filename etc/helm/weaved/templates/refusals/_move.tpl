@@ -12,6 +12,8 @@
       {{- end }}
     {{- end }}
     {{- if eq $step "finish" }}{{ fail "Flannel still runs; \"kubectl weave status\" has the next step" }}{{ end }}
+  {{- else if and $networks.name .Values.fromFlannel (not $cluster.move) }}
+    {{- fail (print "fromFlannel works only with Flannel." (include "weaved.otherNetwork" .)) }}
   {{- end }}
   {{- if and .Values.fromFlannel (or .Values.policies .Values.hostRanges) }}
     {{- fail "fromFlannel needs policies=false, because Flannel's rules hide the clients' addresses, and hostRanges=false, because Flannel uses the podCIDRs" }}
