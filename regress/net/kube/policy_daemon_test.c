@@ -83,6 +83,8 @@ TEST(turning_policies_on_cuts_off_no_running_pod)
 	host_start(pair.a);
 	NET_WAIT(pod_pings(pair.y, pair.x, 56));
 	ATF_CHECK(!has_table(pair.a));
+	NET_WAIT(exits_saying(pair.a, "-j status", 0,
+	    DETAIL("\"Number\": %d", CAUSE_POLICIES_STATE)));
 
 	/* The next daemon cannot know that the pods were never isolated. */
 	host_stop(pair.a);
