@@ -54,7 +54,7 @@
 
 MAKEFLAGS += --no-builtin-rules
 
-VERSION	= 0.8.0
+VERSION	= 0.9.0
 BUILD	?= build
 OUT	:= $(BUILD)$(if $(SANITIZE),/sanitize)
 
@@ -206,7 +206,7 @@ $(OUT)/%.a:
 	@rm -f $@
 	$Q$(AR) rcs $@ $^
 
-# Two builds of a repository tell themselves apart: "0.8.0+1a2b3c4".
+# Two builds of a repository tell themselves apart: "0.9.0+1a2b3c4".
 $(OUT)/version.h: FORCE
 	@mkdir -p $(@D)
 	@commit=$$([ ! -e .git ] || git --no-optional-locks describe --always \

@@ -17,7 +17,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -27,7 +27,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 rules:
   # The nodes are the peers. The pods are for network policies, and tell whether
   # a pod of this node has got another network.
@@ -57,7 +57,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -78,7 +78,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 rules:
   - apiGroups: ['']
     resources: [configmaps]
@@ -102,7 +102,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -122,7 +122,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 spec:
   clusterIP: None
   # A node that is not ready is the one to look at.
@@ -144,7 +144,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
   annotations:
     weaved/password-secret: weave-passwd/weave-passwd
 spec:
@@ -199,7 +199,7 @@ spec:
         - operator: Exists
       containers:
         - name: weave
-          image: "weaved:0.8.0"
+          image: "weaved:0.9.0"
           imagePullPolicy: IfNotPresent
           # "kubectl weave status" shows why a new pod has failed.
           terminationMessagePolicy: FallbackToLogsOnError
@@ -358,7 +358,7 @@ spec:
         # configuration in /etc/cni/net.d. It is no init container, because in
         # an update the pods would wait for that, too.
         - name: weave-cni
-          image: "weaved:0.8.0"
+          image: "weaved:0.9.0"
           imagePullPolicy: IfNotPresent
           command: [/usr/lib/weaved/install-cni, stay]
           env:
@@ -437,7 +437,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 spec:
   matchConstraints:
     resourceRules:
@@ -484,7 +484,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 spec:
   policyName: weaved
   validationActions: [Deny]
