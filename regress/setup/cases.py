@@ -720,6 +720,16 @@ def docker_steps_of_0_8_give_pods_that_reach_each_other(a, b):
     follow_released_guide(RELEASE_0_8, a, b)
 
 
+def connection_through_the_mesh_does_not_block_expose(a, router):
+    a.must(f'ip route add default via {router.address} && weavectl init 10.32.0.0/12')
+    a.must('ip netns add pod && weavectl pod attach 10.32.0.9/16 pod && weavectl ip expose 10.32.0.8/16')
+    a.start('sleep 600 | busybox nc -l -p 22')
+    wait('the server', lambda: a.must('ss -Hltn sport 22'))
+    a.start('sleep 600 | ip netns exec pod busybox nc 10.32.0.8 22')
+    wait('the login', lambda: '10.32.0.9' in a.must('ss -Htn'))
+    a.must('weavectl ip hide && SSH_CONNECTION="10.32.0.9 40000 10.32.0.8 22" weavectl ip expose')
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

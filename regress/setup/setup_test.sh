@@ -203,3 +203,6 @@ docker_steps_of_0_7_give_pods_that_reach_each_other_body() {
 docker_steps_of_0_8_give_pods_that_reach_each_other_body() {
 	run_beside_releases docker_steps_of_0_8_give_pods_that_reach_each_other
 }
+connection_through_the_mesh_does_not_block_expose_body() {
+	run cases.py connection_through_the_mesh_does_not_block_expose
+}

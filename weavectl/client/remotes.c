@@ -12,20 +12,31 @@
 
 #define WORD_DIGITS 8
 
+static int
+link_towards(const struct remotes *remotes, struct ipaddr addr)
+{
+	return route_lookup(
+	    remotes->netlink, (struct ipaddr){0}, addr, 0, NULL);
+}
+
 static bool
 is_outside(const struct remotes *remotes, struct ipaddr addr)
 {
-	const int link =
-	    route_lookup(remotes->netlink, (struct ipaddr){0}, addr, 0, NULL);
+	const int link = link_towards(remotes, addr);
 
 	return link != ROUTE_NONE && link != ROUTE_LOCAL &&
 	    link != remotes->bridge;
 }
 
+/*
+ * After "ip hide", connections through the mesh linger, and their peers seem to
+ * be outside. Their local address is gone, which tells them apart.
+ */
 static void
-add_remote(struct remotes *remotes, struct ipaddr addr)
+add_remote(struct remotes *remotes, struct ipaddr local, struct ipaddr addr)
 {
 	if (!ipaddr_needs_zone(addr) && is_outside(remotes, addr) &&
+	    link_towards(remotes, local) == ROUTE_LOCAL &&
 	    ARRAY_APPEND(remotes->addrs, remotes->n, SIZE_MAX) != NULL)
 		remotes->addrs[remotes->n - 1] = addr;
 }
@@ -50,16 +61,18 @@ parse_words(const char *hex)
 static void
 add_connections(struct remotes *remotes, const char *path)
 {
-	char line[256], remote[4 * WORD_DIGITS + 1], state[3];
+	char local[4 * WORD_DIGITS + 1], remote[sizeof(local)];
+	char line[256], state[3];
 	FILE *file = fopen(path, "re");
 
 	if (file == NULL)
 		return;
 	while (fgets(line, sizeof(line), file) != NULL)
-		if (sscanf(line, "%*s %*s %32[0-9A-F]:%*s %2s", remote,
-			state) == 2 &&
+		if (sscanf(line, "%*s %32[0-9A-F]:%*s %32[0-9A-F]:%*s %2s",
+			local, remote, state) == 3 &&
 		    strtoul(state, NULL, 16) == TCP_ESTABLISHED)
-			add_remote(remotes, parse_words(remote));
+			add_remote(
+			    remotes, parse_words(local), parse_words(remote));
 	fclose(file);
 }
 
@@ -67,16 +80,17 @@ void
 remotes_list(struct remotes *remotes, const char *bridge)
 {
 	const char *login = getenv("SSH_CONNECTION");
-	struct ipaddr addr;
-	char client[64];
+	struct ipaddr local, addr;
+	char client[64], server[64];
 
 	*remotes = (struct remotes){
 	    .netlink = netlink_open(-1), .bridge = (int)if_nametoindex(bridge)};
 	if (remotes->netlink == NULL)
 		return;
-	if (login != NULL && sscanf(login, "%63s", client) == 1 &&
-	    ipaddr_parse(client, &addr))
-		add_remote(remotes, addr);
+	if (login != NULL &&
+	    sscanf(login, "%63s %*s %63s", client, server) == 2 &&
+	    ipaddr_parse(client, &addr) && ipaddr_parse(server, &local))
+		add_remote(remotes, local, addr);
 	add_connections(remotes, "/proc/net/tcp");
 	add_connections(remotes, "/proc/net/tcp6");
 }
