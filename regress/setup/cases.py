@@ -730,6 +730,13 @@ def connection_through_the_mesh_does_not_block_expose(a, router):
     a.must('weavectl ip hide && SSH_CONNECTION="10.32.0.9 40000 10.32.0.8 22" weavectl ip expose')
 
 
+def join_after_leave_names_the_old_range(a, b):
+    token = mesh(a)
+    b.must('weavectl init 10.48.0.0/12 && weavectl leave')
+    b.refuses('weavectl join', token, 'sets ipalloc-range to "10.48.0.0/12"')
+    b.must(f'sed -i /^ipalloc-range/d {CONF} && weavectl join', token)
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -275,6 +275,10 @@ service_set(struct service *service, const char *const *keys,
 	}
 	if (next == arguments)
 		return has_values(service->settings, keys, values, n);
+	/* Beside another range, the daemon would blame the new subnet. */
+	if (service_has_key("ipalloc-range") &&
+	    !has_values(service->settings, keys, values, n))
+		return false;
 	wanted = programs_settings(arguments, false);
 	done = wanted != NULL && has_values(wanted, keys, values, n) &&
 	    append(service, lines, wanted);
