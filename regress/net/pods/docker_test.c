@@ -554,3 +554,18 @@ TEST(neighbours_learn_the_new_mac_address_of_a_restarted_container)
 		net_run(clients[i]->ns, "ping -qc1 %s", app.in[0].address);
 	}
 }
+
+TEST(displaced_container_displaces_no_other)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	int db, web;
+
+	host_start(host);
+	db = allocate(host, "db");
+	web = allocate(host, "web");
+	release(host, web);
+	release(host, db);
+	ATF_REQUIRE_EQ(db, allocate(host, "job"));
+	ATF_CHECK(allocate(host, "db") != web);
+	ATF_CHECK_EQ(web, allocate(host, "web"));
+}

@@ -227,6 +227,21 @@ find_released(const struct space *space, uint32_t addr)
 	return i;
 }
 
+/* Returns true if the owner's last address in the range has been taken. */
+static bool
+is_displaced(
+    const struct space *space, struct ip_range range, uint64_t owner_hash)
+{
+	for (size_t i = space->nreleased; i-- > 0;) {
+		const uint32_t addr = space->released[i].addr;
+
+		if (space->released[i].owner == owner_hash &&
+		    addr >= range.start && addr < range.end)
+			return !list_contains(&space->free, addr);
+	}
+	return false;
+}
+
 /* Returns the released address that suits this container best, or 0. */
 static uint32_t
 find_released_by_docker(
@@ -259,10 +274,11 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
     uint32_t *addr)
 {
 	const uint64_t owner_hash = hash(owner);
-	const bool for_docker = docker_is_owner(owner);
+	const bool reuse =
+	    docker_is_owner(owner) && !is_displaced(space, range, owner_hash);
 	size_t oldest = space->nreleased;
 
-	if (for_docker &&
+	if (reuse &&
 	    (*addr = find_released_by_docker(space, range, owner_hash)) != 0)
 		return space_claim(space, *addr);
 	for (size_t i = list_find(&space->free, range.start);
@@ -275,7 +291,7 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 
 			if (list_contains(&space->fixed, next))
 				continue;
-			if (for_docker || at == space->nreleased ||
+			if (reuse || at == space->nreleased ||
 			    space->released[at].owner == owner_hash) {
 				*addr = next;
 				return space_claim(space, next);
