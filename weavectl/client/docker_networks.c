@@ -124,10 +124,12 @@ docker_networks_warn(void)
 		    shell_safe_name(network) == NULL)
 			continue;
 		if (n++ == 0)
-			fputs("weavectl: " DELAY_WARNING
-			      " until its networks are gone; remove "
-			      "their containers, and run (each takes a minute "
-			      "once weaved has ended): docker network rm",
+			fputs(
+			    "weavectl: " DELAY_WARNING
+			    " until its networks are gone; remove "
+			    "their containers, which would send to the mesh's addresses in clear, "
+			    "and run (each takes a minute "
+			    "once weaved has ended): docker network rm",
 			    stderr);
 		fprintf(stderr, " %s", shell_safe_name(network));
 	}
