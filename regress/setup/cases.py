@@ -737,6 +737,14 @@ def join_after_leave_names_the_old_range(a, b):
     b.must(f'sed -i /^ipalloc-range/d {CONF} && weavectl join', token)
 
 
+def docker_option_refuses_the_network_of_a_former_range(a):
+    a.start_docker()
+    a.must('weavectl init --docker', says='no container of this host reaches other machines in 10.32.0.0/12')
+    a.must(f'weavectl leave && sed -i /^ipalloc-range/d {CONF}')
+    a.must('weavectl init --docker 10.96.0.0/12', status=1, says='docker network rm weave')
+    a.must('rm /run/networks/weave && weavectl join --docker && cat /run/networks/weave', says='10.96.0.0/16')
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

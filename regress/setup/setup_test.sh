@@ -209,3 +209,6 @@ connection_through_the_mesh_does_not_block_expose_body() {
 join_after_leave_names_the_old_range_body() {
 	run cases.py join_after_leave_names_the_old_range
 }
+docker_option_refuses_the_network_of_a_former_range_body() {
+	run cases.py docker_option_refuses_the_network_of_a_former_range
+}

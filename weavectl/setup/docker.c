@@ -5,6 +5,7 @@
 #include "common/client/ctlip.h"
 #include "common/net/pod.h"
 #include "weavectl/client/docker_networks.h"
+#include "weavectl/setup/programs.h"
 
 #define NETWORK "weave"
 #define DNS_PORT 53 /* Docker's --dns takes no other */
@@ -22,6 +23,19 @@ find_network(const json_t *networks, const char *name)
 		if (strcmp(service_get(network, "Name"), name) == 0)
 			return network;
 	return NULL;
+}
+
+static struct subnet
+subnet_of(const json_t *network)
+{
+	const json_t *pools =
+	    json_object_get(json_object_get(network, "IPAM"), "Config");
+	struct subnet subnet;
+
+	if (!subnet_parse(
+		service_get(json_array_get(pools, 0), "Subnet"), &subnet))
+		return (struct subnet){0};
+	return subnet;
 }
 
 /* Asks the kernel, because Docker's gateway may be another machine. */
@@ -77,6 +91,7 @@ docker_setup_check(struct docker_setup *docker, const struct service *service)
 	networks = docker_get("/networks");
 	network = find_network(networks, NETWORK);
 	docker->had_network = network != NULL;
+	docker->subnet = subnet_of(network);
 	if (!json_is_array(networks))
 		print_error(
 		    "Docker does not answer; start it, and repeat this command");
@@ -104,6 +119,23 @@ docker_setup_configure(
 	    service_set(service, keys, values, sizeof(keys) / sizeof(keys[0]));
 }
 
+/* Docker keeps its networks when the host moves to another mesh. */
+static bool
+fits_range(struct subnet subnet, const struct ctl_ipam *ipam)
+{
+	const struct subnet range = {ipam->range_addr, ipam->range_len};
+	char text[SUBNET_STRLEN];
+
+	if (subnet.len == 0 || subnet_is_within(subnet, range))
+		return true;
+	print_error("this host is in the mesh, but Docker's network " NETWORK
+		    " has the subnet %s of another range; "
+		    "remove its containers, and run: docker network rm " NETWORK
+		    " && weavectl join --docker",
+	    subnet_format(subnet, text));
+	return false;
+}
+
 /* A network with a stated subnet lets containers choose their address. */
 bool
 docker_setup_network(const struct docker_setup *docker, struct service *service)
@@ -113,12 +145,14 @@ docker_setup_network(const struct docker_setup *docker, struct service *service)
 	struct ctlip_status status;
 	json_t *answer;
 
-	if (!docker->wanted || docker->had_network)
+	if (!docker->wanted)
 		return true;
 	if (ctlip_status(service->call->link, &status, error) == -1) {
 		print_error("%s", error);
 		return false;
 	}
+	if (docker->had_network)
+		return fits_range(docker->subnet, &status.ipam);
 	subnet_format(
 	    (struct subnet){status.ipam.subnet_addr, status.ipam.subnet_len},
 	    subnet);
@@ -151,6 +185,20 @@ print_dns_warnings(struct call *call)
 	report_free(&report);
 }
 
+static void
+print_dropped_range(void)
+{
+	json_t *settings = programs_settings((const char *[]){NULL}, true);
+
+	if (strcmp(service_get(settings, "drop-leaks"), "yes") == 0)
+		fprintf(stderr,
+		    "\nTo prevent cleartext, no container of this host reaches other machines in %s.\n"
+		    "If one must, set \"drop-leaks: no\" in " SERVICE_CONF
+		    ", and run: weavectl reload\n",
+		    service_get(settings, "ipalloc-range"));
+	json_decref(settings);
+}
+
 void
 docker_setup_print_next(const struct docker_setup *docker, struct call *call)
 {
@@ -159,6 +207,7 @@ docker_setup_print_next(const struct docker_setup *docker, struct call *call)
 	if (!docker->wanted || call->json || fflush(stdout) != 0)
 		return;
 	print_dns_warnings(call);
+	print_dropped_range();
 	fprintf(stderr,
 	    "\nWith these options a container is in the mesh, and others find it by its --name:\n"
 	    "    docker run --net=" NETWORK

@@ -15,6 +15,7 @@ struct docker_setup {
 	bool wanted;
 	uint32_t dns; /* the name server's address */
 	bool had_network;
+	struct subnet subnet; /* of that network; len is 0 if it is unknown */
 };
 
 /* Asks Docker, and changes nothing. */
@@ -26,7 +27,7 @@ bool docker_setup_configure(
 /* Makes the network. The daemon must run. */
 bool docker_setup_network(
     const struct docker_setup *docker, struct service *service);
-/* Prints what keeps containers from names, and how to run a container. */
+/* Prints what containers cannot reach, and how to run a container. */
 void docker_setup_print_next(
     const struct docker_setup *docker, struct call *call);
 

@@ -252,6 +252,18 @@ has_values(const json_t *settings, const char *const *keys,
 	return true;
 }
 
+/* Reads the file again, because an earlier step may have added the range. */
+static bool
+file_has_values(const char *const *keys, const char *const *values, size_t n)
+{
+	json_t *settings = read_settings();
+	const bool has =
+	    settings != NULL && has_values(settings, keys, values, n);
+
+	json_decref(settings);
+	return has;
+}
+
 bool
 service_set(struct service *service, const char *const *keys,
     const char *const *values, size_t n)
@@ -274,10 +286,10 @@ service_set(struct service *service, const char *const *keys,
 		*next++ = options[i];
 	}
 	if (next == arguments)
-		return has_values(service->settings, keys, values, n);
+		return file_has_values(keys, values, n);
 	/* Beside another range, the daemon would blame the new subnet. */
 	if (service_has_key("ipalloc-range") &&
-	    !has_values(service->settings, keys, values, n))
+	    !file_has_values(keys, values, n))
 		return false;
 	wanted = programs_settings(arguments, false);
 	done = wanted != NULL && has_values(wanted, keys, values, n) &&
