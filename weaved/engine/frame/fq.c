@@ -27,6 +27,11 @@
  */
 #define QUANTUM 16384
 #define FRAME_COST 1024
+/*
+ * After a frame that is longer than QUANTUM, a flow counts as bulk for this many
+ * frames. That covers the end of a download, and the header of the next one.
+ */
+#define BULK_FRAMES 4
 #define ADDRESSES 12 /* bytes of both MAC addresses */
 
 /* Where a waiting frame is stored. Each kind has its own limit. */
@@ -59,6 +64,7 @@ struct flow {
 	size_t cost[KINDS]; /* of all waiting frames; see FRAME_COST */
 	long deficit;
 	bool active;
+	uint8_t bulk; /* frames left of BULK_FRAMES */
 };
 
 TAILQ_HEAD(flow_queue, flow);
@@ -385,7 +391,11 @@ fq_next(struct fq *fq, struct fq_frame *frame)
 	    .len = waiting->len,
 	    .partial = waiting->partial,
 	    .overtakes = waiting->len <= FQ_COPY_MAX && list == &fq->fresh &&
-		!TAILQ_EMPTY(&fq->old)};
+		!TAILQ_EMPTY(&fq->old) && flow->bulk == 0};
+	if (waiting->len > QUANTUM)
+		flow->bulk = BULK_FRAMES;
+	else if (flow->bulk > 0)
+		flow->bulk--;
 	return true;
 }
 

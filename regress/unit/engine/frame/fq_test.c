@@ -154,6 +154,40 @@ TEST(sparse_flow_goes_first)
 	stop();
 }
 
+/* Sends one frame of a second flow beside a stream, and empties the queue. */
+static bool
+overtakes(size_t payload)
+{
+	struct inet_frame frame = tcp;
+	struct fq_frame got;
+	bool found = false;
+
+	burst(tcp, 3);
+	frame.port = 2;
+	frame.payload = payload;
+	put(&frame);
+	while (fq_next(world.fq, &got))
+		found = found || got.overtakes;
+	fq_done(world.fq);
+	return found;
+}
+
+TEST(header_between_downloads_asks_for_no_low_latency)
+{
+	start();
+	ATF_CHECK(overtakes(200));
+	for (int i = 0; i < 10; i++) {
+		ATF_CHECK(!overtakes(SUPER));
+		ATF_CHECK(!overtakes(0));
+		ATF_CHECK(!overtakes(200));
+	}
+	/* The connection now carries only small answers. */
+	for (int i = 0; i < 3; i++)
+		overtakes(4000);
+	ATF_CHECK(overtakes(200));
+	stop();
+}
+
 TEST(flows_get_fair_shares)
 {
 	struct inet_frame other = tcp, small = udp, got;
