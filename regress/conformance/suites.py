@@ -48,6 +48,8 @@ def run(name, command, total, marker):
                 count += 1
                 if count % 5 == 1 or "FAILED" in line:
                     print(f"{name}: test {count} of {total}", "has failed" * ("FAILED" in line), flush=True)
+            elif name == "policy" and "Error Trace:" in line:
+                print(f"{name}: test {count} of {total} has failed", flush=True)
     return process.returncode == 0
 
 
