@@ -89,11 +89,11 @@ part_pinned() {
 	    rps-weaved-guard pinned-wireguard-go-nat rps-wireguard-go-nat
 }
 
-# Only one stream is shown as a ratio.
+# Only one stream is shown as a ratio. A median needs three rounds.
 # shellcheck disable=SC2086 # a list of words
 part_overlays() {
 	measure "$range" tcp1 $peers &&
-	    measure "$rounds" "rest request tcp8 both udp64 load" $peers
+	    measure $((rounds < 3 ? 3 : rounds)) "rest request tcp8 both udp64 load" $peers
 }
 
 part_lanes() {
