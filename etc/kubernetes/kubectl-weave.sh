@@ -517,7 +517,9 @@ def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") a
 		(.targetRef // empty | select(.kind == "Pod") | "\(.namespace)/\(.name)") //
 		(.addresses[0] | if contains(":") then "[\(.)]" else . end) |
 		"\(.) \($to.port)/\($to.protocol)"] | unique) as $backends |
-	if $used == null then line("problem"; "service"; "\($name) has no port \($port)";
+	if $service.spec.externalName then {Backends: [], Address: ""} +
+		line("unknown"; "service"; "\($name) is an alias of the DNS name \($service.spec.externalName)"; "")
+	elif $used == null then line("problem"; "service"; "\($name) has no port \($port)";
 		"see kubectl describe service")
 	elif $backends == [] then line("problem"; "service"; "\($name) has no ready pod at port \($used.port)";
 		"compare its selector and targetPort with the pods, and check their readiness")
@@ -1954,6 +1956,7 @@ has_domain_rule() {
 
 follow_outside() {
 	report_unresolved problem ''
+	[ -z "$unresolved" ] || check_dns || return
 	if has_domain_rule; then
 		connect "$address"
 		judge 'policy("Client"; "")' <"$work/said"
@@ -2017,6 +2020,24 @@ follow_dns() {
 	    on_node "${there:-$client_node}" 'dns("Server"; $error)' policy explain "$client" "'$server'"
 }
 
+# Takes back what follow_dns has found if the client gets answers all the same,
+# as from a cache on its node. The subshell keeps the variables of the target.
+confirm_dns() (
+	cp "$work/lines" "$work/before"
+	follow_dns && exit
+	[ -z "$address" ] || exit
+	look_up kubernetes.default.svc
+	report_unresolved problem ''
+	[ -n "$resolved" ] && mv "$work/before" "$work/lines"
+)
+
+# Looks for a fault of the cluster's DNS, once, unless a lookup has worked.
+check_dns() {
+	[ -z "$resolved" ] && $uses_dns || return 0
+	uses_dns=false
+	confirm_dns
+}
+
 find_client() {		# text
 	get_typed "$1" || { judge 'pod($name)' --arg name "$1" </dev/null; return; }
 	find_members "$1" && find_pod "$(head -n 1 "$work/members")" "$1" || return
@@ -2072,7 +2093,7 @@ doctor_way() {		# client target[:port[/protocol]]
 	else
 		follow_workload
 	fi || return
-	[ -n "$resolved" ] || ! $uses_dns || follow_dns
+	check_dns
 }
 
 # "doctor": the problems that the nodes and the cluster show. With two arguments,

@@ -378,6 +378,24 @@ lookup_of_the_client_decides_body() {
 	weave_says 0 'ready pods of shop/store' doctor web store:1
 }
 
+blocked_name_server_is_a_problem_unless_the_target_is_an_address_body() {
+	cluster
+	client_with_shell
+	jq '{items: [.metadata.namespace = "kube-system" | .spec.ports[0] += {port: 53, protocol: "UDP"}]}' \
+	    store.service >dns.json
+	jq '.Client += {Verdict: "refused", Rule: 0}' a.explain >a.dns
+	jq '{kind: "Service", metadata, spec: {externalName: "example.org"}}' store.service >alias.service
+	: >hosts
+	for target in db:5432 shop/db:5432 www.example.org:80 alias:80; do
+		weave_says 1 '^problem  dns  *a: egress of shop/web is refused' doctor web $target
+	done
+	weave_says 0 '^note  *dns' doctor web 10.32.0.2:5432
+	# A cache on the node answers in spite of the policy.
+	echo 'PING kubernetes.default.svc (10.96.0.1)' >hosts
+	weave_says 0 '^ok  *dns' doctor web shop/db:5432
+	atf_check -o not-match:'cannot look up' cat out
+}
+
 policy_sees_a_node_behind_a_load_balancer_body() {
 	cluster
 	client_with_shell

@@ -52,7 +52,9 @@ def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") a
 		(.targetRef // empty | select(.kind == "Pod") | "\(.namespace)/\(.name)") //
 		(.addresses[0] | if contains(":") then "[\(.)]" else . end) |
 		"\(.) \($to.port)/\($to.protocol)"] | unique) as $backends |
-	if $used == null then line("problem"; "service"; "\($name) has no port \($port)";
+	if $service.spec.externalName then {Backends: [], Address: ""} +
+		line("unknown"; "service"; "\($name) is an alias of the DNS name \($service.spec.externalName)"; "")
+	elif $used == null then line("problem"; "service"; "\($name) has no port \($port)";
 		"see kubectl describe service")
 	elif $backends == [] then line("problem"; "service"; "\($name) has no ready pod at port \($used.port)";
 		"compare its selector and targetPort with the pods, and check their readiness")
