@@ -147,6 +147,15 @@ trace_diagnose_underlay(
 		check);
 }
 
+static void
+diagnose_refusal(const struct trace *trace, int host_ns, struct ipaddr from,
+    unsigned kind, struct doctor_check *check)
+{
+	doctor_advise(check,
+	    "check that a program listens there, and not only on localhost, and that no firewall rejects it");
+	trace_diagnose(trace, host_ns, from, kind | DOCTOR_REFUSED, check);
+}
+
 /* Many servers ignore a datagram, so silence alone proves nothing. */
 static void
 try_udp(const struct trace *trace, int host_ns, struct ipaddr from,
@@ -165,6 +174,10 @@ try_udp(const struct trace *trace, int host_ns, struct ipaddr from,
 	    trace->address,
 	    error == ECONNREFUSED ? "refuses" : "does not answer at",
 	    trace->at.port);
+	if (error == ECONNREFUSED) {
+		diagnose_refusal(trace, host_ns, from, DOCTOR_UDP, check);
+		return;
+	}
 	found_cause = trace_diagnose(trace, host_ns, from, DOCTOR_UDP, check);
 	if (!found_cause && error == ETIMEDOUT)
 		check->verdict = DOCTOR_UNKNOWN;
@@ -200,10 +213,8 @@ trace_report_answer(
 	else if (probe->tcp_error == ECONNREFUSED) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s refuses TCP port %u", trace->address, trace->at.port);
-		doctor_advise(check,
-		    "check that a program listens there, and not only on localhost, and that no firewall rejects it");
-		trace_diagnose(trace, host_ns, probe->from,
-		    DOCTOR_TCP | DOCTOR_REFUSED, check);
+		diagnose_refusal(
+		    trace, host_ns, probe->from, DOCTOR_TCP, check);
 	} else {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s answers a ping, but not at TCP port %u", trace->address,

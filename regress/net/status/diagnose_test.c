@@ -130,7 +130,7 @@ static const struct fault {
     {"udp_answer_is_ok", HOST, ":", "doctor web 10.77.0.1:53/udp", 0,
 	"ok       answer     10.77.0.1 answers at UDP port 53\n"},
     {"udp_refusal_is_problem", HOST, ":", "doctor web cache:81/udp", 1,
-	"refuses UDP port 81"},
+	"refuses UDP port 81", "check that a program listens"},
     {"udp_drop_is_named", HOST, RULE("ip", "forward", "udp dport 81 drop"),
 	"doctor web cache:81/udp", 1, "does not answer at UDP port 81",
 	"'udp dport 81 drop'"},
