@@ -57,23 +57,30 @@ report_failure(const struct trace *trace, const struct lookup *lookup,
     struct doctor_check *check)
 {
 	char name[TEXT_CLEAN_MAX], server[IPADDR_STRLEN] = "no name server";
+	char at[ENDPOINT_STRLEN] = "SERVER:53";
 
 	if (ipaddr_is_set(lookup->server))
 		ipaddr_format(lookup->server, server);
+	/* Docker's resolver on localhost only forwards. */
+	if (ipaddr_is_set(lookup->server) &&
+	    !ipaddr_is_loopback(lookup->server))
+		endpoint_format((struct endpoint){lookup->server, 53}, at);
 	doctor_set_result(check, DOCTOR_PROBLEM,
 	    "the client cannot look up %s: %s (its resolv.conf names %s)",
 	    text_clean(trace->name, name), gai_strerror(lookup->error), server);
 	if (trace->in_mesh_dns)
 		doctor_advise(check,
-		    "the mesh has that name, so the client must ask and reach the address of the setting dns; with Docker, give it by --dns");
+		    "the mesh has that name, so the client must ask and reach the address of the setting dns; with Docker, give it by --dns. "
+		    "To try its name server, run: weavectl doctor %s %s/udp",
+		    trace->sender, at);
 	else if (trace->inside || trace->is_nickname) {
 		check->verdict = DOCTOR_NOTE;
 		doctor_advise(
 		    check, "it must use the address %s", trace->address);
 	} else if (lookup->error == EAI_AGAIN)
 		doctor_advise(check,
-		    "to try the client's name server, run: weavectl doctor %s SERVER:53/udp",
-		    trace->sender);
+		    "to try the client's name server, run: weavectl doctor %s %s/udp",
+		    trace->sender, at);
 }
 
 /*
