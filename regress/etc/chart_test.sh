@@ -492,6 +492,8 @@ steps_of_the_move_cannot_be_skipped_body() {
 	refuses 'still have Flannel' "$@" fromFlannel=false
 	among "$step"' = "finish"'
 	render "$@" fromFlannel=false,policies=true
+	among installed
+	refuses 'no Flannel' --is-upgrade "$@" fromFlannel=true
 }
 
 flux_is_not_asked_for_the_log_of_the_check_body() {

@@ -14,6 +14,8 @@
     {{- if eq $step "finish" }}{{ fail "Flannel still runs; \"kubectl weave status\" has the next step" }}{{ end }}
   {{- else if and $networks.name .Values.fromFlannel (not $cluster.move) }}
     {{- fail (print "fromFlannel works only with Flannel." (include "weaved.otherNetwork" .)) }}
+  {{- else if and (eq $step "true") $cluster.installed (not $cluster.move) }}
+    {{- fail "the cluster has no Flannel to move from; leave out fromFlannel=true and policies=false" }}
   {{- end }}
   {{- if and .Values.fromFlannel (or .Values.policies .Values.hostRanges) }}
     {{- fail "fromFlannel needs policies=false, because Flannel's rules hide the clients' addresses, and hostRanges=false, because Flannel uses the podCIDRs" }}
