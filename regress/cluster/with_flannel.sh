@@ -117,7 +117,9 @@ step_move_finishes() {
 }
 
 step_move_ends() {
+	rm -f "$work/policies.yaml"
 	guide 'Turn policies on' 1
+	! guide 'Turn policies on' 1 || fail "a repeated command overwrites the policies"
 	# As the guide says, the resolver may have to ask again, which it does after 5 s.
 	patience=9 without_loss '1 2 3' guide 'Turn policies on' 2
 	eventually 60 prints '^would refuse +default/edge to default/web:80' guide 'Turn policies on' 3
