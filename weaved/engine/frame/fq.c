@@ -28,8 +28,8 @@
 #define QUANTUM 16384
 #define FRAME_COST 1024
 /*
- * After a frame that is longer than QUANTUM, a flow counts as bulk for this many
- * frames. That covers the end of a download, and the header of the next one.
+ * After a frame that is longer than QUANTUM, a flow counts as bulk for this
+ * many frames. That covers the end of a download, and the next one's header.
  */
 #define BULK_FRAMES 4
 #define ADDRESSES 12 /* bytes of both MAC addresses */

@@ -30,7 +30,7 @@ struct fq_frame {
 	struct virtio_net_hdr header;
 	uint8_t *data;
 	size_t len;
-	/* The frame is short, and its flow sends less than the others, and no bulk data. */
+	/* The frame is short, and its flow has sent little of late. */
 	bool overtakes;
 	bool partial; /* as passed to fq_put_part(), otherwise false */
 };

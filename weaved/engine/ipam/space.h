@@ -76,7 +76,8 @@ bool space_set_owned(
  * A container of Docker is a new owner at each start, but proxies expect it to
  * keep its address. So it gets the one that a container of its name has
  * released, or else the lowest that any has released, or else the lowest free
- * one. That leaves no gap into which it could move later. If its address has been taken, it is treated like any other owner, so that it displaces no further container.
+ * one. That leaves no gap into which it could move later. If its address has
+ * been taken, it counts as an ordinary owner, and displaces no other container.
  */
 bool space_allocate(struct space *space, struct ip_range range,
     const char *owner, uint32_t *addr);
