@@ -26,7 +26,7 @@ function fail(text) {
 }
 FILENAME == ARGV[1] && /^== / { name = $2; next }
 FILENAME == ARGV[1] { blocks[name] = blocks[name] $0 "\n"; next }
-open && (FNR == 1 || /^<!-- bench: /) { fail("block " open " has no end") }
+open && (FNR == 1 || /^<!-- (bench|measured): /) { fail("block " open " has no end") }
 FNR == 1 { out = work "/" ++pages }
 $0 == "<!-- end -->" { open = "" }
 !open { print >out }
