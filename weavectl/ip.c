@@ -292,7 +292,8 @@ expose_safely(struct call *call, const char *bridge,
 		if (take_back(call, *got, old, nold, error) == 0)
 			ctlclient_fail(error,
 			    "an address in the mesh would cut off %s, which is connected to this host. "
-			    "Use another ipalloc-range, or first give that machine a route, "
+			    "If that is a pod, end its connection. "
+			    "Otherwise use another ipalloc-range, or first give that machine a route, "
 			    "also for the next boot: ip route add %s via GATEWAY",
 			    text, text);
 		result = -1;
