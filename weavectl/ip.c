@@ -274,9 +274,10 @@ take_back(struct call *call, struct ctl_expose address, const struct ipnet *old,
  * this host. Only the kernel knows that for sure, so this looks afterwards.
  */
 static int
-expose_safely(struct call *call, const char *bridge,
+expose_safely(struct call *call, const struct ctlip_status *status,
     const struct ctl_expose *wanted, struct ctl_expose *got, char *error)
 {
+	const char *bridge = status->status.bridge;
 	struct ipnet old[POD_ADDRESSES_MAX];
 	const int nold = pod_bridge_addresses(bridge, old, error);
 	const struct ipaddr *hidden;
@@ -287,7 +288,8 @@ expose_safely(struct call *call, const char *bridge,
 	remotes_list(&remotes, bridge);
 	result = expose_host(
 	    call->link, wanted, (uint32_t)call->seconds * 1000, got, error);
-	if (result == 0 && (hidden = remotes_find_hidden(&remotes)) != NULL) {
+	if (result == 0 &&
+	    (hidden = remotes_find_hidden(&remotes, status)) != NULL) {
 		ipaddr_format(*hidden, text);
 		if (take_back(call, *got, old, nold, error) == 0)
 			ctlclient_fail(error,
@@ -321,8 +323,7 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 	if (address->addr != 0 &&
 	    prepare_address(call, &status, wanted, error) == -1)
 		return -1;
-	if (expose_safely(call, status.status.bridge, address, got, error) ==
-	    -1)
+	if (expose_safely(call, &status, address, got, error) == -1)
 		return -1;
 	if (!had_route)
 		reach_explain_range(&status, got->len);

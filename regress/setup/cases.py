@@ -728,7 +728,8 @@ def connection_through_the_mesh_does_not_block_expose(a, router):
     a.start('sleep 600 | ip netns exec pod busybox nc 10.32.0.8 22')
     wait('the login', lambda: '10.32.0.9' in a.must('ss -Htn'))
     a.must('weavectl ip hide && SSH_CONNECTION="10.32.0.9 40000 10.32.0.8 22" weavectl ip expose')
-    a.must(f'weavectl ip hide && SSH_CONNECTION="10.32.0.9 40000 {a.address} 22" weavectl ip expose',
+    a.must(f'weavectl ip hide && SSH_CONNECTION="10.32.0.9 40000 {a.address} 22" weavectl ip expose')
+    a.must(f'weavectl ip hide && SSH_CONNECTION="10.32.0.10 40000 {a.address} 22" weavectl ip expose',
            status=1, says='If that is a pod, end its connection')
 
 

@@ -1,5 +1,6 @@
 #include "weavectl/client/remotes.h"
 
+#include <net/ethernet.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -8,8 +9,10 @@
 #include <string.h>
 
 #include "common/array.h"
+#include "common/net/acd.h"
 #include "common/net/route_lookup.h"
 
+#define ARP_PROBES 3
 #define WORD_DIGITS 8
 
 static int
@@ -112,11 +115,26 @@ remotes_find_in(const struct remotes *remotes, struct subnet subnet)
 	return NULL;
 }
 
+/* Pods seem to be outside while the host has no address in the mesh. */
+static bool
+is_pod(const struct ctlip_status *daemon, struct ipaddr addr)
+{
+	const uint32_t ipv4 = ipaddr_is_ipv4(addr)
+	    ? ipaddr_ipv4(addr)
+	    : ip6_extract(&daemon->ip6map, addr.bytes);
+	uint8_t mac[ETH_ALEN];
+
+	return ipv4 != 0 &&
+	    acd_probe(&daemon->status, ipv4, ARP_PROBES, mac) == 1;
+}
+
 const struct ipaddr *
-remotes_find_hidden(const struct remotes *remotes)
+remotes_find_hidden(
+    const struct remotes *remotes, const struct ctlip_status *daemon)
 {
 	for (size_t i = 0; i < remotes->n; i++)
-		if (!is_outside(remotes, remotes->addrs[i]))
+		if (!is_outside(remotes, remotes->addrs[i]) &&
+		    !is_pod(daemon, remotes->addrs[i]))
 			return &remotes->addrs[i];
 	return NULL;
 }

@@ -8,6 +8,7 @@
 #define WEAVECTL_CLIENT_REMOTES_H
 
 #include "common/addr.h"
+#include "common/client/ctlip.h"
 
 struct remotes {
 	struct ipaddr *addrs;
@@ -23,6 +24,7 @@ void remotes_free(struct remotes *remotes);
 const struct ipaddr *remotes_find_in(
     const struct remotes *remotes, struct subnet subnet);
 /* Returns a machine that a newer address of the bridge hides, or NULL. */
-const struct ipaddr *remotes_find_hidden(const struct remotes *remotes);
+const struct ipaddr *remotes_find_hidden(
+    const struct remotes *remotes, const struct ctlip_status *daemon);
 
 #endif
