@@ -1295,3 +1295,9 @@ FINDING(780, DNS_BYPASSED, NOTE, BY_NETCFG, NONE,
     "its default route is there, its DNS queries do not reach %s",
     "give it a bridge network with IPv4 for its default route, or set dns to "
     "this host's address in the mesh")
+/* %s: RANGE */
+FINDING(781, DOCKER_LEAKS, NOTE, BY_NETCFG, NONE,
+    "a container's packets for a part of %s that it is not in leave this host "
+    "in clear",
+    "set \"drop-leaks: yes\" and reload, unless containers need other machines "
+    "in that range")

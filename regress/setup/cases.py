@@ -650,6 +650,21 @@ def drop_leaks_keeps_containers_packets_for_the_range_from_the_lan(a, router):
     a.must('systemctl stop weaved && ! ip netns exec box ping -c 1 -W 1 10.40.0.2')
 
 
+def status_names_a_docker_host_that_leaks(a):
+    def leaks():
+        return 'leave this host in clear' in a.must('weavectl status')
+
+    a.start_docker()
+    a.must(f'weavectl init && echo "docker: yes" >>{CONF} && systemctl restart weaved')
+    wait('the note', leaks)
+    a.must('weavectl ip expose')
+    wait('its end, by the range route', lambda: not leaks())
+    a.must('weavectl ip hide')
+    wait('the note again', leaks)
+    a.must(f'echo "drop-leaks: yes" >>{CONF} && weavectl config reload')
+    wait('its end, by the advice', lambda: not leaks())
+
+
 def docker_option_sets_up_driver_names_and_network(a, b, member):
     for host in a, b, member:
         host.start_docker(f'172.2{host.number}.0.1')

@@ -212,3 +212,6 @@ join_after_leave_names_the_old_range_body() {
 docker_option_refuses_the_network_of_a_former_range_body() {
 	run cases.py docker_option_refuses_the_network_of_a_former_range
 }
+status_names_a_docker_host_that_leaks_body() {
+	run cases.py status_names_a_docker_host_that_leaks
+}

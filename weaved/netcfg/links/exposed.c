@@ -56,25 +56,44 @@ set_route_mtu(void)
 	links.routes_have_mtu = needed;
 }
 
+/* Returns true if the subnet of an exposed address has the whole range. */
+static bool
+subnet_covers_range(void)
+{
+	const struct ipnet all =
+	    ipnet_from_ipv4(links.conf.range.addr, links.conf.range.len);
+
+	for (size_t i = 0; i < links.conf.nexposed; i++) {
+		const struct ctl_expose *exposed = &links.conf.exposed[i];
+		const struct ipnet own =
+		    ipnet_from_ipv4(exposed->addr, exposed->len);
+
+		if (own.len <= all.len && ipnet_contains(&own, &all))
+			return true;
+	}
+	return false;
+}
+
 /* Returns how many range routes are needed, and their destinations. */
 static size_t
 list_range_routes(struct ipnet nets[2])
 {
 	const struct subnet range = links.conf.range;
 
-	if (range.len == 0 || links.conf.nexposed == 0)
+	if (range.len == 0 || links.conf.nexposed == 0 || subnet_covers_range())
 		return 0;
-	for (size_t i = 0; i < links.conf.nexposed; i++) {
-		const struct ctl_expose *exposed = &links.conf.exposed[i];
-		const struct ipnet own =
-		    ipnet_from_ipv4(exposed->addr, exposed->len);
-		const struct ipnet all = ipnet_from_ipv4(range.addr, range.len);
-
-		if (exposed->subnet_only ||
-		    (own.len <= all.len && ipnet_contains(&own, &all)))
+	for (size_t i = 0; i < links.conf.nexposed; i++)
+		if (links.conf.exposed[i].subnet_only)
 			return 0;
-	}
 	return ip6map_expand(&links.conf.ip6map, range.addr, range.len, nets);
+}
+
+bool
+links_range_is_routed(void)
+{
+	struct ipnet nets[2];
+
+	return subnet_covers_range() || list_range_routes(nets) > 0;
 }
 
 /* In a VRF, the bridge's routes are not in the main table. */

@@ -85,6 +85,8 @@ bool links_find_exposed(
  * until another links function is called.
  */
 const struct ctl_expose *links_exposed(size_t *n);
+/* Returns true if the host routes the whole range to the bridge. */
+bool links_range_is_routed(void);
 /* Returns the number of the bridge's ports. */
 uint32_t links_count_ports(void);
 /* Returns true if a pod or a virtual machine is attached. */
