@@ -17,7 +17,7 @@ DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  libssl-dev nftables procps qemu-system-x86 mmdebstrap iperf3 \
 	  iputils-ping ipvsadm jq wireguard-tools xz-utils
 DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
-	  curl etcd-server git iproute2 \
+	  crun curl etcd-server git iproute2 \
 	  iptables jq kmod nftables openssl procps python3 python3-yaml runc skopeo \
 	  tcpdump
 DEPS_ENGINES = iproute2 mmdebstrap procps util-linux

@@ -12,8 +12,8 @@ step_suites_cluster() {
 	local n names
 	regress/conformance/build.sh "$suites"
 	more_images=("$suites"/{agnhost,regression}.tar)
-	# The runtime starts a process for each probe. This trades memory for CPU time.
-	GOGC=400 step_start
+	# The runtime starts a process for each probe. Both variables save CPU time.
+	GOGC=400 OCI_RUNTIME=crun step_start
 	names=$(suites_images)
 	for n in 1 2 3; do
 		grep -v regression <<<"$names" | nodes on $n xargs ctr -n k8s.io images tag --force docker.io/library/agnhost:latest

@@ -21,6 +21,7 @@
 #   SERVICES  a /16 for Services
 #
 # With CLOUD=yes, "up" starts kubelets that leave a Node's addresses to the caller.
+# With OCI_RUNTIME=crun, containerd runs that instead of runc.
 # With INSTALLER=kubeadm or k0s, "up" lets that program make the cluster, and with
 # INSTALLER=crio the nodes have CRI-O; see the files of these names.
 #
@@ -242,6 +243,9 @@ start_containerd() {
 	[plugins."io.containerd.grpc.v1.cri"]
 	sandbox_image = "pause:latest"
 	restrict_oom_score_adj = true
+	[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+	runtime_type = "io.containerd.runc.v2"
+	options.BinaryName = "${OCI_RUNTIME:-runc}"
 	EOF
 	# Another containerd needs its own shim, which lies beside it.
 	keep "$1/containerd" env "PATH=${CONTAINERD:+${CONTAINERD%/*}:}$PATH" "${CONTAINERD:-containerd}" -c /run/containerd.toml
