@@ -53,7 +53,7 @@ open_below(const char *root, const char *path)
 	    .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
 	const int dir = open(root, O_PATH | O_CLOEXEC);
 	const int found =
-	    (int)syscall(SYS_openat2, dir, path, &how, sizeof(how));
+	    (int)syscall(__NR_openat2, dir, path, &how, sizeof(how));
 	char again[32];
 	struct stat st;
 	int fd = -1;
