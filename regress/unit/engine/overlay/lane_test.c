@@ -6,6 +6,16 @@
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "regress/lib/fakes/overlays.h"
+#include "weaved/engine/frame/fq.h"
+
+REAL(fq_new);
+
+/* With a random seed, two flows would now and then share a queue. */
+FAKE(struct fq *, fq_new, struct packet_pool *pool, size_t copies, size_t parts,
+    uint64_t seed)
+{
+	return __real_fq_new(pool, copies, parts, 1);
+}
 
 OVERLAY_TEST(
     broadcast_counts_for_each_receiver, "a frame for two takes as long as two")
