@@ -488,6 +488,7 @@ steps_of_the_move_cannot_be_skipped_body() {
 	refuses 'still have Flannel' "$@" fromFlannel=false
 	among "$step = \"true\" | $pod = \"10.244.128.9\""
 	render "$@" fromFlannel=finish
+	notes -o match:'policies are off' -o not-match:'in clear'
 	among "$step"' = "finish" | .["DaemonSet/weave-net-move"].status.numberUnavailable = 1'
 	refuses 'still have Flannel' "$@" fromFlannel=false
 	among "$step"' = "finish"'
