@@ -206,6 +206,9 @@ docker_steps_of_0_8_give_pods_that_reach_each_other_body() {
 connection_through_the_mesh_does_not_block_expose_body() {
 	run cases.py connection_through_the_mesh_does_not_block_expose
 }
+expose_tells_ipv6_pod_from_machine_outside_body() {
+	run cases.py expose_tells_ipv6_pod_from_machine_outside
+}
 join_after_leave_names_the_old_range_body() {
 	run cases.py join_after_leave_names_the_old_range
 }
