@@ -105,7 +105,6 @@ END
 daemon_needs_each_capability_head() {
 	atf_set require.progs "python3 setpriv unshare"
 	atf_set require.user root
-	atf_set timeout 120
 }
 daemon_needs_each_capability_body() {
 	start_daemon

@@ -203,12 +203,12 @@ whole_life(size_t reals, size_t ours, size_t begins)
 	net_check(net);
 }
 
-TEST_WITH(ring_begun_by_router_is_shared, "timeout", "300")
+TEST(ring_begun_by_router_is_shared)
 {
 	whole_life(2, 1, 0);
 }
 
-TEST_WITH(ring_begun_by_weaved_is_shared, "timeout", "300")
+TEST(ring_begun_by_weaved_is_shared)
 {
 	whole_life(1, 2, 2);
 }

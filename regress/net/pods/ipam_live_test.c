@@ -421,12 +421,12 @@ live_run(size_t reals)
 	net_check(net);
 }
 
-TEST_WITH(restarting_hosts_give_no_address_twice, "timeout", "300")
+TEST(restarting_hosts_give_no_address_twice)
 {
 	live_run(0);
 }
 
-TEST_WITH(mesh_with_router_gives_no_address_twice, "timeout", "300")
+TEST(mesh_with_router_gives_no_address_twice)
 {
 	weaver_required();
 	live_run(3);

@@ -117,7 +117,7 @@ TEST(hosts_share_one_range)
 /*
  * Even if processes are killed at random, no two clients get the same address.
  */
-TEST_WITH(random_kills_cause_no_duplicate, "timeout", "300")
+TEST(random_kills_cause_no_duplicate)
 {
 	struct net *net = start(3, "consensus=3");
 	int holder[256] = {0};

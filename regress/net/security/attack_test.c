@@ -318,7 +318,7 @@ stall_at(enum step step, const char *protocol)
 }
 
 #define STALL_CASE(name, step, protocol)  \
-	TEST_WITH(name, "timeout", "600") \
+	TEST(name)                        \
 	{                                 \
 		stall_at(step, protocol); \
 	}

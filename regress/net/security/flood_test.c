@@ -264,7 +264,7 @@ log_lines(struct host *host)
 	return lines;
 }
 
-TEST_WITH(traffic_survives_udp_flood, "timeout", "600")
+TEST(traffic_survives_udp_flood)
 {
 	bool strict = getenv("SOAK_SECONDS") != NULL;
 	uint64_t ms = strict ? 4000 : 1500, plain = 0, ours = 0, rss, lines;

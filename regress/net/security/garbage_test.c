@@ -89,7 +89,7 @@ garbage_change(uint8_t *bytes, size_t len)
 		bytes[(size_t)random() % len] = (uint8_t)random();
 }
 
-TEST_WITH(mutated_udp_packets_are_harmless, "timeout", "600")
+TEST(mutated_udp_packets_are_harmless)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	static uint8_t buf[65536];
@@ -179,7 +179,7 @@ garbage_connection(struct pair *pair, unsigned kind)
 	close(s);
 }
 
-TEST_WITH(garbage_connections_are_harmless, "timeout", "600")
+TEST(garbage_connections_are_harmless)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct before before;

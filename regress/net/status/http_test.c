@@ -474,7 +474,7 @@ flood_start(struct host *from, const struct host *to)
  * ends. Honest clients are still answered, on this host and from another one,
  * and nothing else is disturbed.
  */
-TEST_WITH(honest_clients_are_served_under_flood, "timeout", "600")
+TEST(honest_clients_are_served_under_flood)
 {
 	static const char *const names[] = {"http", "control", "engine"};
 	struct pair pair = pair_new(NET_ENCRYPTED);

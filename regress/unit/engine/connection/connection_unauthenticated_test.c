@@ -401,7 +401,7 @@ dials(const char *protocol, int tries)
 	meshes_free(&net);
 }
 
-TEST_WITH(caller_cannot_test_guesses_offline, "timeout", "600")
+TEST(caller_cannot_test_guesses_offline)
 {
 	dials("hardened", tries_or(HARDENED_TRIES));
 }
@@ -447,7 +447,7 @@ run_listen(struct run *run, int try, size_t first, size_t second, uint8_t *buf,
  * nothing about the password. If the stranger answers with wrong guesses at the
  * password, it always gets the same refusal of six bytes.
  */
-TEST_WITH(listener_gets_only_key_share, "timeout", "600")
+TEST(listener_gets_only_key_share)
 {
 	int tries = tries_or(HARDENED_TRIES);
 	uint8_t buf[8192];

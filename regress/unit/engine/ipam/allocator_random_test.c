@@ -273,7 +273,7 @@ play(uint64_t seed, unsigned operations)
 	ipams_free(&net);
 }
 
-TEST_WITH(invariants_hold_in_long_random_runs, "timeout", "300")
+TEST(invariants_hold_in_long_random_runs)
 {
 	for (uint64_t seed = 1; seed < 3; seed++) {
 		play(seed, OPERATIONS);
@@ -287,7 +287,7 @@ TEST_WITH(invariants_hold_in_long_random_runs, "timeout", "300")
  * Errors are most likely while the ring is created, so run many short
  * simulations.
  */
-TEST_WITH(ring_creation_assigns_no_duplicate, "timeout", "300")
+TEST(ring_creation_assigns_no_duplicate)
 {
 	for (uint64_t seed = 2; seed < 52; seed++)
 		play(seed, 1000);

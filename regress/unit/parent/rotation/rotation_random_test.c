@@ -122,7 +122,7 @@ chaos(uint64_t seed)
 	teardown();
 }
 
-TEST_WITH(random_faults_never_split_mesh, "timeout", "600")
+TEST(random_faults_never_split_mesh)
 {
 	const char *seeds = getenv("SEEDS");
 	uint64_t count = seeds == NULL ? SEEDS : strtoull(seeds, NULL, 10);
