@@ -754,7 +754,7 @@ def expose_tells_ipv6_pod_from_machine_outside(a):
     a.must(f'echo "ipalloc-range: 10.32.0.0/12,fd00:32::/64" >>{CONF} && weavectl init')
     a.must('ip netns add pod && weavectl pod attach pod')
     pod = a.must('ip -n pod -6 -brief address show scope global').split()[2].split('/')[0]
-    a.must(f'weavectl ip hide && SSH_CONNECTION="{pod} 40000 fd00:77::2 22" weavectl ip expose')
+    a.must(f'SSH_CONNECTION="{pod} 40000 fd00:77::2 22" weavectl ip expose')
     a.must('weavectl ip hide && SSH_CONNECTION="fd00:32::a20:99 40000 fd00:77::2 22" weavectl ip expose',
            status=1, says='If that is a pod, end its connection')
 
