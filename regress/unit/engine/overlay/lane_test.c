@@ -1,20 +1,20 @@
 /* The overlay works in short turns, and flows share them fairly. */
 #include <sys/socket.h>
 
+#include <sodium.h>
 #include <string.h>
 
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "regress/lib/fakes/overlays.h"
-#include "weaved/engine/frame/fq.h"
-
-REAL(fq_new);
 
 /* With a random seed, two flows would now and then share a queue. */
-FAKE(struct fq *, fq_new, struct packet_pool *pool, size_t copies, size_t parts,
-    uint64_t seed)
+FAKE(void, randombytes_buf, void *buf, size_t size)
 {
-	return __real_fq_new(pool, copies, parts, 1);
+	static uint8_t seed[randombytes_SEEDBYTES];
+
+	sodium_increment(seed, sizeof(seed));
+	randombytes_buf_deterministic(buf, size, seed);
 }
 
 OVERLAY_TEST(
