@@ -19,6 +19,10 @@ step_dns_cache() {
 	sed "s/__PILLAR__LOCAL__DNS__/169.254.20.10/g; s/__PILLAR__DNS__DOMAIN__/cluster.local/g
 	    s/__PILLAR__DNS__SERVER__/$dns/g" "$NEIGHBOURS/addons/nodelocaldns.yaml" | kubectl apply -f - >/dev/null
 	system rollout status daemonset node-local-dns --timeout 4m
+	# Pods bypass the cache until it adds its rules, a minute after its start.
+	for n in 1 2 3; do
+		eventually 120 prints "OUTPUT -d $dns/32 -p udp .*NOTRACK" nodes on $n iptables-save -t raw
+	done
 }
 
 step_metallb() {
