@@ -146,5 +146,7 @@ expose_hide(
 	if (ctlclient_query(
 		client, CTL_HIDE, &hide, sizeof(hide), NULL, NULL, error) == 0)
 		return 0;
-	return ctlclient_refusal(client) == CAUSE_NOT_EXPOSED ? 0 : -1;
+	if (ctlclient_refusal(client) == CAUSE_NOT_EXPOSED)
+		return 0;
+	return fail_partly(error, "is released, but may be back on the bridge");
 }

@@ -122,6 +122,18 @@ TEST(address_is_released_only_after_it_is_hidden)
 	ATF_CHECK(ipam.exposed == 0 && !is_assigned(POD(1)));
 }
 
+TEST(failed_hide_says_whether_it_has_changed_something)
+{
+	for (unsigned n = 0; ipam.refuses == 0; n++) {
+		ATF_REQUIRE_EQ(0, expose(POD(1)));
+		refuse(ANY_REQUEST, n);
+		if (expose_hide(daemon_client(), POD(1), error) == -1)
+			ATF_CHECK_EQ_MSG(ipam.exposed == 0,
+			    strstr(error, "partly made") != NULL,
+			    "request %u: %s", n, error);
+	}
+}
+
 TEST(hide_leaves_the_address_of_another_owner)
 {
 	assign("web", POD(2), 12);
