@@ -41,11 +41,12 @@ esp_bytes(void)
 	return bytes;
 }
 
-TEST(esp_carries_node_addresses)
+/* With a password it needs ESP, even if all hosts trust each other. */
+static void
+prepare_fast_path(void)
 {
 	struct reason why;
 	bool has_esp;
-	long before;
 
 	prepare("node-to-node");
 	net_enter(a->ns);
@@ -54,6 +55,13 @@ TEST(esp_carries_node_addresses)
 	if (!has_esp)
 		atf_tc_skip("this kernel has no ESP");
 	set_all("fast-path", "yes");
+}
+
+TEST(esp_carries_node_addresses)
+{
+	long before;
+
+	prepare_fast_path();
 	start();
 	await_covered();
 	for (struct host *host = a; host <= c; host++)
@@ -62,6 +70,16 @@ TEST(esp_carries_node_addresses)
 	before = esp_bytes();
 	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
 	ATF_CHECK(esp_bytes() - before > 2L * TEXT_BYTES);
+}
+
+TEST(vxlan_carries_node_addresses_of_trusted_hosts)
+{
+	prepare_fast_path();
+	set_all("trusted-subnets", "10.77.0.0/24");
+	start();
+	await_covered();
+	NET_WAIT(way_to(a->ns, b->address, 80, b->ns, 80) == VXLAN);
+	NET_WAIT(way_to(pa->ns, b->address, 30001, pc->ns, 80) == VXLAN);
 }
 
 static void

@@ -135,21 +135,6 @@ TEST(open_connection_to_exempt_port_stays_outside)
 	ATF_CHECK_EQ(CLEAR, exchange(ends));
 }
 
-/* Few kernels for tests have ESP, so the hosts trust each other. */
-TEST(fast_path_carries_node_addresses)
-{
-	prepare("node-to-node");
-	set_all("fast-path", "yes");
-	set_all("trusted-subnets", "10.77.0.0/24");
-	kube_net_start(&it);
-	for (struct host *host = a; host <= c; host++)
-		host_await_fast(host);
-	start();
-	await_covered();
-	NET_WAIT(way_to(a->ns, b->address, 80, b->ns, 80) == VXLAN);
-	NET_WAIT(way_to(pa->ns, b->address, 30001, pc->ns, 80) == VXLAN);
-}
-
 static void
 start_dual_stack(void)
 {
