@@ -148,5 +148,9 @@ expose_hide(
 		return 0;
 	if (ctlclient_refusal(client) == CAUSE_NOT_EXPOSED)
 		return 0;
+	/* Its text, "nothing was changed", is true only of the last step. */
+	if (ctlclient_refusal(client) == CAUSE_UNCHANGED)
+		ctlclient_fail(error,
+		    "weaved cannot write to its state-directory; see its log");
 	return fail_partly(error, "is released, but may be back on the bridge");
 }

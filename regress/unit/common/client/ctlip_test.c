@@ -134,6 +134,18 @@ TEST(failed_hide_says_whether_it_has_changed_something)
 	}
 }
 
+TEST(partly_made_hide_does_not_quote_that_nothing_was_changed)
+{
+	ATF_REQUIRE_EQ(0, expose(POD(1)));
+	ipam.refusal = CAUSE_UNCHANGED;
+	refuse(CTL_HIDE, 1);
+	ATF_CHECK_EQ(-1, expose_hide(daemon_client(), POD(1), error));
+	CHECK_HAS(error, "partly made");
+	CHECK_HAS(error, "state-directory");
+	/* This is the played daemon's text for every refusal. */
+	ATF_CHECK_MSG(strstr(error, "refused") == NULL, "%s", error);
+}
+
 TEST(hide_leaves_the_address_of_another_owner)
 {
 	assign("web", POD(2), 12);
