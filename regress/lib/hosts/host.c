@@ -552,10 +552,14 @@ host_uses(struct host *host, const char *overlay)
 void
 host_await_fast(struct host *host)
 {
-	for (int i = 1; i < CAUSE_MAX; i++)
-		if (cause_topic((enum cause)i) == TOPIC_FAST &&
-		    host_log_has(host, cause_words((enum cause)i)))
-			atf_tc_skip("%s", cause_words((enum cause)i));
+	static char log[OUTPUT_MAX];
+	char *finding;
+
+	log[host_read_log(host, log, sizeof(log) - 1)] = '\0';
+	/* All findings about the fast path begin with the words of this one. */
+	finding = strstr(log, cause_words(CAUSE_FAST_DEVICE));
+	if (finding != NULL)
+		atf_tc_skip("%s", strsep(&finding, "\n"));
 	NET_WAIT(host_uses(host, "fastdp"));
 }
 
