@@ -108,6 +108,7 @@ $(OUT)/regress/unit/engine/mesh/dialer/addrbook_test \
 $(OUT)/regress/bench/mesh_bench: LDFLAGS += $(STREAMS_WRAP)
 
 $(OUT)/regress/bench/mesh_bench: $(OUT)/obj/regress/bench/mesh_bench.o \
+	    $(OUT)/obj/regress/lib/fakes/seeded.o \
 	    $(OUT)/obj/regress/lib/fakes/simulator.o \
 	    $(OUT)/obj/regress/lib/fakes/streams.o $(LIB)
 	@mkdir -p $(@D)

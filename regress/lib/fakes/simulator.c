@@ -7,10 +7,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <sodium.h>
-
 #include "weaved/shared/kx3.h"
 #include "common/log.h"
+#include "regress/lib/fakes/seeded.h"
 #include "regress/lib/fakes/simulator.h"
 #include "weaved/parent/core/dial.h"
 
@@ -46,49 +45,6 @@ struct sim_task {
 /* What the parent keeps for each key exchange. */
 struct exchange {
 	struct handle handle;
-};
-
-static uint64_t random_state;
-
-static const char *
-random_name(void)
-{
-	return "simulator";
-}
-
-/* splitmix64: fast, and the same numbers each time. */
-static uint64_t
-random_next(void)
-{
-	uint64_t z = random_state += UINT64_C(0x9e3779b97f4a7c15);
-
-	z = (z ^ z >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-	z = (z ^ z >> 27) * UINT64_C(0x94d049bb133111eb);
-	return z ^ z >> 31;
-}
-
-static uint32_t
-random_number(void)
-{
-	return (uint32_t)random_next();
-}
-
-static void
-random_fill(void *buf, const size_t len)
-{
-	uint64_t next;
-
-	for (size_t i = 0; i < len; i += sizeof(next)) {
-		next = random_next();
-		memcpy((uint8_t *)buf + i, &next,
-		    len - i < sizeof(next) ? len - i : sizeof(next));
-	}
-}
-
-static randombytes_implementation random_source = {
-    .implementation_name = random_name,
-    .random = random_number,
-    .buf = random_fill,
 };
 
 static uint64_t
@@ -470,10 +426,7 @@ sim_init(struct sim *sim, size_t hosts, uint64_t seed)
 {
 	struct sim_host *host;
 
-	if (randombytes_set_implementation(&random_source) != 0 ||
-	    sodium_init() == -1)
-		errx(1, "cannot use libsodium");
-	random_state = seed; /* set it after sodium_init(), which changes it */
+	seeded_init(seed);
 	streams_init(host_wake);
 	memset(sim, 0, sizeof(*sim));
 	sim->now = 1000000;
@@ -516,7 +469,7 @@ sim_free(struct sim *sim)
 size_t
 sim_random(struct sim *sim, size_t bound)
 {
-	return random_next() % bound;
+	return seeded_next() % bound;
 }
 
 void
@@ -537,7 +490,7 @@ sim_start(struct sim *sim, size_t index)
 	if (!handles_init(&host->handles, sizeof(struct exchange)))
 		errx(1, "no memory for key exchanges");
 	host->mesh = mesh_new(
-	    &host->conf, "sleeve", random_next() | 1, &ops, host, sim->now);
+	    &host->conf, "sleeve", seeded_next() | 1, &ops, host, sim->now);
 	if (host->mesh == NULL)
 		errx(1, "no memory for a mesh");
 	/*

@@ -5,9 +5,8 @@
  */
 #include <string.h>
 
-#include <sodium.h>
-
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/fakes/seeded.h"
 #include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
@@ -21,35 +20,7 @@
 #define SENT 3000
 
 static struct meshes net;
-static uint64_t state, uid, slept;
-
-static uint32_t
-seeded(void)
-{
-	uint32_t x;
-
-	state = state * UINT64_C(6364136223846793005) + 1442695040888963407;
-	x = (uint32_t)(state >> 33) ^ (uint32_t)(state >> 13);
-	return x * UINT32_C(2654435761) ^ x >> 15;
-}
-
-static void
-seeded_fill(void *const buf, const size_t size)
-{
-	uint8_t *to = buf;
-
-	for (size_t i = 0; i < size; i++)
-		to[i] = (uint8_t)(seeded() >> 11);
-}
-
-static const char *
-seeded_name(void)
-{
-	return "seeded";
-}
-
-static struct randombytes_implementation seeded_random = {
-    .implementation_name = seeded_name, .random = seeded, .buf = seeded_fill};
+static uint64_t uid, slept;
 
 /*
  * Starts a node. Each node dials the one before it, so that all are linked into
@@ -64,7 +35,7 @@ begin(size_t i)
 	node_start(&net, i);
 	if (i > 0)
 		node_target(&net, i, i - 1);
-	if (i + 1 < MESHES_MAX && seeded() % 2 == 0)
+	if (i + 1 < MESHES_MAX && seeded_next() % 2 == 0)
 		node_target(&net, i, i + 1);
 }
 
@@ -77,10 +48,11 @@ set_silent(size_t a, size_t b, bool silent)
 static void
 happen(void)
 {
-	size_t a = seeded() % MESHES_MAX;
-	size_t b = (a + 1 + seeded() % (MESHES_MAX - 1)) % MESHES_MAX;
+	size_t a = seeded_next() % MESHES_MAX;
+	size_t b = (a + 1 + seeded_next() % (MESHES_MAX - 1)) % MESHES_MAX;
+	uint64_t longest_pause = seeded_next() % 3 == 0 ? 40000 : 200;
 
-	switch (seeded() % 10) {
+	switch (seeded_next() % 10) {
 	case 0:
 	case 1:
 		begin(a);
@@ -106,12 +78,12 @@ happen(void)
 		set_silent(a, b, false);
 		break;
 	case 9:
-		slept += 3600000 + seeded() % 3600000;
+		slept += 3600000 + seeded_next() % 3600000;
 		if (net.nodes[a].mesh != NULL)
 			mesh_set_slept(net.nodes[a].mesh, slept);
 		break;
 	}
-	meshes_run(&net, seeded() % (seeded() % 3 == 0 ? 40000 : 200));
+	meshes_run(&net, seeded_next() % longest_pause);
 }
 
 static void
@@ -202,17 +174,17 @@ run_scenario(unsigned seed)
 	uint32_t kind;
 
 	meshes_init(&net);
-	state = seed;
+	seeded_init(seed);
 	uid = slept = 0;
-	kind = seeded() % 4;
+	kind = seeded_next() % 4;
 	for (size_t i = 0; i < MESHES_MAX; i++) {
 		net.nodes[i].conf.discovery = seed % 2 == 0;
 		if (kind != 0)
 			net.nodes[i].password = "s3cr3t";
 		if (kind > 1) /* choose between two compatible protocols */
 			node_protocol(
-			    &net, i, protocols[kind - 2 + seeded() % 2]);
-		net.nodes[i].conf.old_gossip = seeded() % 4 == 0;
+			    &net, i, protocols[kind - 2 + seeded_next() % 2]);
+		net.nodes[i].conf.old_gossip = seeded_next() % 4 == 0;
 		begin(i);
 	}
 	for (int i = 0; i < EVENTS; i++)
@@ -226,7 +198,6 @@ run_scenario(unsigned seed)
 
 TEST(mesh_heals_after_random_events)
 {
-	randombytes_set_implementation(&seeded_random);
 	for (unsigned seed = 1; seed <= STORIES; seed++)
 		run_scenario(seed);
 }

@@ -1,20 +1,17 @@
 /* The overlay works in short turns, and flows share them fairly. */
 #include <sys/socket.h>
 
-#include <sodium.h>
 #include <string.h>
 
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/fakes/seeded.h"
 
 /* With a random seed, two flows would now and then share a queue. */
-FAKE(void, randombytes_buf, void *buf, size_t size)
+TEST_SETUP()
 {
-	static uint8_t seed[randombytes_SEEDBYTES];
-
-	sodium_increment(seed, sizeof(seed));
-	randombytes_buf_deterministic(buf, size, seed);
+	seeded_init(1);
 }
 
 OVERLAY_TEST(
