@@ -750,6 +750,22 @@ named_warnings_can_be_left_out_body() {
 	    .PrometheusRule.spec.groups
 }
 
+# The table of metrics is generated from the daemon's output. Prometheus anchors
+# a rule's pattern at both ends.
+rule_of_the_manual_drops_the_series_of_peers_that_no_alert_needs_body() {
+	find_helm
+	awk -v RS='```(yaml)?' '/metricRelabelings:/' "$WEAVED_SRCDIR/docs/guides/monitoring.md" >values.yaml
+	render -f values.yaml
+	rule='.ServiceMonitor.spec.endpoints[0].metricRelabelings[0]'
+	says '["drop","__name__"]' "$rule | [.action, .sourceLabels[]]"
+	grep '^| `weave' "$WEAVED_SRCDIR/docs/reference/metrics.md" >table
+	grep -o 'weaved_[a-z_]*' "$WEAVED_SRCDIR/etc/prometheus/weaved.rules.yml" >needed
+	grep -F '| `peer`' table | cut -d '`' -f 2 | grep -vxFf needed >needless
+	cut -d '`' -f 2 table >names
+	atf_check -o file:needless grep -Ex "$(jq -r "$rule.regex" out.json)" names
+	atf_check -o inline:'12\n' grep -c . needless
+}
+
 monitoring_objects_get_labels_body() {
 	find_helm
 	render --set metrics.serviceMonitor=true,metrics.alerts=true \

@@ -60,6 +60,8 @@ metrics:
   # A ServiceMonitor and a PrometheusRule for the Prometheus operator.
   serviceMonitor: false
   alerts: false
+  # For the ServiceMonitor. docs/guides/monitoring.md has a rule for large clusters.
+  #metricRelabelings: []
   # With alerts: the group weaved-named-warnings, whose alerts repeat some of
   # WeavedWarning.
   namedWarnings: true

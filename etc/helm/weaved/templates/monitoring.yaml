@@ -35,6 +35,10 @@ spec:
   endpoints:
     - port: metrics
       interval: 30s
+      {{- with $metrics.metricRelabelings }}
+      metricRelabelings:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
 {{- end }}
 {{- if $metrics.alerts }}
 ---
