@@ -78,10 +78,17 @@ build_netconf(json_t *network, json_t *options)
 
 	if (!json_is_array(ips))
 		ips = NULL;
+	/* clang-format off */
 	return json_pack("{s:s, s:O, s:s, s:{s:s*}, s:{s:O*, s:s*}}",
-	    "cniVersion", "1.1.0", "name", json_object_get(network, "name"),
-	    "type", "weave-net", "ipam", "subnet", subnet, "runtimeConfig",
-	    "ips", ips, "mac", mac);
+	    "cniVersion", "1.1.0",
+	    "name", json_object_get(network, "name"),
+	    "type", "weave-net",
+	    "ipam",
+		"subnet", subnet,
+	    "runtimeConfig",
+		"ips", ips,
+		"mac", mac);
+	/* clang-format on */
 }
 
 /*

@@ -210,14 +210,19 @@ json_peers(const struct report *report)
 				rows[j].outbound, "Established",
 				rows[j].established));
 		snprintf(uid, sizeof(uid), "%" PRIu64, peer->uid);
+		/* clang-format off */
 		json_array_append_new(list,
-		    json_pack("{s:o, s:o, s:s, s:o, s:o, s:b, s:o}", "Name",
-			json_peer_id(peer->name), "NickName",
-			json_text(peer->nickname), "UID", uid, "ShortID",
-			peer->has_short_id ? json_number(peer->short_id)
-					   : json_null(),
-			"Version", json_number(peer->version), "Self",
-			peer->self, "Connections", connections));
+		    json_pack("{s:o, s:o, s:s, s:o, s:o, s:b, s:o}",
+			"Name", json_peer_id(peer->name),
+			"NickName", json_text(peer->nickname),
+			"UID", uid,
+			"ShortID",
+			    peer->has_short_id ? json_number(peer->short_id)
+					       : json_null(),
+			"Version", json_number(peer->version),
+			"Self", peer->self,
+			"Connections", connections));
+		/* clang-format on */
 	}
 	return list;
 }
@@ -257,13 +262,16 @@ add_finding(void *list, const struct finding *finding)
 {
 	const struct ctl_connection *row = finding->row;
 
+	/* clang-format off */
 	json_array_append_new(list,
-	    json_pack("{s:i, s:s, s:s, s:o, s:s, s:s}", "Number",
-		(int)finding->number, "Severity",
-		finding->warning ? "warning" : "note", "Subject",
-		finding->subject, "Peer",
-		json_text(row == NULL ? "" : row->address), "Text",
-		finding->text, "Advice", finding->advice));
+	    json_pack("{s:i, s:s, s:s, s:o, s:s, s:s}",
+		"Number", (int)finding->number,
+		"Severity", finding->warning ? "warning" : "note",
+		"Subject", finding->subject,
+		"Peer", json_text(row == NULL ? "" : row->address),
+		"Text", finding->text,
+		"Advice", finding->advice));
+	/* clang-format on */
 }
 
 static json_t *
@@ -282,12 +290,17 @@ json_lane(const struct report *report, const void *data)
 {
 	const struct ctl_lane *row = data;
 
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "Number",
-	    json_number(row->number), "Port", json_number(row->port), "Load",
-	    json_number(row->load), "BusyMicroseconds", json_number(row->busy),
-	    "FramesIn", json_number(row->frames_in), "FramesOut",
-	    json_number(row->frames_out), "Peers", json_number(row->peers),
+	/* clang-format off */
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+	    "Number", json_number(row->number),
+	    "Port", json_number(row->port),
+	    "Load", json_number(row->load),
+	    "BusyMicroseconds", json_number(row->busy),
+	    "FramesIn", json_number(row->frames_in),
+	    "FramesOut", json_number(row->frames_out),
+	    "Peers", json_number(row->peers),
 	    "SharedPeers", json_number(row->shared));
+	/* clang-format on */
 }
 
 static json_t *
@@ -436,17 +449,23 @@ json_root(const struct report *report, json_t *router, json_t *counters)
 	findings_summary(report, true, add_line, &warnings);
 	if (findings_summary(report, false, add_line, &notes) == 0)
 		json_decrefp(&notes.lines);
+	/* clang-format off */
 	return json_pack(
 	    "{s:b, s:o, s:o, s:o, s:o, s:o*, s:o, s:o*, s:o, s:o*, s:o*, s:o*, s:o*}",
-	    "Ready", report->status.tap[0] != '\0', "Version",
-	    json_text(report->status.version), "Warning",
-	    json_text(report->status.warning), "Warnings", warnings.lines,
-	    "WarningNumbers", warnings.numbers, "Notes", notes.lines,
-	    "Findings", findings, "Router", router, "Processes",
-	    json_list(report, CTL_PROCESS, json_process), "Counters", counters,
-	    "IPAM", json_ipam_object(report, counters != NULL), "Policy",
-	    policies ? output_policies_json(report) : NULL, "Guard",
-	    json_guard(report));
+	    "Ready", report->status.tap[0] != '\0',
+	    "Version", json_text(report->status.version),
+	    "Warning", json_text(report->status.warning),
+	    "Warnings", warnings.lines,
+	    "WarningNumbers", warnings.numbers,
+	    "Notes", notes.lines,
+	    "Findings", findings,
+	    "Router", router,
+	    "Processes", json_list(report, CTL_PROCESS, json_process),
+	    "Counters", counters,
+	    "IPAM", json_ipam_object(report, counters != NULL),
+	    "Policy", policies ? output_policies_json(report) : NULL,
+	    "Guard", json_guard(report));
+	/* clang-format on */
 }
 
 static json_t *
@@ -462,12 +481,16 @@ json_status(const struct report *report)
 	for (uint32_t i = 0; i < CTL_STATE_MAX; i++)
 		json_object_set_new(
 		    counts, text_state(i), json_number(status->connections[i]));
+	/* clang-format off */
 	json_object_update_new(router,
-	    json_pack("{s:o, s:o, s:o, s:{s:o, s:o}}", "TargetCount",
-		json_number(status->targets), "ConnectionCounts", counts,
-		"PeerCount", json_number(status->peers), "PeerConnectionCounts",
-		"established", json_number(status->peer_established), "pending",
-		json_number(status->peer_pending)));
+	    json_pack("{s:o, s:o, s:o, s:{s:o, s:o}}",
+		"TargetCount", json_number(status->targets),
+		"ConnectionCounts", counts,
+		"PeerCount", json_number(status->peers),
+		"PeerConnectionCounts",
+		    "established", json_number(status->peer_established),
+		    "pending", json_number(status->peer_pending)));
+	/* clang-format on */
 	return json_root(report, router, NULL);
 }
 
@@ -488,17 +511,20 @@ json_report(const struct report *report)
 {
 	json_t *root, *router = json_router(report);
 
+	/* clang-format off */
 	json_object_update_new(router,
-	    json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "Peers",
-		json_peers(report), "UnicastRoutes",
-		json_unicast(report, CTL_ROUTE_UNICAST), "BroadcastRoutes",
-		json_broadcast(report, CTL_ROUTE_BROADCAST), "UnicastRoutesAll",
-		json_unicast(report, CTL_ROUTE_UNICAST_ALL),
+	    json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+		"Peers", json_peers(report),
+		"UnicastRoutes", json_unicast(report, CTL_ROUTE_UNICAST),
+		"BroadcastRoutes", json_broadcast(report, CTL_ROUTE_BROADCAST),
+		"UnicastRoutesAll", json_unicast(report, CTL_ROUTE_UNICAST_ALL),
 		"BroadcastRoutesAll",
-		json_broadcast(report, CTL_ROUTE_BROADCAST_ALL), "Connections",
-		json_connections(report), "Keys", json_keys(report), "Targets",
-		json_targets(report), "MACs",
-		json_list(report, CTL_MAC, json_mac)));
+		    json_broadcast(report, CTL_ROUTE_BROADCAST_ALL),
+		"Connections", json_connections(report),
+		"Keys", json_keys(report),
+		"Targets", json_targets(report),
+		"MACs", json_list(report, CTL_MAC, json_mac)));
+	/* clang-format on */
 	root = json_root(report, router, json_counters(report));
 	if (report->settings != NULL)
 		json_object_set(root, "Settings", report->settings);
@@ -542,11 +568,16 @@ json_ring_entry(const struct report *report, const void *data)
 			nickname = peer->nickname;
 			known = peer->reachable;
 		}
-	return json_pack("{s:s, s:o, s:o, s:o, s:b, s:o, s:o}", "Token",
-	    ipv4_format(row->token, token), "Size", json_number(row->size),
-	    "Peer", json_peer_id(row->peer), "Nickname", json_text(nickname),
-	    "IsKnownPeer", known, "Version", json_number(row->version), "Free",
-	    json_number(row->free));
+	/* clang-format off */
+	return json_pack("{s:s, s:o, s:o, s:o, s:b, s:o, s:o}",
+	    "Token", ipv4_format(row->token, token),
+	    "Size", json_number(row->size),
+	    "Peer", json_peer_id(row->peer),
+	    "Nickname", json_text(nickname),
+	    "IsKnownPeer", known,
+	    "Version", json_number(row->version),
+	    "Free", json_number(row->free));
+	/* clang-format on */
 }
 
 static json_t *
@@ -614,18 +645,26 @@ json_ipam_object(const struct report *report, bool ring)
 	    &(struct ctl_subnet){row->range_addr, row->range_len}, range);
 	text_subnet(
 	    &(struct ctl_subnet){row->subnet_addr, row->subnet_len}, subnet);
+	/* clang-format off */
 	object = json_pack("{s:s, s:{s:b, s:o, s:o}, s:s, s:o, s:o, s:o, s:s, "
 			   "s:o, s:o, s:o, s:o, s:o}",
-	    "Status", text_ipam(row, state), "Paxos", "Elector", row->elector,
-	    "KnownNodes", json_number(row->known), "Quorum",
-	    json_number(row->quorum), "Range", range, "RangeNumIPs",
-	    json_number(row->total), "OwnedIPs", json_number(row->owned),
-	    "ActiveIPs", json_number(row->active), "DefaultSubnet", subnet,
+	    "Status", text_ipam(row, state),
+	    "Paxos",
+		"Elector", row->elector,
+		"KnownNodes", json_number(row->known),
+		"Quorum", json_number(row->quorum),
+	    "Range", range,
+	    "RangeNumIPs", json_number(row->total),
+	    "OwnedIPs", json_number(row->owned),
+	    "ActiveIPs", json_number(row->active),
+	    "DefaultSubnet", subnet,
 	    "PendingClaims", json_number(row->pending_claims),
 	    "PendingAllocates", json_number(row->pending_allocates),
-	    "SaveError", json_text(row->save_error), "Peers",
-	    json_list(report, CTL_IPAM_PEER, json_ipam_peer), "Conflicts",
-	    json_list(report, CTL_IPAM_CONFLICT, json_ipam_conflict));
+	    "SaveError", json_text(row->save_error),
+	    "Peers", json_list(report, CTL_IPAM_PEER, json_ipam_peer),
+	    "Conflicts",
+		json_list(report, CTL_IPAM_CONFLICT, json_ipam_conflict));
+	/* clang-format on */
 	if (ring) {
 		json_object_set_new(object, "Entries",
 		    json_list(report, CTL_RING_ENTRY, json_ring_entry));
@@ -673,16 +712,22 @@ json_bench(const struct report *report)
 
 	if (row == NULL)
 		return json_object();
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
-	    "Name", json_peer_id(row->peer), "NickName",
-	    json_text(row->nickname), "Seconds", json_number(row->seconds),
-	    "FrameBytes", json_number(row->frame), "LimitMbits",
-	    json_number(row->mbits), "BitsPerSecond",
-	    json_number(row->throughput), "Sent", json_number(row->sent),
-	    "Received", json_number(row->received), "RestMicroseconds",
-	    json_rtt(row->idle_samples, row->idle_median, row->idle_99),
+	/* clang-format off */
+	return json_pack(
+	    "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+	    "Name", json_peer_id(row->peer),
+	    "NickName", json_text(row->nickname),
+	    "Seconds", json_number(row->seconds),
+	    "FrameBytes", json_number(row->frame),
+	    "LimitMbits", json_number(row->mbits),
+	    "BitsPerSecond", json_number(row->throughput),
+	    "Sent", json_number(row->sent),
+	    "Received", json_number(row->received),
+	    "RestMicroseconds",
+		json_rtt(row->idle_samples, row->idle_median, row->idle_99),
 	    "LoadMicroseconds",
-	    json_rtt(row->load_samples, row->load_median, row->load_99));
+		json_rtt(row->load_samples, row->load_median, row->load_99));
+	/* clang-format on */
 }
 
 /* All ages and delays are in seconds. */
@@ -700,15 +745,19 @@ json_session_key(const struct ctl_connection *row)
 	    row->has_key && !row->trusted);
 	if (object == NULL || !row->has_key)
 		return object;
+	/* clang-format off */
 	json_object_update_new(object,
-	    json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:s, s:o, s:s}", "Cipher",
-		output_keys_cipher(row, cipher), "KeyExchange",
-		json_text(row->exchange), "Epoch", json_number(row->epoch),
-		"KeyAge", json_number(row->key_age), "KeyPackets",
-		json_number(row->key_packets), "Authenticated",
-		json_number(row->auth_age), "Password", output_keys_slot(row),
+	    json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:s, s:o, s:s}",
+		"Cipher", output_keys_cipher(row, cipher),
+		"KeyExchange", json_text(row->exchange),
+		"Epoch", json_number(row->epoch),
+		"KeyAge", json_number(row->key_age),
+		"KeyPackets", json_number(row->key_packets),
+		"Authenticated", json_number(row->auth_age),
+		"Password", output_keys_slot(row),
 		"NextRekey", never ? json_null() : json_number(row->rekey_in),
 		"RekeyBy", never ? "nobody" : initiator));
+	/* clang-format on */
 	return object;
 }
 
@@ -752,19 +801,23 @@ json_rotation(const struct report *report)
 	const struct ctl_rotation *row;
 	json_t *array = json_array();
 
+	/* clang-format off */
 	REPORT_FOREACH(row, report, CTL_ROTATION)
 		json_array_append_new(array,
 		    json_pack("{s:b, s:o, s:s, s:o, s:b, s:o, s:o*}",
-			"Hardened", row->hardened, "Source",
-			json_text(row->source), "Step",
-			row->step < CTL_ROTATION_FINISHED ? steps[row->step]
-							  : "",
-			"Other", json_text(row->other), "SourceWritable",
-			!row->held, "FormerSessionsEndIn",
-			json_number(row->expires), "Nodes",
-			report->rows[CTL_ROTATION_NODE].count > 0
-			    ? json_rotation_nodes(report)
-			    : NULL));
+			"Hardened", row->hardened,
+			"Source", json_text(row->source),
+			"Step",
+			    row->step < CTL_ROTATION_FINISHED ? steps[row->step]
+							      : "",
+			"Other", json_text(row->other),
+			"SourceWritable", !row->held,
+			"FormerSessionsEndIn", json_number(row->expires),
+			"Nodes",
+			    report->rows[CTL_ROTATION_NODE].count > 0
+				? json_rotation_nodes(report)
+				: NULL));
+	/* clang-format on */
 	return array;
 }
 

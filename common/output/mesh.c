@@ -263,17 +263,21 @@ json_host(const struct map *map, const struct map_host *host)
 	};
 	char nickname[TEXT_CLEAN_MAX];
 
+	/* clang-format off */
 	return json_pack("{s:o, s:s, s:s, s:o, s:o, s:o, s:I, s:I, s:o*}",
 	    "Name", json_name_of(map, (uint32_t)(host - map->hosts)),
-	    "NickName", text_clean(host->nickname, nickname), "Way",
-	    reach_names[host->reach], "Relay", json_name_of(map, host->relay),
+	    "NickName", text_clean(host->nickname, nickname),
+	    "Way", reach_names[host->reach],
+	    "Relay", json_name_of(map, host->relay),
 	    "RoundTripMicroseconds",
-	    host->rtt == 0 ? json_null() : json_integer(host->rtt),
+		host->rtt == 0 ? json_null() : json_integer(host->rtt),
 	    "LossPerThousand",
-	    host->rtt_stats == NULL ? json_null()
-				    : json_integer(host->rtt_stats->loss),
-	    "UnconnectedTo", (json_int_t)host->gaps, "IPs",
-	    (json_int_t)host->addresses, "Path", output_path_json(host->path));
+		host->rtt_stats == NULL ? json_null()
+					: json_integer(host->rtt_stats->loss),
+	    "UnconnectedTo", (json_int_t)host->gaps,
+	    "IPs", (json_int_t)host->addresses,
+	    "Path", output_path_json(host->path));
+	/* clang-format on */
 }
 
 static json_t *
@@ -320,11 +324,15 @@ output_mesh_json(const struct report *report)
 	for (size_t i = 0; i < map->count; i++)
 		json_array_append_new(
 		    hosts, json_host(map, &map->hosts[map->order[i]]));
-	root = json_pack("{s:o, s:o, s:I, s:I, s:o, s:o}", "Name",
-	    json_name_of(map, map->self), "Hosts", hosts, "Pairs",
-	    (json_int_t)map->pairs, "UnconnectedPairs",
-	    (json_int_t)map->missing, "Relayed", json_relayed(map),
+	/* clang-format off */
+	root = json_pack("{s:o, s:o, s:I, s:I, s:o, s:o}",
+	    "Name", json_name_of(map, map->self),
+	    "Hosts", hosts,
+	    "Pairs", (json_int_t)map->pairs,
+	    "UnconnectedPairs", (json_int_t)map->missing,
+	    "Relayed", json_relayed(map),
 	    "FailedConnections", json_failed(report));
+	/* clang-format on */
 	map_free(map);
 	return root;
 }

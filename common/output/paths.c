@@ -106,13 +106,17 @@ output_path_json(const struct ctl_path *path)
 
 	if (path == NULL)
 		return NULL;
-	return json_pack("{s:s, s:s?, s:s?, s:o, s:s, s:I, s:I, s:I}", "Kind",
-	    output_path_word(path->kind), "Relay",
-	    path->via == 0 ? NULL : peername_format(path->via, via), "Address",
-	    path->address[0] == '\0' ? NULL
-				     : text_clean(path->address, address),
+	/* clang-format off */
+	return json_pack("{s:s, s:s?, s:s?, s:o, s:s, s:I, s:I, s:I}",
+	    "Kind", output_path_word(path->kind),
+	    "Relay", path->via == 0 ? NULL : peername_format(path->via, via),
+	    "Address",
+		path->address[0] == '\0' ? NULL
+					 : text_clean(path->address, address),
 	    "MTU", path->mtu == 0 ? json_null() : json_integer(path->mtu),
-	    "Cause", text_clean(path->why, why), "CauseNumber",
-	    (json_int_t)path->cause, "BytesSent", (json_int_t)path->bytes_sent,
+	    "Cause", text_clean(path->why, why),
+	    "CauseNumber", (json_int_t)path->cause,
+	    "BytesSent", (json_int_t)path->bytes_sent,
 	    "BytesReceived", (json_int_t)path->bytes_received);
+	/* clang-format on */
 }

@@ -183,18 +183,26 @@ output_policies_json(const struct report *report)
 		text_time_utc((time_t)row->changed, moment);
 	if (row->outdated_since != 0)
 		text_time_utc((time_t)row->outdated_since, outdated);
+	/* clang-format off */
 	return json_pack(
 	    "{s:s, s:b, s:i, s:i, s:i, s:i, s:s, s:i, s:i, s:I, s:s, s:o, s:o*}",
-	    "State", output_policies_state(row), "Closed", row->closed != 0,
-	    "IsolatedPods", (int)row->isolated, "Policies", (int)row->policies,
-	    "Pods", (int)row->pods, "Namespaces", (int)row->namespaces,
-	    "LastChange", moment, "Errors", (int)row->errors, "Restored",
-	    (int)row->restored, "BlockedPackets", (json_int_t)row->blocked,
-	    "OutdatedSince", outdated, "RefusedNamespaces",
-	    json_names(row->refused), "ClusterPolicies",
-	    tiers == NULL ? NULL
-			  : json_pack("{s:i, s:i}", "Admin", (int)tiers->admin,
-				"Baseline", (int)tiers->baseline));
+	    "State", output_policies_state(row),
+	    "Closed", row->closed != 0,
+	    "IsolatedPods", (int)row->isolated,
+	    "Policies", (int)row->policies,
+	    "Pods", (int)row->pods,
+	    "Namespaces", (int)row->namespaces,
+	    "LastChange", moment,
+	    "Errors", (int)row->errors,
+	    "Restored", (int)row->restored,
+	    "BlockedPackets", (json_int_t)row->blocked,
+	    "OutdatedSince", outdated,
+	    "RefusedNamespaces", json_names(row->refused),
+	    "ClusterPolicies",
+		tiers == NULL ? NULL : json_pack("{s:i, s:i}",
+		    "Admin", (int)tiers->admin,
+		    "Baseline", (int)tiers->baseline));
+	/* clang-format on */
 }
 
 /* An unknown verdict counts as a refusal. */
@@ -476,12 +484,16 @@ json_deciders(const struct report *report, uint32_t position)
 			continue;
 		if (list == NULL)
 			list = json_array();
+		/* clang-format off */
 		json_array_append_new(list,
-		    json_pack("{s:o, s:s, s:i, s:o, s:s, s:b}", "Policy",
-			json_clean(row->policy), "Tier",
-			row->baseline ? "Baseline" : "Admin", "Rule",
-			(int)row->rule, "Name", json_clean(row->name), "Action",
-			action_name(row->action), "InDoubt", row->uncertain));
+		    json_pack("{s:o, s:s, s:i, s:o, s:s, s:b}",
+			"Policy", json_clean(row->policy),
+			"Tier", row->baseline ? "Baseline" : "Admin",
+			"Rule", (int)row->rule,
+			"Name", json_clean(row->name),
+			"Action", action_name(row->action),
+			"InDoubt", row->uncertain));
+		/* clang-format on */
 	}
 	return list;
 }
@@ -498,19 +510,23 @@ json_verdict(const struct report *report, const struct ctl_end_verdict *verdict)
 		if (row->ingress == verdict->ingress)
 			json_array_append_new(
 			    selecting, json_clean(row->policy));
+	/* clang-format off */
 	return json_pack(
 	    "{s:o, s:s, s:s, s:o, s:i, s:o, s:o*, s:o*, s:o*, s:o*, s:o*}",
-	    "Name", json_clean(verdict->object), "Address",
-	    strcmp(addr, NO_ADDRESS) == 0 ? "" : addr, "Verdict",
-	    verdict->verdict < CTL_VERDICT_MAX ? verdicts[verdict->verdict].word
-					       : "refused",
-	    "Policy", json_clean(verdict->policy), "Rule", (int)verdict->rule,
-	    "IsolatedBy", selecting, "ClusterRules",
-	    json_deciders(report, verdict->ingress), "DomainRule",
-	    json_domain_rule(report, verdict->ingress), "DNS",
-	    json_note(report, verdict->ingress, CTL_NOTE_DNS), "Group",
-	    json_note(report, verdict->ingress, CTL_NOTE_GROUP), "OtherFamily",
-	    json_note(report, verdict->ingress, CTL_NOTE_FAMILY));
+	    "Name", json_clean(verdict->object),
+	    "Address", strcmp(addr, NO_ADDRESS) == 0 ? "" : addr,
+	    "Verdict", verdict->verdict < CTL_VERDICT_MAX
+		? verdicts[verdict->verdict].word : "refused",
+	    "Policy", json_clean(verdict->policy),
+	    "Rule", (int)verdict->rule,
+	    "IsolatedBy", selecting,
+	    "ClusterRules", json_deciders(report, verdict->ingress),
+	    "DomainRule", json_domain_rule(report, verdict->ingress),
+	    "DNS", json_note(report, verdict->ingress, CTL_NOTE_DNS),
+	    "Group", json_note(report, verdict->ingress, CTL_NOTE_GROUP),
+	    "OtherFamily",
+		json_note(report, verdict->ingress, CTL_NOTE_FAMILY));
+	/* clang-format on */
 }
 
 json_t *
@@ -620,26 +636,31 @@ output_denials_json(const struct report *report)
 
 		address_of(report, at_client, row->client_addr, client);
 		address_of(report, at_server, row->server_addr, server);
+		/* clang-format off */
 		json_array_append_new(rows,
 		    json_pack(
 			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}",
-			"Client", json_clean(row->client), "ClientAddress",
-			client, "Server", json_clean(row->server),
-			"ServerAddress", server, "Port", (int)row->port,
-			"Protocol", protocol_name(row->protocol), "Packets",
-			(json_int_t)row->packets, "SecondsAgo", (int)row->ago,
+			"Client", json_clean(row->client),
+			"ClientAddress", client,
+			"Server", json_clean(row->server),
+			"ServerAddress", server,
+			"Port", (int)row->port,
+			"Protocol", protocol_name(row->protocol),
+			"Packets", (json_int_t)row->packets,
+			"SecondsAgo", (int)row->ago,
 			"RefusedByEgress",
-			row->refused_by & CTL_REFUSED_BY_EGRESS,
+			    row->refused_by & CTL_REFUSED_BY_EGRESS,
 			"RefusedByIngress",
-			row->refused_by & CTL_REFUSED_BY_INGRESS,
+			    row->refused_by & CTL_REFUSED_BY_INGRESS,
 			"EgressClusterRules", json_deciders(report, at_client),
 			"IngressClusterRules", json_deciders(report, at_server),
 			"DomainRule", json_domain_rule(report, at_client),
 			"ServerName",
-			json_note(report, at_server, CTL_NOTE_NAME), "DNS",
-			json_note(report, at_client, CTL_NOTE_DNS),
+			    json_note(report, at_server, CTL_NOTE_NAME),
+			"DNS", json_note(report, at_client, CTL_NOTE_DNS),
 			"ClientIsolatedBy", json_isolating(report, at_client),
 			"ServerIsolatedBy", json_isolating(report, at_server)));
+		/* clang-format on */
 		at_client += ENDS;
 	}
 	return rows;

@@ -78,9 +78,14 @@ output_scope_json(const struct report *report)
 	ports = json_array();
 	for (size_t i = 0; i < MIN(row->exempt.n, CTL_EXEMPT_PORTS_MAX); i++)
 		json_array_append_new(ports, json_integer(row->exempt.list[i]));
-	return json_pack("{s:s, s:s, s:I, s:I, s:b, s:b, s:o}", "Setting",
-	    ctl_scope_name(row->setting), "InForce",
-	    ctl_scope_name(row->in_force), "Nodes", (json_int_t)row->nodes,
-	    "Covered", (json_int_t)row->covered, "IPv4", row->ipv4, "IPv6",
-	    row->ipv6, "ExemptPorts", ports);
+	/* clang-format off */
+	return json_pack("{s:s, s:s, s:I, s:I, s:b, s:b, s:o}",
+	    "Setting", ctl_scope_name(row->setting),
+	    "InForce", ctl_scope_name(row->in_force),
+	    "Nodes", (json_int_t)row->nodes,
+	    "Covered", (json_int_t)row->covered,
+	    "IPv4", row->ipv4,
+	    "IPv6", row->ipv6,
+	    "ExemptPorts", ports);
+	/* clang-format on */
 }

@@ -154,14 +154,22 @@ protocol_name(unsigned protocol)
 static json_t *
 show_flow(const struct query *query, const struct flow *flow, bool allowed)
 {
-	return json_pack("{s:o, s:o, s:i, s:o*, s:s, s:b, s:I, s:I, s:b, s:b}",
-	    "Client", show_end(query, flow, EGRESS), "Server",
-	    show_end(query, flow, INGRESS), "Port", flow->port, "EndPort",
-	    flow->end_port != flow->port ? json_integer(flow->end_port) : NULL,
-	    "Protocol", protocol_name(flow->is.protocol), "IPv6", flow->is.ipv6,
+	/* clang-format off */
+	return json_pack(
+	    "{s:o, s:o, s:i, s:o*, s:s, s:b, s:I, s:I, s:b, s:b}",
+	    "Client", show_end(query, flow, EGRESS),
+	    "Server", show_end(query, flow, INGRESS),
+	    "Port", flow->port,
+	    "EndPort",
+		flow->end_port != flow->port ? json_integer(flow->end_port)
+					     : NULL,
+	    "Protocol", protocol_name(flow->is.protocol),
+	    "IPv6", flow->is.ipv6,
 	    "FirstSecondsAgo", (json_int_t)MAX(query->now - flow->first, 0),
-	    "SecondsAgo", (json_int_t)MAX(query->now - flow->last, 0), "Passed",
-	    flow->is.passed, "Allowed", allowed);
+	    "SecondsAgo", (json_int_t)MAX(query->now - flow->last, 0),
+	    "Passed", flow->is.passed,
+	    "Allowed", allowed);
+	/* clang-format on */
 }
 
 static void
