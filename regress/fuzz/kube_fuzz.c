@@ -11,7 +11,7 @@
 #include "common/log.h"
 #include "weaved/kube/sync_targets.h"
 #include "weaved/kube/api/answer.h"
-#include "weaved/kube/membership.h"
+#include "weaved/kube/peer_sync.h"
 #include "weaved/kube/api/watch.h"
 
 #define OWN UINT64_C(0x8a0000000001)
@@ -33,7 +33,7 @@ enum kind {
 static struct {
 	struct nodes *nodes;
 	struct watcher *watcher;
-	struct membership *membership;
+	struct peer_sync *peer_sync;
 	bool getting;
 	/* a request for the ConfigMap is waiting for the server's answer */
 	bool asking;
@@ -136,7 +136,7 @@ on_take(void *arg, uint64_t peer)
 }
 
 static const struct watcher_ops watcher_ops = {on_get, on_cancel, on_random};
-static const struct membership_ops membership_ops = {on_request, on_member,
+static const struct peer_sync_ops peer_sync_ops = {on_request, on_member,
     on_peer_snapshot, on_alive, on_owns, on_take, on_random, on_owner};
 
 /* Answers the waiting request, as the control process would. */
@@ -145,16 +145,16 @@ control(unsigned what)
 {
 	if (it.missing) {
 		it.missing = false;
-		membership_cleared(it.membership, it.now);
+		peer_sync_cleared(it.peer_sync, it.now);
 	} else if (it.snapshotting) {
 		it.snapshotting = false;
-		membership_snapshot_done(it.membership, what & 1, it.now);
+		peer_sync_snapshot_done(it.peer_sync, what & 1, it.now);
 	} else if (it.taking) {
 		it.taking = false;
-		membership_takeover_done(
-		    it.membership, what & 1 ? NULL : "no", it.now);
+		peer_sync_takeover_done(
+		    it.peer_sync, what & 1 ? NULL : "no", it.now);
 	} else
-		membership_abort(it.membership, it.now);
+		peer_sync_abort(it.peer_sync, it.now);
 }
 
 static void
@@ -163,7 +163,7 @@ map_answer(unsigned status, const uint8_t *data, size_t len)
 	if (!it.asking)
 		return;
 	it.asking = false;
-	membership_done(it.membership, status, (const char *)data, len,
+	peer_sync_done(it.peer_sync, status, (const char *)data, len,
 	    status == 200 ? NULL : "refused", it.now);
 }
 
@@ -209,8 +209,8 @@ step(enum kind kind, const uint8_t *data, size_t len)
 	}
 	watcher_tick(it.watcher, it.now);
 	if (watcher_synced(it.watcher) && !it.asking)
-		membership_tick(
-		    it.membership, watcher_complete(it.watcher), it.now);
+		peer_sync_tick(
+		    it.peer_sync, watcher_complete(it.watcher), it.now);
 }
 
 /*
@@ -257,10 +257,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	it.nodes = nodes_new("own");
 	it.watcher = watcher_new(&nodes_watch, it.nodes, &watcher_ops, NULL);
 	watcher_listen(it.watcher, on_event, NULL);
-	it.membership =
-	    membership_new(it.nodes, OWN, "own", &membership_ops, NULL);
-	require(
-	    it.nodes != NULL && it.watcher != NULL && it.membership != NULL);
+	it.peer_sync =
+	    peer_sync_new(it.nodes, OWN, "own", &peer_sync_ops, NULL);
+	require(it.nodes != NULL && it.watcher != NULL && it.peer_sync != NULL);
 	watcher_tick(it.watcher, it.now);
 	for (unsigned i = 0; i < STEPS_MAX && size >= 3; i++) {
 		size_t len = (size_t)data[1] << 8 | data[2];
@@ -272,7 +271,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		size -= 3 + len;
 	}
 	announced();
-	membership_free(it.membership);
+	peer_sync_free(it.peer_sync);
 	watcher_free(it.watcher);
 	nodes_free(it.nodes);
 	return 0;

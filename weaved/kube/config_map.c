@@ -6,7 +6,7 @@
 
 static struct {
 	struct api *api;
-	struct membership *membership;
+	struct peer_sync *peer_sync;
 	void (*reconcile)(void);
 	struct api_call *call; /* request in progress, or NULL */
 	struct answer answer; /* stored until it is complete */
@@ -19,10 +19,10 @@ static const struct api_ops map_answer = {map_answer_data, map_answer_done};
 
 void
 config_map_init(
-    struct api *api, struct membership *membership, void (*reconcile)(void))
+    struct api *api, struct peer_sync *peer_sync, void (*reconcile)(void))
 {
 	map.api = api;
-	map.membership = membership;
+	map.peer_sync = peer_sync;
 	map.reconcile = reconcile;
 }
 
@@ -49,7 +49,7 @@ config_map_request(
 	    body == NULL ? NULL : "application/json", body, REQUEST_SECONDS,
 	    &map_answer, NULL, error);
 	if (map.call == NULL)
-		membership_done(map.membership, 0, NULL, 0, error, proc_now());
+		peer_sync_done(map.peer_sync, 0, NULL, 0, error, proc_now());
 }
 
 static void
@@ -59,9 +59,9 @@ map_answer_done(void *arg, unsigned status, unsigned wait, const char *error)
 
 	map.answer = (struct answer){0};
 	map.call = NULL;
-	membership_hold(map.membership, proc_now() + wait * UINT64_C(1000));
-	membership_done(map.membership, status, answer_text(&answer),
-	    answer.len, error, proc_now());
+	peer_sync_hold(map.peer_sync, proc_now() + wait * UINT64_C(1000));
+	peer_sync_done(map.peer_sync, status, answer_text(&answer), answer.len,
+	    error, proc_now());
 	answer_clear(&answer);
 	map.reconcile();
 }

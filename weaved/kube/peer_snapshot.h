@@ -17,7 +17,7 @@ void peer_snapshot_row(uint32_t type, const void *data);
  * is that of the request, or NULL.
  */
 bool peer_snapshot_is_whole(const char *error);
-/* Functions of struct membership_ops. */
+/* Functions of struct peer_sync_ops. */
 bool peer_snapshot_has_peer(void *arg, uint64_t peer);
 bool peer_snapshot_has_owner(void *arg, uint64_t peer);
 uint64_t peer_snapshot_owner(void *arg, size_t index);

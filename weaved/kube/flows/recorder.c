@@ -28,7 +28,7 @@
 #include "weaved/kube/flows/flow_query.h"
 #include "weaved/kube/flows/recorder.h"
 #include "weaved/kube/flows/replicas.h"
-#include "weaved/kube/policy/scope.h"
+#include "weaved/kube/policy/pod_watch.h"
 #include "weaved/privsep/child.h"
 
 #define READ_MS 10000 /* interval for reading the kernel's table */

@@ -204,7 +204,7 @@ struct cluster {
 	struct intern *node_peers; /* made of "nodes" when needed, or NULL */
 	size_t nbindings;
 	size_t npods;
-	bool only_ours; /* the pods of other nodes are missing; see scope.h */
+	bool only_ours; /* other nodes' pods are missing; see pod_watch.h */
 	bool wants_all; /* read those pods even without a policy */
 	/* called when a pod loses its address, unless NULL */
 	void (*on_unclaim)(const struct pod *);

@@ -24,7 +24,7 @@
 #include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/explain.h"
-#include "weaved/kube/policy/scope.h"
+#include "weaved/kube/policy/pod_watch.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
@@ -506,7 +506,7 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	const bool ipv6 =
 	    has_address ? ipaddr_is_ipv6(addr) : cluster->ip6map.only;
 
-	if (scope_is_incomplete(cluster)) {
+	if (pod_watch_is_incomplete(cluster)) {
 		reason_set(why, CAUSE_POLICIES_READING);
 		return;
 	}

@@ -31,7 +31,7 @@
 #include "weaved/kube/policy/compile/enforce.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/pod_ports.h"
-#include "weaved/kube/policy/scope.h"
+#include "weaved/kube/policy/pod_watch.h"
 #include "weaved/kube/policy/tiers.h"
 
 /* ms until we try a refused change again; doubles with each further refusal */
@@ -80,7 +80,7 @@ struct enforcer {
 	bool expects_tiers; /* see enforcer_expect_tiers() */
 	TAILQ_HEAD(, message) out; /* not sent to netcfg yet */
 	TAILQ_HEAD(, wait) waits; /* oldest first */
-	struct scope scope;
+	struct pod_watch pod_watch;
 	size_t nnodes; /* number of nodes in the cluster */
 	bool synced; /* see enforcer_synced() */
 	bool connected; /* netcfg is connected */
@@ -116,7 +116,7 @@ static void enforcer_send(void *, uint32_t, const void *, size_t);
 static void enforcer_abandon_change(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
 static void wait_end(struct enforcer *, struct wait *, bool);
-static uint64_t update_pod_scope(struct enforcer *, uint64_t);
+static uint64_t update_pod_watch(struct enforcer *, uint64_t);
 static void change_applied(struct enforcer *, uint32_t);
 static void change_refused(struct enforcer *, int, uint64_t);
 
@@ -150,7 +150,7 @@ enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 		enforcer->watchers[i] = ops->watch(
 		    arg, kinds[i], enforcer->cluster, enforcer_event, enforcer);
 	enforcer->nwatchers = ENFORCER_LISTS;
-	update_pod_scope(enforcer, 0);
+	update_pod_watch(enforcer, 0);
 	return enforcer;
 }
 
@@ -223,7 +223,7 @@ lists_synced(const struct enforcer *enforcer)
 	for (size_t i = 0; i < ENFORCER_LISTS; i++)
 		if (!watcher_synced(enforcer->watchers[i]))
 			return false;
-	return !scope_is_incomplete(enforcer->cluster);
+	return !pod_watch_is_incomplete(enforcer->cluster);
 }
 
 static bool
@@ -270,9 +270,9 @@ enforcer_synced(const struct enforcer *enforcer)
  * cluster counts only after the first rules, which need all relevant pods.
  */
 static uint64_t
-update_pod_scope(struct enforcer *enforcer, uint64_t now)
+update_pod_watch(struct enforcer *enforcer, uint64_t now)
 {
-	return scope_tick(&enforcer->scope, enforcer->cluster,
+	return pod_watch_tick(&enforcer->pod_watch, enforcer->cluster,
 	    enforcer->watchers[ENFORCER_PODS],
 	    enforcer->synced ? enforcer->nnodes : 0, now);
 }
@@ -554,7 +554,7 @@ static bool
 wait_ready(const struct enforcer *enforcer, const struct wait *wait)
 {
 	return wait->pod.gone ||
-	    (!scope_is_incomplete(enforcer->cluster) &&
+	    (!pod_watch_is_incomplete(enforcer->cluster) &&
 		cluster_pod(enforcer->cluster, wait->pod.namespace,
 		    wait->pod.name) != NULL);
 }
@@ -678,15 +678,15 @@ changes_tick(struct enforcer *enforcer, uint64_t now)
 uint64_t
 enforcer_tick(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t scope_at, waits_at, outdated_at, change_at;
+	uint64_t pod_watch_at, waits_at, outdated_at, change_at;
 
-	scope_at = update_pod_scope(enforcer, now);
+	pod_watch_at = update_pod_watch(enforcer, now);
 	update_synced(enforcer);
 	waits_at = waits_tick(enforcer, now);
 	enforcer_watch_tiers(enforcer);
 	outdated_at = enforcer_update_outdated(enforcer, now);
 	change_at = changes_tick(enforcer, now);
-	return MIN(MIN(scope_at, waits_at), MIN(outdated_at, change_at));
+	return MIN(MIN(pod_watch_at, waits_at), MIN(outdated_at, change_at));
 }
 
 void
@@ -715,7 +715,7 @@ enforcer_describe(const struct enforcer *enforcer,
 	bool refused = enforcer->backoff != 0 ||
 	    (netcfg->refused > 0 && !netcfg->enforced);
 	bool complete =
-	    !scope_is_incomplete(cluster) && !tiers_await_nodes(cluster);
+	    !pod_watch_is_incomplete(cluster) && !tiers_await_nodes(cluster);
 
 	for (size_t i = 0; i < enforcer->nwatchers; i++)
 		complete &= watcher_complete(enforcer->watchers[i]);

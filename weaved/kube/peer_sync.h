@@ -18,11 +18,11 @@
  * so another annotation lists these "outsiders": all unlisted owners that any
  * node has ever reached. Their ranges are never taken.
  *
- * This code does no I/O: requests go through membership_ops, one at a time.
+ * This code does no I/O: requests go through peer_sync_ops, one at a time.
  * Times are in milliseconds.
  */
-#ifndef KUBE_MEMBERSHIP_H
-#define KUBE_MEMBERSHIP_H
+#ifndef KUBE_PEER_SYNC_H
+#define KUBE_PEER_SYNC_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -31,31 +31,31 @@
 #include "weaved/kube/core/nodes.h"
 #include "weaved/kube/peers.h"
 
-struct membership_ops {
+struct peer_sync_ops {
 	/*
 	 * Sends a request to the API server. "body" may be NULL. When the
-	 * request has ended, membership_done() must be called.
+	 * request has ended, peer_sync_done() must be called.
 	 */
 	void (*request)(
 	    void *arg, const char *method, const char *path, const char *body);
 	/*
 	 * Reports to the parent whether this host is in the cluster's list of
 	 * peers, and the result of peers_capacity_if_tight(). If "missing" is
-	 * true, membership_cleared() must be called when the parent has
+	 * true, peer_sync_cleared() must be called when the parent has
 	 * answered.
 	 */
 	void (*member)(
 	    void *arg, bool missing, const char *uid, uint32_t capacity);
 	/*
 	 * Requests a snapshot of the engine's peers and their ranges. When the
-	 * engine has answered, membership_snapshot_done() must be called. From
+	 * engine has answered, peer_sync_snapshot_done() must be called. From
 	 * then on, alive() and owns() use that snapshot.
 	 */
 	void (*peer_snapshot)(void *arg);
 	bool (*alive)(void *arg, uint64_t peer);
 	bool (*owns)(void *arg, uint64_t peer);
 	/*
-	 * Takes over the peer's ranges. Then membership_takeover_done() must be
+	 * Takes over the peer's ranges. Then peer_sync_takeover_done() must be
 	 * called.
 	 */
 	void (*take)(void *arg, uint64_t peer);
@@ -67,55 +67,55 @@ struct membership_ops {
 	uint64_t (*owner)(void *arg, size_t index);
 };
 
-struct membership;
+struct peer_sync;
 
 /*
  * "nodes" still belongs to the caller; own_node is copied. Returns NULL if
  * there is no memory.
  */
-struct membership *membership_new(struct nodes *nodes, uint64_t own_peer,
-    const char *own_node, const struct membership_ops *ops, void *arg);
-void membership_free(struct membership *membership);
+struct peer_sync *peer_sync_new(struct nodes *nodes, uint64_t own_peer,
+    const char *own_node, const struct peer_sync_ops *ops, void *arg);
+void peer_sync_free(struct peer_sync *peer_sync);
 /*
  * Does what is due. Do not call it before the list of nodes has been read.
  * "complete" says whether all nodes are in that list. Returns when to call this
  * function again, or UINT64_MAX while a request waits for its answer.
  */
-uint64_t membership_tick(
-    struct membership *membership, bool complete, uint64_t now);
+uint64_t peer_sync_tick(
+    struct peer_sync *peer_sync, bool complete, uint64_t now);
 /*
  * Call this when a node has gone. The cluster's list of peers is then checked
  * within five seconds, after a random delay, so that the peers do not all ask
  * at once.
  */
-void membership_check_soon(struct membership *membership, uint64_t now);
+void peer_sync_check_soon(struct peer_sync *peer_sync, uint64_t now);
 /*
  * If the server refused the request and named the earliest time for the next
- * one, call this before membership_done().
+ * one, call this before peer_sync_done().
  */
-void membership_hold(struct membership *membership, uint64_t until);
+void peer_sync_hold(struct peer_sync *peer_sync, uint64_t until);
 /*
  * Passes on the API server's answer to the last request. "status" is the HTTP
  * status. If it is 2xx, "data" is the body of the answer. If there was no
  * answer, "status" is 0, and "error" says why.
  */
-void membership_done(struct membership *membership, unsigned status,
+void peer_sync_done(struct peer_sync *peer_sync, unsigned status,
     const char *data, size_t len, const char *error, uint64_t now);
 /* Call this when the parent has answered the op member() with "missing" set. */
-void membership_cleared(struct membership *membership, uint64_t now);
+void peer_sync_cleared(struct peer_sync *peer_sync, uint64_t now);
 /*
  * Call this when the engine has answered the op peer_snapshot(). "ready" is
  * true if the answer is complete and says who owns which addresses.
  */
-void membership_snapshot_done(
-    struct membership *membership, bool ready, uint64_t now);
+void peer_sync_snapshot_done(
+    struct peer_sync *peer_sync, bool ready, uint64_t now);
 /* "error" says why the ranges were not taken, or is NULL if they were. */
-void membership_takeover_done(
-    struct membership *membership, const char *error, uint64_t now);
+void peer_sync_takeover_done(
+    struct peer_sync *peer_sync, const char *error, uint64_t now);
 /*
  * Call this when the control process has ended. Abandons a pending snapshot or
  * takeover.
  */
-void membership_abort(struct membership *membership, uint64_t now);
+void peer_sync_abort(struct peer_sync *peer_sync, uint64_t now);
 
 #endif

@@ -7,7 +7,7 @@
 #include "common/log.h"
 #include "regress/lib/kube/enforcer_rig.h"
 #include "regress/lib/test.h"
-#include "weaved/kube/policy/scope.h"
+#include "weaved/kube/policy/pod_watch.h"
 
 /* Returns true if the present request is for the pods of our node only. */
 static bool
@@ -57,7 +57,7 @@ TEST(all_pods_are_read_only_with_policies)
 	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
 	rig_pass(100);
 	rig_result(0);
-	rig_pass(SCOPE_LINGER_MS - 1000);
+	rig_pass(POD_WATCH_LINGER_MS - 1000);
 	ATF_CHECK(!asks_for_ours());
 	rig_pass(1000);
 	ATF_CHECK(asks_for_ours());
@@ -83,7 +83,7 @@ TEST(first_rules_wait_for_pods_of_all_nodes)
 static uint64_t
 delay_after(const char *policy)
 {
-	struct scope scope = {0};
+	struct pod_watch pod_watch = {0};
 	struct cluster *cluster = cluster_new("here");
 	struct watcher *pods;
 	json_t *objects[] = {json_loads(POD("a", "10.32.0.1"), 0, NULL),
@@ -94,7 +94,7 @@ delay_after(const char *policy)
 	pods = rig_watch(NULL, &pods_watch, cluster, NULL, NULL);
 	pods_watch.put(cluster, objects[0]);
 	policies_watch.put(cluster, objects[1]);
-	at = scope_tick(&scope, cluster, pods, 1000, 1);
+	at = pod_watch_tick(&pod_watch, cluster, pods, 1000, 1);
 	json_decref(objects[0]);
 	json_decref(objects[1]);
 	watcher_free(pods);
@@ -110,11 +110,11 @@ TEST(nodes_list_all_pods_at_different_times)
 	log_set_level(LOGLEVEL_ERROR);
 	for (int i = 0; i < 200; i++) {
 		ms = delay_after("{" META("y", "p") ",\"spec\":{}}") / 500;
-		ATF_REQUIRE(ms / 2 < SCOPE_SPREAD_MS);
-		late += ms >= SCOPE_SPREAD_MS;
+		ATF_REQUIRE(ms / 2 < POD_WATCH_SPREAD_MS);
+		late += ms >= POD_WATCH_SPREAD_MS;
 		ms = delay_after(POLICY("p")) / 500;
-		ATF_REQUIRE(ms / 2 < SCOPE_URGENT_MS);
-		late_concerned += ms >= SCOPE_URGENT_MS;
+		ATF_REQUIRE(ms / 2 < POD_WATCH_URGENT_MS);
+		late_concerned += ms >= POD_WATCH_URGENT_MS;
 	}
 	ATF_CHECK(late > 40 && late < 160);
 	ATF_CHECK(late_concerned > 40 && late_concerned < 160);

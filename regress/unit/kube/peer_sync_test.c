@@ -11,7 +11,7 @@
 #include "common/addr.h"
 #include "common/log.h"
 #include "regress/lib/test.h"
-#include "weaved/kube/membership.h"
+#include "weaved/kube/peer_sync.h"
 
 #define NODES 5
 #define NOBODY NODES
@@ -40,7 +40,7 @@ struct member {
 	/* the engine has discarded the addresses of its former run */
 	bool cleared;
 	struct nodes *nodes; /* Kubernetes nodes known to this member */
-	struct membership *membership; /* NULL if not running */
+	struct peer_sync *peer_sync; /* NULL if not running */
 	enum wait wait;
 	char method[8];
 	char path[128];
@@ -167,7 +167,7 @@ op_owner(void *arg, size_t index)
 	return PEERNAME_UNKNOWN;
 }
 
-static const struct membership_ops ops = {op_request, op_member,
+static const struct peer_sync_ops ops = {op_request, op_member,
     op_peer_snapshot, op_alive, op_owns, op_take, op_random, op_owner};
 
 static void
@@ -181,8 +181,8 @@ member_forget(struct member *m)
 static void
 member_down(struct member *m)
 {
-	membership_free(m->membership);
-	m->membership = NULL;
+	peer_sync_free(m->peer_sync);
+	m->peer_sync = NULL;
 	m->alive = m->joined = m->cleared = false;
 	member_forget(m);
 }
@@ -190,8 +190,8 @@ member_down(struct member *m)
 static void
 member_up(struct member *m)
 {
-	m->membership = membership_new(m->nodes, m->peer, m->name, &ops, m);
-	ATF_REQUIRE(m->membership != NULL);
+	m->peer_sync = peer_sync_new(m->nodes, m->peer, m->name, &ops, m);
+	ATF_REQUIRE(m->peer_sync != NULL);
 	m->alive = true;
 	m->due = 0;
 }
@@ -213,8 +213,8 @@ member_sync(struct member *m)
 		nodes_put(m->nodes, &info);
 	}
 	nodes_end(m->nodes);
-	if (m->membership != NULL)
-		membership_check_soon(m->membership, w.now);
+	if (m->peer_sync != NULL)
+		peer_sync_check_soon(m->peer_sync, w.now);
 }
 
 static const char *
@@ -328,13 +328,12 @@ answer_request(struct member *m, bool lost)
 
 	member_forget(m);
 	if (lost)
-		membership_done(m->membership, 0, NULL, 0, "timed out", w.now);
+		peer_sync_done(m->peer_sync, 0, NULL, 0, "timed out", w.now);
 	else if (status == 200 || status == 201)
-		membership_done(
-		    m->membership, status, text, strlen(text), NULL, w.now);
+		peer_sync_done(
+		    m->peer_sync, status, text, strlen(text), NULL, w.now);
 	else
-		membership_done(
-		    m->membership, status, NULL, 0, "refused", w.now);
+		peer_sync_done(m->peer_sync, status, NULL, 0, "refused", w.now);
 	free(text);
 }
 
@@ -353,8 +352,8 @@ answer_take(struct member *m, bool lost)
 
 	member_forget(m);
 	if (other->alive && other->joined && other->cleared) {
-		membership_takeover_done(
-		    m->membership, "it can be reached", w.now);
+		peer_sync_takeover_done(
+		    m->peer_sync, "it can be reached", w.now);
 		return;
 	}
 	ATF_REQUIRE_MSG(!other->alive || !other->joined,
@@ -363,7 +362,7 @@ answer_take(struct member *m, bool lost)
 		if (w.owner[i] == from)
 			w.owner[i] = to;
 	w.takes++;
-	membership_takeover_done(m->membership, lost ? "cut off" : NULL, w.now);
+	peer_sync_takeover_done(m->peer_sync, lost ? "cut off" : NULL, w.now);
 }
 
 static void
@@ -380,12 +379,12 @@ member_answer(struct member *m, bool lost)
 		 */
 		member_forget(m);
 		m->cleared = !m->joined;
-		membership_cleared(m->membership, w.now);
+		peer_sync_cleared(m->peer_sync, w.now);
 		break;
 	case WAIT_PEER_SNAPSHOT:
 		member_forget(m);
 		memcpy(m->owners, w.owner, sizeof(m->owners));
-		membership_snapshot_done(m->membership, !lost, w.now);
+		peer_sync_snapshot_done(m->peer_sync, !lost, w.now);
 		break;
 	case WAIT_TAKEN:
 		answer_take(m, lost);
@@ -402,12 +401,12 @@ member_step(struct member *m, bool lossy)
 	 * An engine can be slow to take over ranges. So a member that waits for
 	 * this mostly goes on waiting, while the other members act.
 	 */
-	if (m->membership == NULL || (m->wait == WAIT_TAKEN && dice(12) != 0))
+	if (m->peer_sync == NULL || (m->wait == WAIT_TAKEN && dice(12) != 0))
 		return;
 	if (m->wait != WAIT_NONE)
 		member_answer(m, lossy && dice(8) == 0);
 	else
-		membership_tick(m->membership, !w.nodes_incomplete, w.now);
+		peer_sync_tick(m->peer_sync, !w.nodes_incomplete, w.now);
 }
 
 /*
@@ -441,7 +440,7 @@ upheaval(void)
 
 	switch (dice(6)) {
 	case 0:
-		if (m->membership != NULL)
+		if (m->peer_sync != NULL)
 			member_down(m);
 		break;
 	case 1:
@@ -450,7 +449,7 @@ upheaval(void)
 		 * weaved runs in a pod, and a kubelet creates its Node object
 		 * before it starts any pod.
 		 */
-		if (m->membership == NULL) {
+		if (m->peer_sync == NULL) {
 			m->in_cluster = true;
 			member_up(m);
 		}
@@ -460,12 +459,12 @@ upheaval(void)
 		 * A node is removed only after its pods have stopped. weaved
 		 * runs in one of them, so it is not running any more.
 		 */
-		if (m->membership == NULL)
+		if (m->peer_sync == NULL)
 			m->in_cluster = false;
 		break;
 	case 3:
 		/* Only the kube process restarts; the engine keeps running. */
-		if (m->membership != NULL) {
+		if (m->peer_sync != NULL) {
 			bool joined = m->joined, cleared = m->cleared;
 
 			member_down(m);
@@ -478,8 +477,8 @@ upheaval(void)
 		leave_void_annotation(m);
 		break;
 	default:
-		if (m->membership != NULL)
-			membership_abort(m->membership, w.now);
+		if (m->peer_sync != NULL)
+			peer_sync_abort(m->peer_sync, w.now);
 		if (m->wait == WAIT_PEER_SNAPSHOT || m->wait == WAIT_TAKEN)
 			member_forget(m);
 		break;
@@ -614,13 +613,13 @@ TEST(retry_after_is_obeyed)
 
 	log_set_level(LOGLEVEL_ERROR);
 	world_begin(1);
-	membership_tick(m->membership, true, w.now);
+	peer_sync_tick(m->peer_sync, true, w.now);
 	ATF_REQUIRE_EQ(WAIT_REQUEST, m->wait);
 	member_forget(m);
-	membership_hold(m->membership, w.now + 20000);
-	membership_done(m->membership, 429, NULL, 0, "refused", w.now);
-	membership_check_soon(m->membership, w.now);
-	due = membership_tick(m->membership, true, w.now);
+	peer_sync_hold(m->peer_sync, w.now + 20000);
+	peer_sync_done(m->peer_sync, 429, NULL, 0, "refused", w.now);
+	peer_sync_check_soon(m->peer_sync, w.now);
+	due = peer_sync_tick(m->peer_sync, true, w.now);
 	ATF_CHECK(due >= w.now + 20000 && due < w.now + 21000);
 	world_end();
 }
@@ -730,7 +729,7 @@ TEST(node_that_goes_at_the_end_of_a_pass_starts_another)
 	w.owner[2] = NOBODY; /* our ring does not show it yet */
 	member_leave(brief);
 	member_answer(m, false);
-	ATF_CHECK(membership_tick(m->membership, true, w.now) <= w.now + 5000);
+	ATF_CHECK(peer_sync_tick(m->peer_sync, true, w.now) <= w.now + 5000);
 	world_end();
 }
 
@@ -788,10 +787,9 @@ TEST(answer_without_request_is_ignored)
 
 	world_begin_small(0);
 	world_run();
-	while (
-	    (due = membership_tick(m->membership, true, w.now)) == UINT64_MAX)
+	while ((due = peer_sync_tick(m->peer_sync, true, w.now)) == UINT64_MAX)
 		member_answer(m, false);
-	membership_done(m->membership, 500, NULL, 0, "refused", w.now);
-	ATF_CHECK_EQ(due, membership_tick(m->membership, true, w.now));
+	peer_sync_done(m->peer_sync, 500, NULL, 0, "refused", w.now);
+	ATF_CHECK_EQ(due, peer_sync_tick(m->peer_sync, true, w.now));
 	world_end();
 }
