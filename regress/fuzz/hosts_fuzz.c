@@ -66,19 +66,19 @@ evict(const uint8_t *data, size_t size)
 	uint8_t hash[KX3_KEY_LEN];
 
 	body.len =
-	    (uint16_t)(size - 1 < SESSION_PASSWORD_MAX ? size - 1
-						       : SESSION_PASSWORD_MAX);
-	memcpy(body.password, data + 1, body.len);
+	    (uint16_t)(size - 1 < SESSION_PAYLOAD_MAX ? size - 1
+						      : SESSION_PAYLOAD_MAX);
+	memcpy(body.payload, data + 1, body.len);
 	memcpy(from.key, key, sizeof(key));
 	known_hosts_admit(&from, "peer");
 	if (data[0] & 1)
-		memcpy(body.password, key, sizeof(key));
+		memcpy(body.payload, key, sizeof(key));
 	if (data[0] & 2)
-		kx3_mark(parent.kx3, 0, body.password + EVICT_MARKS);
+		kx3_mark(parent.kx3, 0, body.payload + EVICT_MARKS);
 	if ((data[0] & 4) && body.len >= EVICT_NAMES) {
 		eviction_hash(&body, hash);
-		crypto_sign_detached(body.password + EVICT_SIGNATURE, NULL,
-		    hash, sizeof(hash), secret);
+		crypto_sign_detached(body.payload + EVICT_SIGNATURE, NULL, hash,
+		    sizeof(hash), secret);
 	} else if (!known_hosts_pinned_only()) {
 		eviction_receive(&from, &body);
 		if (known_hosts_pinned_only())

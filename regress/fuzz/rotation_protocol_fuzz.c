@@ -25,7 +25,7 @@ struct fuzz {
 static void
 op_send(void *arg, uint64_t peer, const struct session_body *body)
 {
-	if (body->len > SESSION_PASSWORD_MAX)
+	if (body->len > SESSION_PAYLOAD_MAX)
 		abort();
 }
 
@@ -53,7 +53,7 @@ op_change(void *arg, enum ctl_rotate_action action, const uint8_t *password,
 	const struct fuzz was = *fuzz;
 
 	/* Each action but CTL_ROTATE_ABORT fits only one step. */
-	if (fuzz->disabled || len > SESSION_PASSWORD_MAX ||
+	if (fuzz->disabled || len > SESSION_PAYLOAD_MAX ||
 	    (action == CTL_ROTATE_ABORT ? was.step == CTL_ROTATION_BEFORE
 					: action - CTL_ROTATE_STAGE !=
 			was.step - CTL_ROTATION_BEFORE))
@@ -157,17 +157,17 @@ step(struct fuzz *fuzz, uint8_t what, const uint8_t *data, size_t len,
 		box(data, len);
 		break;
 	default:
-		if (len > 27 + SESSION_PASSWORD_MAX)
-			len = 27 + SESSION_PASSWORD_MAX;
+		if (len > 27 + SESSION_PAYLOAD_MAX)
+			len = 27 + SESSION_PAYLOAD_MAX;
 		body.kind = len > 0 ? data[0] : 0;
 		body.step = len > 1 ? data[1] : 0;
 		body.generation = len > 2 ? data[2] : 0;
 		body.rotation[0] = len > 3 ? data[3] : 0;
 		if (len > 4) {
 			body.len = (uint16_t)(len - 4);
-			if (body.len > SESSION_PASSWORD_MAX)
-				body.len = SESSION_PASSWORD_MAX;
-			memcpy(body.password, data + 4, body.len);
+			if (body.len > SESSION_PAYLOAD_MAX)
+				body.len = SESSION_PAYLOAD_MAX;
+			memcpy(body.payload, data + 4, body.len);
 		}
 		rotation_receive(fuzz->rotation, peer, peer == 3, &body, *now);
 	}

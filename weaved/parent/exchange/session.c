@@ -34,7 +34,7 @@ struct wire_body {
 	uint8_t generation[8];
 	uint8_t step;
 	uint8_t len[2];
-	uint8_t password[SESSION_PASSWORD_MAX];
+	uint8_t payload[SESSION_PAYLOAD_MAX];
 };
 
 struct nonce {
@@ -221,11 +221,11 @@ encode(const struct session_body *body, uint8_t out[SESSION_BODY_LEN])
 	    wire->generation, sizeof(wire->generation), body->generation);
 	wire->step = body->step;
 	put_number(wire->len, sizeof(wire->len), body->len);
-	memcpy(wire->password, body->password, body->len);
+	memcpy(wire->payload, body->payload, body->len);
 }
 
 /*
- * Bytes after the password must be zero, so that each body has only one
+ * Bytes after the payload must be zero, so that each body has only one
  * encoding.
  */
 static bool
@@ -239,11 +239,11 @@ decode(const uint8_t in[SESSION_BODY_LEN], struct session_body *body)
 	    get_number(wire->generation, sizeof(wire->generation));
 	body->step = wire->step;
 	body->len = (uint16_t)get_number(wire->len, sizeof(wire->len));
-	if (body->len > SESSION_PASSWORD_MAX)
+	if (body->len > SESSION_PAYLOAD_MAX)
 		return false;
-	memcpy(body->password, wire->password, SESSION_PASSWORD_MAX);
+	memcpy(body->payload, wire->payload, SESSION_PAYLOAD_MAX);
 	return sodium_is_zero(
-	    wire->password + body->len, SESSION_PASSWORD_MAX - body->len);
+	    wire->payload + body->len, SESSION_PAYLOAD_MAX - body->len);
 }
 
 bool
@@ -252,7 +252,7 @@ session_seal(struct session *session, const struct session_body *body,
 {
 	uint8_t nonce[crypto_secretbox_NONCEBYTES], text[SESSION_BODY_LEN];
 
-	if (session->sent == UINT64_MAX || body->len > SESSION_PASSWORD_MAX)
+	if (session->sent == UINT64_MAX || body->len > SESSION_PAYLOAD_MAX)
 		return false;
 	put_number(message, COUNT_LEN, session->count);
 	put_number(message + COUNT_LEN, COUNTER_LEN, session->sent++);

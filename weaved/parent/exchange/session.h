@@ -20,7 +20,7 @@
 
 #define SESSIONS_MAX 1024
 #define SESSION_KEY_LEN 32
-#define SESSION_PASSWORD_MAX 512 /* longest password in a message, bytes */
+#define SESSION_PAYLOAD_MAX 512 /* bytes; also limits a password that is sent */
 #define SESSION_ROTATION_LEN 16
 #define SESSION_RATE 20 /* messages accepted from a peer in a second */
 #define SESSION_REAUTHS 4 /* re-authentications allowed per second */
@@ -28,13 +28,13 @@
 /*
  * Body of the engine's message 0x44, with offsets in bytes. "count" is the
  * number of the re-authentication that made the keys, and "counter" is the
- * number of the message under these keys. The text is padded with zeros to 512
+ * number of the message under these keys. The payload is padded with zeros to 512
  * bytes.
  *
- *	 0       4         12    28     29     45          53    54      56
- *	+-------+---------+-----+------+------+-----------+-----+-------+------+
- *	| count | counter | tag | kind | id   | generation| step| length| text |
- *	+-------+---------+-----+------+------+-----------+-----+-------+------+
+ *	 0       4         12    28     29   45          53    54      56
+ *	+-------+---------+-----+------+----+-----------+-----+-------+--------+
+ *	| count | counter | tag | kind | id | generation| step| length| payload|
+ *	+-------+---------+-----+------+----+-----------+-----+-------+--------+
  *	                        `---------------- encrypted ----------------'
  */
 #define SESSION_BODY_LEN (1 + SESSION_ROTATION_LEN + 8 + 1 + 2 + 512)
@@ -46,7 +46,11 @@ struct session_body {
 	uint64_t generation;
 	uint8_t step;
 	uint16_t len;
-	uint8_t password[SESSION_PASSWORD_MAX];
+	/* A password travels only in the kind ROTATE_MESH_STAGE. */
+	union {
+		uint8_t payload[SESSION_PAYLOAD_MAX];
+		uint8_t password[SESSION_PAYLOAD_MAX];
+	};
 };
 
 struct session_keys {
@@ -145,7 +149,7 @@ void session_verdict(
 
 /*
  * Encrypts a message to the peer's parent. Returns false if too many messages
- * were sent under these keys, or if body->password is too long.
+ * were sent under these keys, or if body->payload is too long.
  */
 bool session_seal(struct session *session, const struct session_body *body,
     uint8_t message[SESSION_MESSAGE_LEN]);

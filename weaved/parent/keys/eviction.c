@@ -70,7 +70,7 @@ enum origin {
 };
 
 _Static_assert(
-    EVICT_NAMES + CTL_EVICT_MAX * PEERNAME_LEN <= SESSION_PASSWORD_MAX &&
+    EVICT_NAMES + CTL_EVICT_MAX * PEERNAME_LEN <= SESSION_PAYLOAD_MAX &&
 	EVICT_NAMES - EVICT_MARKS == sizeof(struct marks),
     "the text of EVICT");
 
@@ -80,7 +80,7 @@ static struct {
 	 */
 	struct kept {
 		uint8_t len[2]; /* big-endian; 0 if the entry is free */
-		uint8_t text[SESSION_PASSWORD_MAX];
+		uint8_t text[SESSION_PAYLOAD_MAX];
 	} kept[KEPT_MAX];
 	/* The other fields are used while this host leads. */
 	enum {
@@ -140,17 +140,16 @@ send_as(
 	rotation_driver_send(to, &copy);
 }
 
-/* The text of EVICT is carried in the field "password"; see eviction.h. */
 static const uint8_t *
 signer_of(const struct session_body *body)
 {
-	return body->password;
+	return body->payload;
 }
 
 static const struct marks *
 marks_of(const struct session_body *body)
 {
-	return (const void *)(body->password + EVICT_MARKS);
+	return (const void *)(body->payload + EVICT_MARKS);
 }
 
 static struct keyring *
@@ -164,7 +163,7 @@ eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN])
 {
 	static const uint8_t label[] = "weaved/3 eviction";
 
-	crypto_generichash(hash, KX3_KEY_LEN, body->password + EVICT_MARKS,
+	crypto_generichash(hash, KX3_KEY_LEN, body->payload + EVICT_MARKS,
 	    body->len - EVICT_MARKS, label, sizeof(label) - 1);
 }
 
@@ -173,11 +172,11 @@ is_signed(const struct session_body *body)
 {
 	uint8_t hash[KX3_KEY_LEN];
 
-	if (body->len < EVICT_NAMES || body->len > sizeof(body->password) ||
+	if (body->len < EVICT_NAMES || body->len > sizeof(body->payload) ||
 	    (body->len - EVICT_NAMES) % PEERNAME_LEN != 0)
 		return false;
 	eviction_hash(body, hash);
-	return crypto_sign_verify_detached(body->password + EVICT_SIGNATURE,
+	return crypto_sign_verify_detached(body->payload + EVICT_SIGNATURE,
 		   hash, sizeof(hash), signer_of(body)) == 0;
 }
 
@@ -187,7 +186,7 @@ stored_eviction(size_t index)
 	struct session_body body = {.kind = ROTATE_MESH_EVICT,
 	    .len = be16dec(eviction.kept[index].len)};
 
-	memcpy(body.password, eviction.kept[index].text, sizeof(body.password));
+	memcpy(body.payload, eviction.kept[index].text, sizeof(body.payload));
 	return body;
 }
 
@@ -230,7 +229,7 @@ is_stored(const struct session_body *body)
 {
 	for (size_t i = 0; i < KEPT_MAX; i++)
 		if (be16dec(eviction.kept[i].len) == body->len &&
-		    memcmp(eviction.kept[i].text, body->password, body->len) ==
+		    memcmp(eviction.kept[i].text, body->payload, body->len) ==
 			0)
 			return true;
 	return false;
@@ -268,7 +267,7 @@ store_eviction(const struct session_body *body)
 		return;
 	memmove(kept + 1, kept, (KEPT_MAX - 1) * sizeof(*kept));
 	be16enc(kept->len, body->len);
-	memcpy(kept->text, body->password, sizeof(kept->text));
+	memcpy(kept->text, body->payload, sizeof(kept->text));
 	disk_add(&job);
 }
 
@@ -285,7 +284,7 @@ evict_names(const struct session_body *body, enum origin origin)
 	bool changed = false;
 
 	for (size_t at = EVICT_NAMES; at < body->len; at += PEERNAME_LEN) {
-		uint64_t name = peername_get(body->password + at);
+		uint64_t name = peername_get(body->payload + at);
 
 		if (origin == MISSED &&
 		    sessions_of_peer(parent.sessions, name) != NULL)
@@ -491,8 +490,8 @@ note_confirmation(const struct session *from, const struct session_body *body)
 	struct chosen *chosen = find_chosen(from);
 
 	if (chosen != NULL &&
-	    memcmp(body->password, eviction.own.password,
-		sizeof(body->password)) == 0)
+	    memcmp(body->payload, eviction.own.payload,
+		sizeof(body->payload)) == 0)
 		chosen->done = true;
 }
 
@@ -727,7 +726,7 @@ choose_hosts(const struct ctl_evict *request)
 static void
 make_eviction(const struct ctl_evict *request, struct session_body *body)
 {
-	uint8_t *text = body->password;
+	uint8_t *text = body->payload;
 	uint8_t hash[KX3_KEY_LEN];
 
 	*body = (struct session_body){

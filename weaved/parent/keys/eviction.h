@@ -13,7 +13,7 @@
 #include "weaved/parent/rotation/rotation.h"
 
 /*
- * Offsets in EVICT's text, which is carried in session_body.password: the
+ * Offsets in EVICT's payload: the
  * signer's key, its signature, the marks of the stolen passwords, the evicted
  * peer IDs.
  */

@@ -329,10 +329,9 @@ members_send(struct session *to)
 	time_t now = time(NULL);
 
 	for (size_t i = 0;
-	    i < members.nknown && body.len < sizeof(body.password); i++) {
+	    i < members.nknown && body.len < sizeof(body.payload); i++) {
 		const struct known *known = &members.known[i];
-		struct missing_entry *entry =
-		    (void *)(body.password + body.len);
+		struct missing_entry *entry = (void *)(body.payload + body.len);
 
 		if (known->up || known->via_shortcut ||
 		    known->name == to->peer || !is_remembered(known, now))
@@ -369,7 +368,7 @@ merge_missing(const struct missing_entry *entry)
 void
 members_recv(const struct session_body *missing)
 {
-	const struct missing_entry *entries = (const void *)missing->password;
+	const struct missing_entry *entries = (const void *)missing->payload;
 	const size_t n = missing->len / sizeof(*entries);
 
 	for (size_t i = 0; i < n && members.nknown < ROTATION_PEERS_MAX; i++)

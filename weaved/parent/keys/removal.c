@@ -83,7 +83,7 @@ verify_and_flood(uint64_t peer, uint32_t id)
 {
 	struct session_body body = {
 	    .kind = ROTATE_MESH_REMOVED, .len = sizeof(struct wire)};
-	struct wire *wire = (struct wire *)body.password;
+	struct wire *wire = (struct wire *)body.payload;
 	struct notice *notice = find_or_add(peer, id);
 	struct session *session = NULL;
 
@@ -108,7 +108,7 @@ removal_handle_request(void *arg, struct imsg *imsg)
 void
 removal_receive(const struct session *from, const struct session_body *body)
 {
-	const struct wire *wire = (const struct wire *)body->password;
+	const struct wire *wire = (const struct wire *)body->payload;
 
 	if (body->len == sizeof(*wire) && known_hosts_proved(from))
 		verify_and_flood(peername_get(wire->peer), be32dec(wire->id));

@@ -15,7 +15,7 @@
  *
  * The "lease" is the right of one host, rotation->leader, to command this one.
  *
- * What a message's field "password" holds depends on its kind (rotation.h):
+ * What a message's payload holds depends on its kind (rotation.h):
  *
  *    STAGE                   the new password
  *    ASK, other commands     the leader's nonce, then a byte of 0
@@ -50,14 +50,14 @@ static void save_record(struct rotation *);
 static const uint8_t *
 nonce_of(const struct session_body *body)
 {
-	return body->password;
+	return body->payload;
 }
 
-/* Makes the nonce the only content of the answer's field "password". */
+/* Makes the nonce the only content of the answer's payload. */
 static void
 put_nonce(struct session_body *out, const uint8_t *nonce)
 {
-	memcpy(out->password, nonce, NONCE_LEN);
+	memcpy(out->payload, nonce, NONCE_LEN);
 	out->len = NONCE_LEN;
 }
 
@@ -96,8 +96,7 @@ rotation_new(uint64_t name, const struct rotation_saved *record,
 
 	if (rotation == NULL)
 		return NULL;
-	if ((rotation->password = sodium_malloc(SESSION_PASSWORD_MAX)) ==
-	    NULL) {
+	if ((rotation->password = sodium_malloc(SESSION_PAYLOAD_MAX)) == NULL) {
 		free(rotation);
 		return NULL;
 	}
@@ -245,7 +244,7 @@ add_leader_to_refusal(const struct rotation *rotation, uint64_t peer,
 
 	put_nonce(out, nonce_of(body));
 	peername_put(keeps_lead(rotation, peer) ? rotation->name : leader,
-	    out->password + NONCE_LEN);
+	    out->payload + NONCE_LEN);
 	out->len = REFUSAL_LEN;
 }
 
@@ -410,7 +409,7 @@ make_answer(struct rotation *rotation, const struct session_body *body,
 	if (out->step == CTL_ROTATION_COMMITTED && accepts_flag(body) &&
 	    !rotation->ops->may_finish(rotation->arg)) {
 		/* The flag "cannot finish yet" follows the nonce. */
-		out->password[NONCE_LEN] = 1;
+		out->payload[NONCE_LEN] = 1;
 		out->len = NONCE_LEN + 1;
 	}
 	if (out->step != CTL_ROTATION_BEFORE)

@@ -151,11 +151,11 @@ member_find(struct rotation *rotation, uint64_t name)
 	return NULL;
 }
 
-/* An answer's field "password" begins with the nonce of its request. */
+/* An answer's payload begins with the nonce of its request. */
 static bool
 has_our_nonce(const struct rotation *rotation, const struct session_body *body)
 {
-	return memcmp(body->password, rotation->nonce, NONCE_LEN) == 0;
+	return memcmp(body->payload, rotation->nonce, NONCE_LEN) == 0;
 }
 
 /* Records a REFUSE, whose field "step" holds an enum rotation_refusal. */
@@ -173,7 +173,7 @@ take_refusal(struct rotation *rotation, struct member *member,
 	member->refused = reason_is_known ? body->step : ROTATE_MESH_FAILED;
 	member->leader = 0;
 	if (body->len == REFUSAL_LEN && has_our_nonce(rotation, body))
-		member->leader = peername_get(body->password + NONCE_LEN);
+		member->leader = peername_get(body->payload + NONCE_LEN);
 }
 
 /* Records a STATE, unless it is malformed or answers an earlier request. */
@@ -238,7 +238,7 @@ send_to(struct rotation *rotation, struct member *member,
 	} else {
 		/* The extra byte lets the answer say "cannot finish". */
 		body.len = NONCE_LEN + 1;
-		memcpy(body.password, rotation->nonce, NONCE_LEN);
+		memcpy(body.payload, rotation->nonce, NONCE_LEN);
 	}
 	member->sent_at = now;
 	if (member->name != rotation->name)
@@ -316,7 +316,7 @@ check_new_password(const struct rotation *rotation, enum ctl_rotation_step step,
 {
 	if (step != CTL_ROTATION_BEFORE)
 		return CAUSE_MESH_UNDER_WAY;
-	if (len == 0 || len > SESSION_PASSWORD_MAX)
+	if (len == 0 || len > SESSION_PAYLOAD_MAX)
 		return CAUSE_MESH_LENGTH;
 	if (rotation_has_password(rotation, SLOT_DIALLING, password, len))
 		return CAUSE_MESH_SAME;
@@ -383,7 +383,7 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 	if (password == NULL)
 		password = rotation->ops->password(
 		    rotation->arg, slot_of_new_password(step), &len);
-	rotation->len = len <= SESSION_PASSWORD_MAX ? len : 0;
+	rotation->len = len <= SESSION_PAYLOAD_MAX ? len : 0;
 	memcpy(rotation->password, password, rotation->len);
 	randombytes_buf(rotation->nonce, sizeof(rotation->nonce));
 	rotation->members[0] =
@@ -928,7 +928,7 @@ stop_leading(
 	}
 	rotation->phase = PHASE_NONE;
 	rotation->nmembers = 0;
-	sodium_memzero(rotation->password, SESSION_PASSWORD_MAX);
+	sodium_memzero(rotation->password, SESSION_PAYLOAD_MAX);
 	rotation->len = 0;
 	rotation->ops->ended(rotation->arg, why, step);
 }

@@ -182,7 +182,7 @@ void rotation_set_disabled(struct rotation *rotation, bool disabled);
  * Begins to lead all hosts to the goal; ops->ended() is called at the end.
  * CTL_ROTATE_STATUS only asks for their state. If password is NULL, continues
  * the current rotation. Otherwise begins a new one with this password, which
- * has 1 to SESSION_PASSWORD_MAX bytes. On failure, returns false and sets *why.
+ * has 1 to SESSION_PAYLOAD_MAX bytes. On failure, returns false and sets *why.
  */
 bool rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
     const uint8_t *password, size_t len, bool force, uint64_t now,

@@ -143,7 +143,7 @@ a_body(uint8_t kind)
 	    .len = 5};
 
 	memset(body.rotation, 0x77, sizeof(body.rotation));
-	memcpy(body.password, "s3cr3", 5);
+	memcpy(body.payload, "s3cr3", 5);
 	return body;
 }
 
@@ -280,10 +280,10 @@ TEST(message_is_accepted_once_and_in_order)
 	ATF_CHECK(!session_open(at_b, first, sizeof(first) - 1, &got));
 	ATF_CHECK(!session_open(at_b, first, 0, &got));
 	/* A password that is too long is not sent. */
-	body.len = SESSION_PASSWORD_MAX + 1;
+	body.len = SESSION_PAYLOAD_MAX + 1;
 	ATF_CHECK(!session_seal(at_a, &body, first));
-	body.len = SESSION_PASSWORD_MAX;
-	memset(body.password, 0xff, sizeof(body.password));
+	body.len = SESSION_PAYLOAD_MAX;
+	memset(body.payload, 0xff, sizeof(body.payload));
 	ATF_CHECK(session_seal(at_a, &body, first));
 	ATF_CHECK(session_open(at_b, first, sizeof(first), &got));
 	ATF_CHECK(memcmp(&body, &got, sizeof(got)) == 0);
@@ -315,7 +315,7 @@ TEST(message_format_follows_specification)
 	ATF_CHECK_EQ(4, got.generation);
 	ATF_CHECK_EQ(2, got.step);
 	ATF_CHECK_EQ(1, got.len);
-	ATF_CHECK_EQ('x', got.password[0]);
+	ATF_CHECK_EQ('x', got.payload[0]);
 	/*
 	 * A message is refused if a byte follows the password, or if its length
 	 * field is too large.

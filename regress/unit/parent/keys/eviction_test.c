@@ -23,8 +23,8 @@ sign(struct session_body *body, uint8_t signer)
 	uint8_t hash[KX3_KEY_LEN];
 
 	eviction_hash(body, hash);
-	crypto_sign_detached(body->password + EVICT_SIGNATURE, NULL, hash,
-	    sizeof(hash), make_key(signer, body->password));
+	crypto_sign_detached(body->payload + EVICT_SIGNATURE, NULL, hash,
+	    sizeof(hash), make_key(signer, body->payload));
 }
 
 static struct session_body
@@ -33,8 +33,8 @@ evict(uint8_t signer, uint64_t name)
 	struct session_body body = {
 	    .kind = ROTATE_MESH_EVICT, .len = EVICT_NAMES + PEERNAME_LEN};
 
-	ATF_REQUIRE(kx3_mark(parent.kx3, 0, body.password + EVICT_MARKS));
-	peername_put(NAME(name), body.password + EVICT_NAMES);
+	ATF_REQUIRE(kx3_mark(parent.kx3, 0, body.payload + EVICT_MARKS));
+	peername_put(NAME(name), body.payload + EVICT_NAMES);
 	sign(&body, signer);
 	return body;
 }
@@ -88,11 +88,11 @@ TEST(forged_eviction_is_ignored)
 	leader = join(2, 2);
 	thief = join(3, 3);
 	body = evict(2, 3);
-	body.password[EVICT_NAMES + PEERNAME_LEN - 1] = 2; /* another victim */
+	body.payload[EVICT_NAMES + PEERNAME_LEN - 1] = 2; /* another victim */
 	say(thief, body);
 	say(thief, evict(9, 2)); /* nobody has this key */
 	body = evict(3, 2);
-	body.password[EVICT_MARKS] ^= 1; /* for another password */
+	body.payload[EVICT_MARKS] ^= 1; /* for another password */
 	sign(&body, 3);
 	say(thief, body);
 	body = evict(3, 2);
@@ -319,7 +319,7 @@ returns(void)
 	setup();
 	ATF_REQUIRE(admits(2, 2));
 	body = over(2, 3);
-	peername_put(NAME(7), body.password + body.len);
+	peername_put(NAME(7), body.payload + body.len);
 	body.len += PEERNAME_LEN;
 	sign(&body, 2);
 	thief = join(3, 3);
@@ -392,7 +392,7 @@ TEST(staged_password_of_old_release_is_dropped)
 	setup();
 	thief = join_second(3);
 	body = over(2, 3);
-	ATF_REQUIRE(kx3_mark(parent.kx3, 1, body.password + EVICT_MARKS));
+	ATF_REQUIRE(kx3_mark(parent.kx3, 1, body.payload + EVICT_MARKS));
 	sign(&body, 2);
 	say(join(2, 2), body);
 	ATF_CHECK(step() == CTL_ROTATION_BEFORE && thief->id == 0);
@@ -405,7 +405,7 @@ foreign(uint8_t signer, uint64_t name)
 {
 	struct session_body body = over(signer, name);
 
-	randombytes_buf(body.password + EVICT_MARKS, KX3_MARK_LEN);
+	randombytes_buf(body.payload + EVICT_MARKS, KX3_MARK_LEN);
 	sign(&body, signer);
 	return body;
 }
@@ -433,7 +433,7 @@ TEST(abuse_of_finished_eviction_is_refused)
 	say(thief, foreign(3, 4)); /* with the old password */
 	thief = join(3, 3);
 	body = foreign(3, 4);
-	body.password[EVICT_SIGNATURE] ^= 1;
+	body.payload[EVICT_SIGNATURE] ^= 1;
 	say(thief, body);
 	conf.set.kubernetes = true;
 	say(thief, foreign(3, 4));
@@ -618,7 +618,7 @@ TEST(altered_signature_is_not_new)
 	say(join(2, 2), body = foreign(2, 3));
 	take(CTL_ROTATE_STAGE);
 	take(CTL_ROTATE_COMMIT);
-	sodium_add(body.password + EVICT_SIGNATURE + 32, order, sizeof(order));
+	sodium_add(body.payload + EVICT_SIGNATURE + 32, order, sizeof(order));
 	say(join(2, 2), body);
 	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
 }
@@ -686,10 +686,10 @@ TEST(host_restored_from_a_backup_obeys_its_own_eviction)
 	ATF_REQUIRE_EQ(
 	    0, state_host_seed(parent.state, parent.name, seed, &lost));
 	body = foreign(2, 3);
-	crypto_sign_seed_keypair(body.password, secret, seed);
+	crypto_sign_seed_keypair(body.payload, secret, seed);
 	eviction_hash(&body, hash);
 	crypto_sign_detached(
-	    body.password + EVICT_SIGNATURE, NULL, hash, sizeof(hash), secret);
+	    body.payload + EVICT_SIGNATURE, NULL, hash, sizeof(hash), secret);
 	say(join(2, 2), body);
 	ATF_CHECK(is_evicted(3));
 }

@@ -10,8 +10,8 @@ misses(uint64_t name, uint16_t minutes)
 	struct session_body body = {
 	    .kind = ROTATE_MESH_MISSING, .len = PEERNAME_LEN + 2};
 
-	peername_put(NAME(name), body.password);
-	be16enc(body.password + PEERNAME_LEN, minutes);
+	peername_put(NAME(name), body.payload);
+	be16enc(body.payload + PEERNAME_LEN, minutes);
 	return body;
 }
 
@@ -121,7 +121,7 @@ TEST(missing_host_without_a_peer_id_is_ignored)
 	struct session_body nobody = misses(3, 1);
 
 	setup();
-	memset(nobody.password, 0, PEERNAME_LEN);
+	memset(nobody.payload, 0, PEERNAME_LEN);
 	say(join(2, 2), nobody);
 	ATF_CHECK_EQ(1, members_list(peers));
 }

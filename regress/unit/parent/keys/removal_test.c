@@ -82,8 +82,8 @@ notice(uint64_t peer, uint32_t id)
 	struct session_body body = {
 	    .kind = ROTATE_MESH_REMOVED, .len = 4 + PEERNAME_LEN};
 
-	be32enc(body.password, id);
-	peername_put(NAME(peer), body.password + 4);
+	be32enc(body.payload, id);
+	peername_put(NAME(peer), body.payload + 4);
 	return body;
 }
 

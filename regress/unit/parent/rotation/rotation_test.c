@@ -769,7 +769,7 @@ await_message(enum rotation_kind kind, int from, int to)
 
 TEST(empty_or_long_password_is_refused)
 {
-	static const uint8_t password[SESSION_PASSWORD_MAX + 1] = {7};
+	static const uint8_t password[SESSION_PAYLOAD_MAX + 1] = {7};
 
 	setup(1);
 	for (size_t len = 0; len <= sizeof(password); len += sizeof(password)) {
