@@ -192,7 +192,8 @@ ROW(77, THROUGH_OVERLAY, other, CONNECTION,
     "name the peer by an address outside the overlay, or remove that route")
 ROW(78, HOST_KEY, refused_key, CONNECTION,
     "the peer does not have the key that this host has pinned for it",
-    "run weavectl peer keys; during an eviction, only pinned keys are accepted")
+    "run weavectl peer keys, and weavectl peer trust HOST if it was "
+    "reinstalled; during an eviction, only pinned keys are accepted")
 ROW(79, HOST_KEY_PEER, refused_key, CONNECTION,
     "refused by the peer: this host does not have the key that the peer has "
     "pinned for it",

@@ -11,6 +11,10 @@
  *    OTHER     yes   it last proved another key
  *    NONE      yes   it last connected without a key
  *
+ * With strict-keys, no member may free a peer ID for another key. So an evicted
+ * peer ID can be "reserved": the entry keeps the key, which grants nothing, but
+ * is the only one that may be pinned again.
+ *
  * A "mark" is a hash that identifies a password (kx3_mark()). hosts.stolen has
  * the marks of those of our passwords that an eviction calls stolen; eviction.c
  * describes the states "stolen" and "grace".
@@ -18,6 +22,7 @@
  * The file "hosts" has a line "NAME KEY SINCE NICKNAME" for each peer, where
  * KEY is hexadecimal, "none" or "evicted", and a line "stolen MARKS". A line
  * "gone NAME NICKNAME" lets the operator evict a forgotten host by nickname.
+ * "reserved NAME KEY" follows the line of such an evicted peer.
  */
 #include <errno.h>
 #include <sodium.h>
@@ -113,6 +118,13 @@ known_hosts_has_pin(const struct ctl_host *host)
 		known_hosts_is_mismatch(host->state));
 }
 
+static bool
+is_reserved(const struct ctl_host *host)
+{
+	return host->state == CTL_HOST_EVICTED &&
+	    !sodium_is_zero(host->key, KX3_KEY_LEN);
+}
+
 /* Finds the host with this peer ID, or a free slot if "name" is 0. */
 static struct ctl_host *
 find_host(uint64_t name)
@@ -146,7 +158,7 @@ known_hosts_announce(void)
 
 /*
  * Returns the oldest host that is not a member, or NULL. With strict-keys it
- * skips hosts that have a pin, because any member can fill the table.
+ * skips hosts that have a key, because any member can fill the table.
  */
 static struct ctl_host *
 oldest_replaceable(void)
@@ -156,7 +168,8 @@ oldest_replaceable(void)
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
 		struct ctl_host *host = &hosts.all[i];
 
-		if (parent.conf->set.strict_keys && known_hosts_has_pin(host))
+		if (parent.conf->set.strict_keys &&
+		    (known_hosts_has_pin(host) || is_reserved(host)))
 			continue;
 		if ((oldest == NULL || host->since < oldest->since) &&
 		    !members_has(host->name))
@@ -361,6 +374,20 @@ parse_key(const char *text, struct ctl_host *host)
 	return true;
 }
 
+static bool
+load_reserved(const char *name, const char *key)
+{
+	struct ctl_host parsed = {0}, *host;
+
+	if (!peername_parse(name, &parsed.name) || !parse_key(key, &parsed))
+		return false;
+	host = find_host(parsed.name);
+	if (host == NULL || host->state != CTL_HOST_EVICTED)
+		return false;
+	memcpy(host->key, parsed.key, KX3_KEY_LEN);
+	return true;
+}
+
 /*
  * Loads one line of the file; *nhosts counts the used entries of hosts.all.
  * Returns false if the line is damaged or does not fit.
@@ -385,6 +412,8 @@ load_line(const char *line, size_t *nhosts)
 		add_gone(&host);
 		return true;
 	}
+	if (sscanf(line, "reserved %31s %79s", name, key) == 2)
+		return load_reserved(name, key);
 	/* The line describes a peer. Its fourth field is optional. */
 	if (fields < 3 || !parse_key(key, &host) ||
 	    !peername_parse(name, &host.name))
@@ -489,12 +518,15 @@ print_host(FILE *out, const struct ctl_host *host)
 	char name[PEERNAME_STRLEN], hex[2 * KX3_KEY_LEN + 1];
 	const char *key = "none";
 
+	sodium_bin2hex(hex, sizeof(hex), host->key, KX3_KEY_LEN);
 	if (known_hosts_has_pin(host))
-		key = sodium_bin2hex(hex, sizeof(hex), host->key, KX3_KEY_LEN);
+		key = hex;
 	else if (host->state == CTL_HOST_EVICTED)
 		key = "evicted";
 	fprintf(out, "%s %s %lld %s\n", peername_format(host->name, name), key,
 	    (long long)host->since, host->nickname);
+	if (is_reserved(host))
+		fprintf(out, "reserved %s %s\n", name, hex);
 }
 
 static void
@@ -694,8 +726,8 @@ keep_first_nickname(struct ctl_host *host, const char *nickname)
  *  1. A peer that has proved its pinned key is admitted.
  *  2. Any other is refused while a password is marked as stolen or, during the
  *     grace period, if its password is revoked.
- *  3. A peer that has a pin but proves another key or none, or for which the
- *     table has no room, is admitted only without strict-keys.
+ *  3. A peer whose ID is pinned to or reserved for another key, or for which
+ *     the table has no room, is admitted only without strict-keys.
  *  4. A peer without a pin, even an evicted one, is admitted. Its key, if it
  *     has one, is pinned.
  */
@@ -714,6 +746,9 @@ known_hosts_admit(const struct session *session, const char *nickname)
 		host = add_host(session->peer);
 	if (host == NULL)
 		return !strict;
+	if (strict && is_reserved(host) &&
+	    memcmp(host->key, session->key, KX3_KEY_LEN) != 0)
+		return false;
 	if (known_hosts_has_pin(host)) {
 		update_state(host, session, shown);
 		if (known_hosts_is_mismatch(shown))
@@ -810,19 +845,37 @@ known_hosts_left(const struct session *session)
 	save_soon();
 }
 
-bool
-known_hosts_evict(uint64_t name, bool record)
+/* Dates the entry like set_pin(), but keeps its key; see the top of this file. */
+static void
+reserve(struct ctl_host *host)
 {
+	const struct ctl_host before = *host;
+	char name[PEERNAME_STRLEN];
+
+	set_pin(host, before.key);
+	peername_format(host->name, name);
+	log_warn("strict-keys keeps the peer ID %s for its host key; if that "
+		 "host is reinstalled, run: weavectl peer trust %s",
+	    name, name);
+}
+
+bool
+known_hosts_evict(uint64_t name, bool led_here)
+{
+	const struct settings *set = &parent.conf->set;
 	struct ctl_host *host = find_host(name);
 	bool had_pin = known_hosts_has_pin(host);
 
 	if (name == 0)
 		return false;
-	if (host == NULL && record)
+	if (host == NULL && led_here)
 		host = add_host(name);
 	if (host == NULL || host->state == CTL_HOST_EVICTED)
 		return false;
-	set_pin(host, no_key);
+	if (had_pin && set->strict_keys && set->nleaders == 0 && !led_here)
+		reserve(host);
+	else
+		set_pin(host, no_key);
 	host->state = CTL_HOST_EVICTED;
 	announce_eviction(host, true);
 	update_key_warning(host);

@@ -72,11 +72,12 @@ void known_hosts_left(const struct session *session);
 void known_hosts_remove(uint64_t name, bool verified,
     void (*done)(void *arg, uint32_t left), void *arg);
 /*
- * Removes a peer's pin, and returns true if it had one. With "record", also
+ * Removes a peer's pin, and returns true if it had one. With "led_here", also
  * lists an unknown peer as evicted, so that the operator can repeat the
- * command.
+ * command. With strict-keys, only this host and rotation-leaders free the peer ID
+ * for another key.
  */
-bool known_hosts_evict(uint64_t name, bool record);
+bool known_hosts_evict(uint64_t name, bool led_here);
 
 /* Returns true if we accept one of these passwords. */
 bool known_hosts_accepts_any(const struct marks *marks);

@@ -702,3 +702,67 @@ TEST(removal_keeps_a_key_during_an_eviction)
 	ATF_CHECK_EQ(CTL_REMOVAL_KEY, left_by_removal(NAME(4), true));
 	ATF_CHECK(pinned(4));
 }
+
+/* Member 3 invents a finished eviction of host 2, which is not connected. */
+static void
+invent_eviction(void)
+{
+	conf.set.strict_keys = true;
+	setup();
+	leave(join(2, 2));
+	say(join(3, 3), foreign(3, 2));
+}
+
+TEST(invented_eviction_frees_no_peer_id_with_strict_keys)
+{
+	invent_eviction();
+	ATF_CHECK(!admits(2, 9) && !pinned(9));
+	ATF_CHECK(admits(2, 2) && pinned(2));
+}
+
+TEST(evicted_peer_id_stays_reserved_after_restart)
+{
+	invent_eviction();
+	flush();
+	known_hosts_start(parent_configure_engine);
+	ATF_CHECK(is_evicted(2) && !admits(2, 9));
+	ATF_CHECK(admits(2, 2));
+}
+
+TEST(new_peer_ids_push_no_reserved_one_out)
+{
+	invent_eviction();
+	for (uint64_t name = 10; name < 10 + CTL_HOSTS_MAX; name++)
+		admits(name, 9);
+	ATF_CHECK(admits(2, 2));
+}
+
+TEST(real_eviction_frees_no_peer_id_with_strict_keys)
+{
+	struct session *victim;
+
+	conf.set.strict_keys = true;
+	setup();
+	victim = join(2, 2);
+	say(join(3, 3), evict(3, 2));
+	ATF_CHECK(victim->id == 0 && !admits(2, 2));
+	take(CTL_ROTATE_STAGE);
+	take(CTL_ROTATE_COMMIT);
+	take(CTL_ROTATE_FINISH);
+	pass_grace();
+	ATF_CHECK(!admits(2, 9));
+	ATF_CHECK(admits(2, 2));
+}
+
+TEST(absent_host_with_strict_keys_learns_eviction_on_return)
+{
+	conf.set.strict_keys = true;
+	returns();
+}
+
+TEST(listed_leader_frees_peer_id_with_strict_keys)
+{
+	make_key(3, conf.set.leaders[conf.set.nleaders++]);
+	invent_eviction();
+	ATF_CHECK(admits(2, 9));
+}
