@@ -674,7 +674,8 @@ FINDING(426, FAST_ID, NOTE, BY_ENGINE, FAST,
 /* %s: PORT | HOST */
 FINDING(427, FAST_ESP_SILENT, NOTE, BY_ENGINE, FAST,
     "fast path not usable: IP protocol 50 (ESP) or UDP port %s is not open in "
-    "both directions with %s", "")
+    "both directions with %s",
+    "also see that host's status, and ip xfrm policy on both hosts")
 /* %s: CAUSE */
 FINDING(428, GUARD_FAILED, WARNING, BY_NETCFG, NONE,
     "the guard is not in force: %s",
@@ -1290,6 +1291,15 @@ FINDING(741, LEFT_MESH, WARNING, BY_PARENT, CONNECTION,
 /* %s: HOST | ADDRESS | CAUSE | PEER-ID */
 FINDING(742, ABSENT, NOTE, BY_ENGINE, CONNECTION,
     "%s at %s is not in the mesh (%s)", "run: weavectl doctor %s")
+
+/* The encrypted fast path. */
+/* %s: HOST */
+FINDING(760, FAST_ESP_BLOCKED, NOTE, BY_ENGINE, FAST,
+    "fast path not usable: this host does not let packets for %s leave with "
+    "weaved's ESP",
+    "check the uplink's sysctl disable_xfrm, ip xfrm policy, and the firewall")
+
+/* Containers and their host. */
 /* %s: CONTAINER-ADDRESS | NAME-SERVER */
 FINDING(780, DNS_BYPASSED, NOTE, BY_NETCFG, NONE,
     "the container %s is also in a macvlan, ipvlan or IPv6-only network; if "

@@ -22,7 +22,6 @@
 
 #define REPLAY_WINDOW 256 /* packets */
 #define ICV_BITS 128 /* length of AES-GCM's authentication tag */
-#define REQID_PORT_SHIFT 16 /* see reqid_of() */
 #define TEST_SPI 0x7765
 
 static struct {
@@ -134,7 +133,7 @@ request_and_wipe(struct nl_msg *msg)
 static uint32_t
 reqid_of(const struct xfrm_peer *peer)
 {
-	return (uint32_t)xfrm.port << REQID_PORT_SHIFT | peer->number;
+	return XFRM_REQID(xfrm.port) | peer->number;
 }
 
 static void
@@ -368,7 +367,7 @@ remove_if_ours(struct nlmsghdr *hdr)
 		remove_policy(&policy.sel, policy.dir);
 	if (hdr->nlmsg_type == XFRM_MSG_NEWSA &&
 	    copy_head(hdr, &sa, sizeof(sa)) && sa.id.proto == IPPROTO_ESP &&
-	    sa.reqid >> REQID_PORT_SHIFT == xfrm.port) {
+	    (sa.reqid & XFRM_REQID(UINT16_MAX)) == XFRM_REQID(xfrm.port)) {
 		const struct xfrm_usersa_id id = {.daddr = sa.id.daddr,
 		    .spi = sa.id.spi,
 		    .family = sa.family,

@@ -4,7 +4,9 @@
  *
  * The guard consists of two policies that block the VXLAN port for all hosts.
  * For each peer, policies of higher priority let packets pass if ESP protects
- * them. So whatever is missing or fails, no packet passes unencrypted.
+ * them. So no packet passes unencrypted if a key is missing.
+ * weaved/netcfg/vxlan_filter.h covers the cases in which the kernel does not
+ * apply these policies.
  *
  * Each function that returns int returns 0, or -1 with the kernel's errno.
  * Addresses and SPIs are in host byte order.
@@ -18,6 +20,8 @@
 #include "common/cause.h"
 
 #define XFRM_KEY_LEN 36 /* an AES-256 key and a salt of 4 bytes */
+/* The upper half of the reqid of our keys is the VXLAN port. */
+#define XFRM_REQID(port) ((uint32_t)(port) << 16)
 
 /* One direction of the connection to a peer. */
 struct xfrm_peer {

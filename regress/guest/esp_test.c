@@ -16,6 +16,7 @@
 #include "regress/lib/hosts/weaver.h"
 
 #define TCP_BYTES 1000000
+#define SYSCTL "sysctl -w net.ipv4.conf.u0."
 
 /* Skips the test if the kernel lacks ESP. */
 static void
@@ -226,8 +227,22 @@ TEST(reauthentication_renews_esp_keys)
 	for (int i = 0; i < 2; i++) {
 		host_stop(hosts[i]);
 		net_run(hosts[i]->ns,
-		    "test -z \"$(ip xfrm state)$(ip xfrm policy)\"");
+		    "test -z \"$(ip xfrm state)$(ip xfrm policy)\" && "
+		    "! nft list ruleset | grep vxlan_");
 	}
+}
+
+/* Two hosts with weaved that want ESP. They do not run yet. */
+static struct pair
+esp_pair(void)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	require_esp(&pair);
+	count_packets(&pair);
+	host_option(pair.a, "fast-path", "yes");
+	host_option(pair.b, "fast-path", "yes");
+	return pair;
 }
 
 /*
@@ -237,12 +252,9 @@ TEST(reauthentication_renews_esp_keys)
  */
 TEST(fast_path_returns_after_ipsec_flush)
 {
-	struct pair pair = pair_new(NET_ENCRYPTED);
+	struct pair pair = esp_pair();
 	struct host *hosts[2] = {pair.a, pair.b};
 
-	require_esp(&pair);
-	for (int i = 0; i < 2; i++)
-		host_option(hosts[i], "fast-path", "yes");
 	pair_start(&pair, PAIR_MTU);
 	require_fast(&pair);
 	for (int i = 0; i < 2; i++) {
@@ -255,4 +267,95 @@ TEST(fast_path_returns_after_ipsec_flush)
 		ATF_CHECK(keys_of(hosts[i]) != before);
 	}
 	net_check(pair.net);
+}
+
+static bool
+prints(struct host *host, const char *command, const char *words)
+{
+	char text[8192];
+
+	host_ctl(host, text, sizeof(text), command);
+	return strstr(text, words) != NULL;
+}
+
+/* The pods keep sending until host a has left the fast path and says why. */
+static void
+require_fallback(struct pair *pair)
+{
+	NET_WAIT(pod_pings(pair->x, pair->y, 56) && uses(pair->a, "sleeve") &&
+	    prints(pair->a, "status", cause_words(CAUSE_FAST_ESP_BLOCKED)));
+	ATF_CHECK(!has_seen(pair->net, "open"));
+}
+
+TEST(uplinks_without_ipsec_leak_nothing)
+{
+	struct pair pair = esp_pair();
+
+	net_run(
+	    pair.a->ns, SYSCTL "disable_xfrm=1 && " SYSCTL "disable_policy=1");
+	net_run(
+	    pair.b->ns, SYSCTL "disable_xfrm=1 && " SYSCTL "disable_policy=1");
+	pair_start(&pair, PAIR_MTU);
+	require_fallback(&pair);
+	net_check(pair.net);
+}
+
+TEST(bypassed_policies_leak_nothing)
+{
+	static const struct {
+		const char *bypass, *repair;
+	} rows[] = {
+	    {SYSCTL "disable_xfrm=1", SYSCTL "disable_xfrm=0"},
+	    {"ip xfrm policy add proto udp dir out priority 1",
+		"ip xfrm policy delete proto udp dir out"},
+	    /* Another program's ESP, which does not encrypt. */
+	    {"ip xfrm state add src 10.77.0.1 dst 10.77.0.2 proto esp spi 999 "
+	     "reqid 9 enc cipher_null '' && "
+	     "ip xfrm policy add dst 10.77.0.2 proto udp dport 6784 dir out "
+	     "priority 1 tmpl proto esp reqid 9",
+		"ip xfrm policy delete dst 10.77.0.2 proto udp dport 6784 dir out"},
+	};
+	struct pair pair = esp_pair();
+
+	pair_start(&pair, PAIR_MTU);
+	require_fast(&pair);
+	for (size_t i = 0; i < NROWS(rows); i++) {
+		net_run(pair.a->ns, "%s", rows[i].bypass);
+		require_fallback(&pair);
+		net_run(pair.a->ns, "%s", rows[i].repair);
+		require_fast(&pair);
+	}
+	net_check(pair.net);
+}
+
+/* Host b would take the packet for a frame from host a's bridge. */
+TEST(local_user_cannot_send_to_vxlan_port_of_peer)
+{
+	struct pair pair = esp_pair();
+
+	pair_start(&pair, PAIR_MTU);
+	require_fast(&pair);
+	for (int port = 6784; port <= 6785; port++)
+		ATF_CHECK_EQ(port != 6784,
+		    net_try(pair.a->ns,
+			"setpriv --reuid 65534 bash -c 'echo >/dev/udp/%s/%d'",
+			pair.b->address, port) == 0);
+}
+
+TEST(trusted_peers_keep_fast_path_after_netcfg_has_died)
+{
+	struct pair pair = esp_pair();
+	pid_t netcfg;
+
+	host_option(pair.a, "trusted-subnets", "10.77.0.0/24");
+	host_option(pair.b, "trusted-subnets", "10.77.0.0/24");
+	pair_start(&pair, PAIR_MTU);
+	require_fast(&pair);
+	netcfg = host_process(pair.a, "netcfg");
+	ATF_REQUIRE(netcfg > 0 && kill(netcfg, SIGKILL) == 0);
+	net_run(pair.a->ns, "nft flush ruleset");
+	NET_WAIT(
+	    net_try(pair.a->ns, "nft list ruleset | grep -q vxlan_out") == 0);
+	require_fast(&pair);
+	ATF_CHECK(has_seen(pair.net, "open") && !has_seen(pair.net, "sealed"));
 }

@@ -221,6 +221,7 @@ fast_out(struct __sk_buff *skb)
 	count_and_mark_used(skb, source, &peer->packets_out, &peer->bytes_out);
 	/* The host's rules and routes for this mark are not meant for VXLAN. */
 	skb->mark = 0;
+	skb->priority |= to->priority_flag;
 	return bpf_redirect(to->vxlan, 0);
 }
 

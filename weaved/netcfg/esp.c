@@ -5,6 +5,7 @@
 #include "common/net/xfrm.h"
 #include "weaved/privsep/child.h"
 #include "weaved/netcfg/esp.h"
+#include "weaved/netcfg/vxlan_filter.h"
 
 static void remove_keys(const struct xfrm_peer *, const uint32_t *, size_t);
 
@@ -66,6 +67,7 @@ remove_policy(const struct xfrm_peer *peer)
 void
 esp_handle_cleartext(void *arg, struct imsg *imsg)
 {
+	vxlan_filter_trust(imsg->data, true);
 	for (int inbound = 0; inbound < 2; inbound++) {
 		struct xfrm_peer peer = xfrm_peer_of(imsg->data, inbound != 0);
 
@@ -81,6 +83,7 @@ esp_handle_remove(void *arg, struct imsg *imsg)
 	const struct xfrm_peer in = xfrm_peer_of(&remove->peer, true);
 	const struct xfrm_peer out = xfrm_peer_of(&remove->peer, false);
 
+	vxlan_filter_trust(&remove->peer, false);
 	/* The policies stay if another connection has the same addresses. */
 	if (!remove->shared)
 		remove_policy(&in);

@@ -11,6 +11,7 @@
  *    sources       "protected"    drops packets with a forged pod address
  *    prerouting,   "fast"         exempt VXLAN from conntrack
  *    output
+ *    vxlan_*       "esp_only"     see vxlan_filter.c
  *    postrouting   masquerades()  masquerades between the subnets of the
  *                                 exposed addresses and all other addresses
  *
@@ -25,6 +26,7 @@
 #include "common/addr.h"
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/rules.h"
+#include "weaved/netcfg/vxlan_filter.h"
 
 #define PRIORITY_RAW (-300) /* before conntrack */
 #define PRIORITY_SOURCES (-90) /* after DNAT */
@@ -367,6 +369,8 @@ rules_apply(const struct rules *rules, struct reason *why)
 		write_sources(&batch, rules);
 	if (rules->fast)
 		write_untracked(&batch, rules);
+	if (rules->esp_only)
+		vxlan_filter_write(&batch, table, rules->vxlan_port);
 	if (masquerades(rules))
 		write_masquerading(&batch, rules);
 	if (rules->no_policies)

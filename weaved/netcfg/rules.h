@@ -14,6 +14,7 @@ struct rules {
 	char bridge[16];
 	uint16_t vxlan_port; /* UDP port of the fast path on all hosts */
 	bool fast; /* this host has a fast path */
+	bool esp_only; /* its packets need ESP; see vxlan_filter.h */
 	const struct ctl_expose *exposed;
 	size_t nexposed;
 	const struct imsg_owned_ranges *local;

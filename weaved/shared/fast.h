@@ -18,6 +18,8 @@
 #define FAST_WAYS 8 /* number of slots that can hold a given address */
 /* fast_mac.used counts units of 2^20 ns, about a millisecond */
 #define FAST_TIME_SHIFT 20
+/* A bit of a packet's priority that an unprivileged program cannot set. */
+#define FAST_PRIORITY_FLAG 0x80000000u
 
 struct fast_mac {
 	/* MAC address << 16 | short id of its peer, or 0 if the slot is free */
@@ -59,6 +61,8 @@ struct fast_links {
 	 * BPF programs do not pass to the bridge
 	 */
 	__u32 miss;
+	/* FAST_PRIORITY_FLAG if netcfg/vxlan_filter.c expects it, otherwise 0 */
+	__u32 priority_flag;
 };
 
 /* Precedes each frame that the engine reads from the device fast_links.miss. */

@@ -27,7 +27,7 @@ TEST(change_of_links_during_reload_keeps_fast_path)
 
 	own_host();
 	SH("ip link add tap0 type veth peer name miss0");
-	fastlinks_init(netlink_open(-1));
+	fastlinks_init(netlink_open(-1), NULL);
 	fastlinks_configure(&conf);
 	fastlinks_set_out_prog(load_program());
 	fastlinks_set_in_prog(load_program());

@@ -930,7 +930,7 @@ static const enum cause exempt[] = {
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,
-    CAUSE_FAST_MEMORY,
+    CAUSE_FAST_MEMORY, CAUSE_FAST_ESP_BLOCKED,
     /* This needs more than 4096 hosts. */
     CAUSE_FAST_ID,
     /* All network namespaces of the machine share these limits. */

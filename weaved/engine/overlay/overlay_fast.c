@@ -390,6 +390,8 @@ explain_failure(const struct overlay_conn *conn, struct reason *why)
 	else if (conn->fastdp.mtu_exceeded)
 		reason_set(why, CAUSE_FAST_NARROW,
 		    DETAIL("%u", overlay->conf.mtu + VXLAN_OVERHEAD), peer);
+	else if (conn->has_key && conn->fastdp.blocked)
+		reason_set(why, CAUSE_FAST_ESP_BLOCKED, peer);
 	else if (conn->has_key)
 		reason_set(why, CAUSE_FAST_ESP_SILENT,
 		    DETAIL("%u", conn->fast_remote.port), peer);

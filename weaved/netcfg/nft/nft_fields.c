@@ -9,6 +9,7 @@
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_conntrack_tuple_common.h>
 #include <linux/rtnetlink.h>
+#include <linux/xfrm.h>
 
 /* source and key of fields in the link, network and transport header */
 #define LL PACKET, NFT_PAYLOAD_LL_HEADER
@@ -71,6 +72,8 @@ const struct field nft_fields[] = {
 	.type = "inet_service"},
     {"rt ip nexthop", ROUTE, NFT_RT_NEXTHOP4, 0, 4, ADDRESS, ETHERTYPE_IP},
     {"rt ip6 nexthop", ROUTE, NFT_RT_NEXTHOP6, 0, 16, ADDRESS, ETHERTYPE_IPV6},
+    {"ipsec in reqid", IPSEC, NFT_XFRM_KEY_REQID, XFRM_POLICY_IN, 4, NATIVE},
+    {"ipsec out reqid", IPSEC, NFT_XFRM_KEY_REQID, XFRM_POLICY_OUT, 4, NATIVE},
     {"fib saddr type", FIB, NFTA_FIB_F_SADDR, 0, 4, NATIVE},
     {"fib daddr type", FIB, NFTA_FIB_F_DADDR, 0, 4, NATIVE},
     /* 0 unless the route to the source leaves by the incoming interface */

@@ -17,7 +17,8 @@ enum source {
 	PACKET,
 	CT,
 	ROUTE,
-	FIB
+	FIB,
+	IPSEC
 };
 
 /* How a field's values are written and stored. */
@@ -33,7 +34,8 @@ struct field {
 	const char *name;
 	enum source source;
 	uint32_t key; /* what the source loads; for PACKET, from which header */
-	uint32_t at; /* PACKET: the offset; CT: 1 + the direction, or 0 */
+	/* PACKET: the offset; CT: 1 + the direction, or 0; IPSEC: direction */
+	uint32_t at;
 	uint32_t len;
 	enum form form;
 	uint16_t network; /* the packet must have this ETHERTYPE_, or 0 */

@@ -291,6 +291,13 @@ load_field(struct rule *rule, const struct field *field, uint32_t to)
 						: NFT_FIB_RESULT_ADDRTYPE);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_DREG, to);
 		break;
+	case IPSEC:
+		expr = add_expr(rule, "xfrm");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_XFRM_KEY, field->key);
+		nftnl_expr_set_u8(
+		    expr, NFTNL_EXPR_XFRM_DIR, (uint8_t)field->at);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_XFRM_DREG, to);
+		break;
 	}
 }
 

@@ -56,7 +56,7 @@ struct esp_peers {
 	uint64_t name;
 	bool enabled; /* see esp_peers_enable() */
 	struct sessions *sessions;
-	struct esp_peer peers[SESSIONS_MAX];
+	struct esp_peer peers[ESP_PEERS_MAX];
 };
 
 static void accept_theirs(struct esp_peers *, struct esp_peer *);
@@ -80,7 +80,7 @@ esp_peers_new(
 static struct esp_peer *
 find_peer(struct esp_peers *peers, uint32_t conn)
 {
-	for (size_t i = 0; i < SESSIONS_MAX; i++)
+	for (size_t i = 0; i < ESP_PEERS_MAX; i++)
 		if (peers->peers[i].used && peers->peers[i].conn == conn)
 			return &peers->peers[i];
 	return NULL;
@@ -166,7 +166,7 @@ esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
 	 */
 	if (start->trusted && !peers->ops->trusts(start->remote))
 		return true;
-	for (size_t i = 0; i < SESSIONS_MAX && peer == NULL; i++)
+	for (size_t i = 0; i < ESP_PEERS_MAX && peer == NULL; i++)
 		if (!peers->peers[i].used)
 			peer = &peers->peers[i];
 	if (peer == NULL)
@@ -210,7 +210,7 @@ void
 esp_peers_enable(struct esp_peers *peers, bool enabled)
 {
 	if (enabled && !peers->enabled)
-		for (size_t i = 0; i < SESSIONS_MAX; i++)
+		for (size_t i = 0; i < ESP_PEERS_MAX; i++)
 			if (peers->peers[i].used)
 				begin_peer(peers, &peers->peers[i]);
 	peers->enabled = enabled;
@@ -260,7 +260,7 @@ esp_peers_installed(
     struct esp_peers *peers, const struct imsg_esp_installed *installed)
 {
 	struct esp_peer *peer =
-	    &peers->peers[installed->number & (SESSIONS_MAX - 1)];
+	    &peers->peers[installed->number & (ESP_PEERS_MAX - 1)];
 	struct imsg_esp_message offer = {.conn = peer->conn};
 	const struct imsg_esp_conn ready = {.conn = peer->conn};
 	char text[IPV4_STRLEN];
@@ -291,7 +291,7 @@ esp_peers_installed(
 void
 esp_peers_renew(struct esp_peers *peers, const struct session *session)
 {
-	for (size_t i = 0; i < SESSIONS_MAX && peers->enabled; i++)
+	for (size_t i = 0; i < ESP_PEERS_MAX && peers->enabled; i++)
 		if (peers->peers[i].used && !peers->peers[i].trusted &&
 		    peers->peers[i].session == session->id)
 			make_offer(peers, &peers->peers[i]);
@@ -304,7 +304,7 @@ esp_peers_renew(struct esp_peers *peers, const struct session *session)
 static bool
 shares_addresses(const struct esp_peers *peers, const struct esp_peer *peer)
 {
-	for (size_t i = 0; i < SESSIONS_MAX; i++) {
+	for (size_t i = 0; i < ESP_PEERS_MAX; i++) {
 		const struct esp_peer *other = &peers->peers[i];
 
 		if (other != peer && other->used &&
@@ -340,7 +340,7 @@ esp_peers_end(struct esp_peers *peers, uint32_t conn)
 void
 esp_peers_clear(struct esp_peers *peers)
 {
-	for (size_t i = 0; i < SESSIONS_MAX; i++)
+	for (size_t i = 0; i < ESP_PEERS_MAX; i++)
 		if (peers->peers[i].used)
 			end_peer(peers, &peers->peers[i]);
 }

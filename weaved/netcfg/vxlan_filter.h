@@ -1,0 +1,25 @@
+/*
+ * Firewall rules that let a packet pass the VXLAN port only if one of our ESP
+ * keys protects it, or if the peer is trusted. Our IPsec policies
+ * (common/net/xfrm.h) demand the same, but the kernel skips them on a link with
+ * the sysctls disable_xfrm and disable_policy, and other programs can remove or
+ * outrank them.
+ *
+ * The rules are part of the bridge's table (rules.h), so that any later daemon
+ * replaces those that a crash has left.
+ */
+#ifndef NETCFG_VXLAN_FILTER_H
+#define NETCFG_VXLAN_FILTER_H
+
+#include "weaved/netcfg/nft/nft.h"
+#include "weaved/weaved.h"
+
+/* Adds the rules for this VXLAN port to a new table. */
+void vxlan_filter_write(
+    struct nft_batch *batch, const char *table, uint16_t port);
+/* Returns true if this table has the rules in the kernel. */
+bool vxlan_filter_exists(const char *table);
+/* Sets whether the packets of this connection may pass in clear. */
+void vxlan_filter_trust(const struct imsg_esp_peer *peer, bool trusted);
+
+#endif
