@@ -650,6 +650,7 @@ struct ctl_algorithm {
 	 */
 	char name[96];
 };
+#define CTL_ESP_CIPHER "aes-256-gcm" /* cipher of the encrypted fast path */
 
 enum ctl_route_kind {
 	CTL_ROUTE_UNICAST, /* route of frames, over established connections */

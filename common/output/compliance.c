@@ -12,6 +12,8 @@
 #include "common/output/paths.h"
 #include "common/output/text.h"
 
+#define ESP_KEY_BITS 256
+
 static void
 print_field(FILE *out, const char *label, const char *value)
 {
@@ -127,6 +129,17 @@ text_passwords(const struct report *report, FILE *out)
 		print_field(out, "Note", text_clean(weak->text, clean));
 }
 
+static bool
+any_uses_esp(const struct report *report, uint32_t version)
+{
+	const struct ctl_connection *row;
+
+	REPORT_FOREACH(row, report, CTL_CONNECTION)
+		if (row->version == version && output_keys_use_esp(row))
+			return true;
+	return false;
+}
+
 static void
 text_algorithms(const struct report *report, uint32_t version, FILE *out)
 {
@@ -155,6 +168,9 @@ text_algorithms(const struct report *report, uint32_t version, FILE *out)
 		    "proved again after %s.\n",
 		    text_age(security->rekey_interval, rekey),
 		    text_age(security->reauth_interval, reauth));
+	if (version > 2 && any_uses_esp(report, version))
+		fprintf(out,
+		    "  The keys of ESP are renewed only when the password is proved.\n");
 }
 
 static void
@@ -169,6 +185,11 @@ text_peer_line(
 	if (why != NULL)
 		fprintf(out, "NOT ENCRYPTED: %s\n", why);
 	else {
+		if (output_keys_use_esp(row))
+			fprintf(out,
+			    "%s by ESP, %u bits, keys %s old; packets outside the fast path: ",
+			    CTL_ESP_CIPHER, ESP_KEY_BITS,
+			    text_age(row->auth_age, age));
 		fprintf(out, "%s, ", output_keys_cipher(row, cipher));
 		if (key_bits(report, row) > 0)
 			fprintf(out, "%u bits, ", key_bits(report, row));
@@ -327,6 +348,23 @@ json_protocols(const struct report *report)
 	return list;
 }
 
+/* Returns the keys that differ for a peer on the encrypted fast path. */
+static json_t *
+json_esp(const struct ctl_connection *row)
+{
+	char cipher[TEXT_CLEAN_MAX];
+
+	/* clang-format off */
+	return json_pack("{s:s, s:i, s:I, s:{s:s, s:I}}",
+	    "Cipher", CTL_ESP_CIPHER,
+	    "KeyBits", ESP_KEY_BITS,
+	    "KeyAge", (json_int_t)row->auth_age,
+	    "OutsideFastPath",
+		"Cipher", output_keys_cipher(row, cipher),
+		"KeyAge", (json_int_t)row->key_age);
+	/* clang-format on */
+}
+
 static json_t *
 json_peer(const struct report *report, const struct ctl_connection *row)
 {
@@ -346,6 +384,8 @@ json_peer(const struct report *report, const struct ctl_connection *row)
 			bits > 0 ? json_integer(bits) : json_null(),
 			"KeyExchange", text_clean(row->exchange, exchange),
 			"KeyAge", (json_int_t)row->key_age));
+	if (object != NULL && output_keys_use_esp(row))
+		json_object_update_new(object, json_esp(row));
 	return object;
 }
 

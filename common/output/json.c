@@ -758,6 +758,8 @@ json_session_key(const struct ctl_connection *row)
 		"NextRekey", never ? json_null() : json_number(row->rekey_in),
 		"RekeyBy", never ? "nobody" : initiator));
 	/* clang-format on */
+	if (output_keys_use_esp(row))
+		json_object_set_new(object, "ESP", json_string(CTL_ESP_CIPHER));
 	return object;
 }
 

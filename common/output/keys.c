@@ -1,4 +1,6 @@
 /* Prints "weavectl peer sessions" as text. */
+#include <string.h>
+
 #include "common/output/keys.h"
 #include "common/output/text.h"
 
@@ -35,6 +37,12 @@ output_keys_cipher(const struct ctl_connection *row, char buf[TEXT_CLEAN_MAX])
 	return row->cipher[0] == '\0' ? "none" : text_clean(row->cipher, buf);
 }
 
+bool
+output_keys_use_esp(const struct ctl_connection *row)
+{
+	return row->encrypted && strcmp(row->overlay, "fastdp") == 0;
+}
+
 static void
 keys_line(const struct ctl_connection *row, FILE *out)
 {
@@ -50,12 +58,13 @@ keys_line(const struct ctl_connection *row, FILE *out)
 	}
 	fprintf(out,
 	    " cipher=%s exchange=%s epoch=%u key-age=%s packets=%llu "
-	    "authenticated=%s password=%s next-rekey=%s\n",
+	    "authenticated=%s password=%s next-rekey=%s%s\n",
 	    output_keys_cipher(row, cipher),
 	    text_clean(row->exchange, exchange), row->epoch,
 	    text_age(row->key_age, age), (unsigned long long)row->key_packets,
 	    text_age(row->auth_age, proved), output_keys_slot(row),
-	    next_rekey_text(row, rekey));
+	    next_rekey_text(row, rekey),
+	    output_keys_use_esp(row) ? " esp=" CTL_ESP_CIPHER : "");
 }
 
 void

@@ -13,5 +13,10 @@ const char *output_keys_slot(const struct ctl_connection *row);
 /* Returns buf with the cipher's name in it, or a constant such as "none". */
 const char *output_keys_cipher(
     const struct ctl_connection *row, char buf[TEXT_CLEAN_MAX]);
+/*
+ * Returns true if the kernel's ESP carries the unicast packets. Its keys are as
+ * old as row->auth_age. The row's cipher and key then carry only the others.
+ */
+bool output_keys_use_esp(const struct ctl_connection *row);
 
 #endif

@@ -216,6 +216,8 @@ show_keys(const struct report *report, FILE *out)
 			continue;
 		fprintf(out, "%s\t%u\t%s", LABEL(row->peer, row->nickname),
 		    row->version, output_keys_cipher(row, cipher));
+		if (output_keys_use_esp(row))
+			fputs(", ESP " CTL_ESP_CIPHER, out);
 		if (row->has_key)
 			fprintf(out, "\t%u\t%s\t%s ago\t%s", row->epoch,
 			    AGE(row->key_age), AGE(row->auth_age),

@@ -359,3 +359,14 @@ TEST(trusted_peers_keep_fast_path_after_netcfg_has_died)
 	require_fast(&pair);
 	ATF_CHECK(has_seen(pair.net, "open") && !has_seen(pair.net, "sealed"));
 }
+
+TEST(reports_name_the_cipher_of_esp)
+{
+	struct pair pair = esp_pair();
+
+	pair_start(&pair, PAIR_MTU);
+	require_fast(&pair);
+	ATF_CHECK(prints(pair.a, "config compliance", "bits  aes-256-gcm"));
+	ATF_CHECK(prints(pair.a, "config compliance", "aes-256-gcm by ESP"));
+	ATF_CHECK(prints(pair.a, "peer sessions", " esp=aes-256-gcm"));
+}

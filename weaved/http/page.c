@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/output/keys.h"
 #include "common/output/map.h"
 #include "common/output/mesh.h"
 #include "common/output/paths.h"
@@ -659,17 +660,20 @@ put_encryption(FILE *out, const struct report *report)
 		return;
 	}
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
+		const char *cipher =
+		    output_keys_use_esp(row) ? CTL_ESP_CIPHER : row->cipher;
+
 		if (row->state != CTL_ESTABLISHED)
 			continue;
 		all++;
 		if (!row->encrypted)
 			continue;
 		encrypted++;
-		if (strstr(ciphers, row->cipher) != NULL)
+		if (strstr(ciphers, cipher) != NULL)
 			continue;
 		strlcat(ciphers, ciphers[0] == '\0' ? ", with " : " or ",
 		    sizeof(ciphers));
-		strlcat(ciphers, row->cipher, sizeof(ciphers));
+		strlcat(ciphers, cipher, sizeof(ciphers));
 	}
 	fprintf(out, "<p>Encrypted: %zu of this host's %zu connection%s",
 	    encrypted, all, all == 1 ? "" : "s");

@@ -585,6 +585,12 @@ TEST(compliance_matches_golden_files)
 	ADD(&report, CTL_CONNECTION, peer);
 	peer.has_key = 0;
 	ADD(&report, CTL_CONNECTION, peer);
+	peer.has_key = peer.encrypted = 1;
+	peer.trusted = 0;
+	peer.version = 3;
+	peer.auth_age = 3000;
+	strlcpy(peer.overlay, "fastdp", sizeof(peer.overlay));
+	ADD(&report, CTL_CONNECTION, peer);
 	check(output_text, OUTPUT_COMPLIANCE, &report, "compliance.txt");
 	check(output_json, OUTPUT_COMPLIANCE, &report, "compliance.json");
 	report_free(&report);
