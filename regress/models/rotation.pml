@@ -9,7 +9,7 @@
  *
  * FORCE    a leader may go on without a host (--force)
  * UNMET    a leader does not wait for a host that is down, because the two have
- *          not met yet (meet_distant() of the engine)
+ *          not met yet (visit_distant() of the engine)
  * BREAK_*  damage the protocol
  * EVICT    the same hosts evict a thief instead; see eviction.pml
  */
@@ -121,7 +121,7 @@ inline serve(l, h, ended) {
 	q_kind[M(l, h)] = 0; q_id[M(l, h)] = 0; q_run[M(l, h)] = 0
 }
 
-/* rotation_take_answer(), fault() */
+/* rotation_take_answer(), fault_of() */
 inline take(l, h) {
 	if
 	:: goal[l] && a_step[M(l, h)] == 1 + LED -> answered[M(l, h)] = false; command[l] = 0
@@ -144,7 +144,7 @@ inline send(l, h) {
 
 #define may_decide(l) (goal[l] && !command[l] && told(l, 0) && told(l, 1) && told(l, 2))
 #define has_acted(l) (command[l] && !due(l, 0) && !due(l, 1) && !due(l, 2))
-/* decide(), join_rotation(), choose_rotation() */
+/* decide(), choose_abort_target(), choose_rotation() */
 inline decide(l) {
 	granted[l] = true; low = FINISHED; high = BEFORE; r = 0;
 	for (i : 0 .. N - 1) {
