@@ -14,6 +14,7 @@
 #   image            the container image
 #   push             upload the image to REGISTRY
 #   release          all files of a release, in build/release
+#   release-files    the same without the tests that a tag demands
 #   publish          upload and sign them
 #
 # Test
@@ -106,7 +107,7 @@ WITH_TOOLS = PATH="$(abspath $(BUILD))/tools/bin:$$PATH"
 # packages, then call make again.
 GOALS	:= $(or $(MAKECMDGOALS),all)
 INDIRECT = deps deps-% print-deps clean help uninstall deb image push release \
-	  publish check check-% demo soak fuzz lint bench coverage \
+	  release-files publish check check-% demo soak fuzz lint bench coverage \
 	  bench-% mutants prove prove-now test golden
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
 # What is missing, as NAME:DEBIAN-PACKAGE.
@@ -275,6 +276,9 @@ TAGGED	= $(shell git tag --points-at HEAD 'v[0-9]*' 2>/dev/null)
 release:
 	@etc/release/check.sh $(VERSION) "$(REGISTRY)"
 	@[ -z "$(TAGGED)" ] || $(MAKE) --no-print-directory check-strict check-conformance
+	@$(MAKE) --no-print-directory release-files
+release-files:
+	@etc/release/check.sh $(VERSION) "$(REGISTRY)"
 	@etc/deps.sh jq skopeo
 	@regress/cluster/tools.sh $(BUILD)/tools helm:kubernetes-helm syft:syft
 	@$(MAKE) --no-print-directory image
@@ -366,5 +370,5 @@ include regress/tests.mk regress/select.mk
 -include $(shell find $(OUT)/obj -name '*.d' 2>/dev/null)
 
 .PHONY: FORCE all check-all clean deb deps help image push install print-deps \
-	  publish release uninstall
+	  publish release release-files uninstall
 .SECONDARY:

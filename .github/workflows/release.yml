@@ -4,22 +4,44 @@ on:
   push:
     tags: ["v[0-9]*"]
 permissions:
-  contents: write
-  packages: write
+  contents: read
+defaults:
+  run: {shell: bash}
 jobs:
-  release:
+  # The tests run other projects' programs as root, so nothing of this job is published.
+  check:
     runs-on: ubuntu-latest
-    defaults:
-      run: {shell: bash}
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: ./.github/actions/debian
-      # "make release" runs all tests, also those with the router of Weave Net.
       - run: |
           docker cp "$(docker create weaveworks/weave:2.8.1):/home/weave/weaver" - |
               docker cp - debian:/opt
-      - run: docker exec debian make release WEAVER=/opt/weaver REGISTRY="ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
+      - run: docker exec debian make check-strict check-conformance WEAVER=/opt/weaver
+  build:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+        with: {fetch-depth: 0, persist-credentials: false}
+      - uses: ./.github/actions/debian
+      - run: docker exec debian make release-files REGISTRY="ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
+      - uses: actions/upload-artifact@v4
+        with: {name: release, path: build/release, if-no-files-found: error}
+  # Only this job has the key and may write. It builds nothing.
+  sign:
+    needs: [check, build]
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+      packages: write
+    steps:
+      - uses: actions/checkout@v4
+        with: {persist-credentials: false}
+      - uses: actions/download-artifact@v4
+        with: {name: release, path: build/release}
+      - uses: ./.github/actions/debian
+      - run: docker exec debian etc/deps.sh skopeo
       - env:
           GH_TOKEN: ${{ github.token }}
           COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
