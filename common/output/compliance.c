@@ -404,26 +404,32 @@ output_compliance_json(const struct report *report)
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
 		if (row->has_peer)
 			json_array_append_new(peers, json_peer(report, row));
+	/* clang-format off */
 	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o, s:s, s:o, s:o, "
 			 "s:I, s:I, s:I, s:I, s:o, s:o*, s:o*, s:o*}",
-	    "Name", peername_format(status->name, name), "NickName",
-	    text_clean(status->nickname, nickname), "Version",
-	    text_clean(status->version, version), "Time",
-	    text_time_utc(report->now, when), "Encryption", status->encryption,
-	    "Passwords", json_passwords(report), "TrustedSubnets",
-	    output_trusted(report), "NetworkPolicies",
-	    policies == NULL ? "off" : output_policies_state(policies),
-	    "Protocols", json_protocols(report), "Peers", peers, "RelayedHosts",
-	    (json_int_t)count_unconnected(report), "SealedHosts",
-	    (json_int_t)output_path_count(report, CTL_PATH_SEALED),
-	    "ReadableHosts", (json_int_t)count_readable(report), "BlockedHosts",
-	    (json_int_t)output_path_count(report, CTL_PATH_BLOCKED), "Guard",
-	    output_guard_state_json(report), "HostRanges",
-	    ranges == NULL ? NULL
-			   : json_pack("{s:s, s:I, s:I}", "Source",
-				 text_clean(ranges->source, source), "Ranges",
-				 (json_int_t)ranges->count, "Own",
-				 (json_int_t)ranges->own),
+	    "Name", peername_format(status->name, name),
+	    "NickName", text_clean(status->nickname, nickname),
+	    "Version", text_clean(status->version, version),
+	    "Time", text_time_utc(report->now, when),
+	    "Encryption", status->encryption,
+	    "Passwords", json_passwords(report),
+	    "TrustedSubnets", output_trusted(report),
+	    "NetworkPolicies",
+		policies == NULL ? "off" : output_policies_state(policies),
+	    "Protocols", json_protocols(report),
+	    "Peers", peers,
+	    "RelayedHosts", (json_int_t)count_unconnected(report),
+	    "SealedHosts",
+		(json_int_t)output_path_count(report, CTL_PATH_SEALED),
+	    "ReadableHosts", (json_int_t)count_readable(report),
+	    "BlockedHosts",
+		(json_int_t)output_path_count(report, CTL_PATH_BLOCKED),
+	    "Guard", output_guard_state_json(report),
+	    "HostRanges", ranges == NULL ? NULL : json_pack("{s:s, s:I, s:I}",
+		"Source", text_clean(ranges->source, source),
+		"Ranges", (json_int_t)ranges->count,
+		"Own", (json_int_t)ranges->own),
 	    "WeakPassword", find_weak(report) == NULL ? NULL : json_true(),
 	    "EncryptionScope", output_scope_json(report));
+	/* clang-format on */
 }
