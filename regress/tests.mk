@@ -12,10 +12,10 @@ DEPS_SLOW = busybox-static crun dbus-daemon lintian mmdebstrap podman \
 	  prometheus python3-dbus python3-firewall python3-gi python3-nftables \
 	  runc systemd systemd-container
 DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
-	  qemu-user-static
+	  python3 qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  libssl-dev nftables procps qemu-system-x86 mmdebstrap iperf3 \
-	  iputils-ping ipvsadm jq wireguard-tools xz-utils
+	  iputils-ping ipvsadm jq python3 wireguard-tools xz-utils
 DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
 	  crun curl etcd-server git iproute2 \
 	  iptables jq kmod nftables openssl procps python3 python3-yaml runc skopeo \
@@ -254,7 +254,10 @@ $(OUT)/tables/weaved: $(OUT)/obj/weaved/main.o \
 
 # What the slow cases need beyond "tests".
 tests-slow: $(addprefix $(OUT)/,$(RELEASES) \
-	  $(if $(SANITIZE)$(COVERAGE),,tsan/weaved))
+	  $(if $(SANITIZE)$(COVERAGE),,tsan/weaved)) $(if $(SANITIZE),,package-root)
+package-root:
+	@mkdir -p $(OUT)
+	@regress/run/package_root.sh $(OUT) || echo "the test of the package is skipped"
 
 # Firewalls to run the daemon beside. They are only unpacked, because installing
 # them would change the firewall of this machine.
@@ -504,4 +507,4 @@ check-strict-now:
 .PHONY: $(ONCE) bench bench-counted bench-recovery check \
 	  check-bare check-cluster check-cluster-steps $(WITH_NEIGHBOURS) \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
-	  generated manual mutable mutants programs soak tests tests-slow tidy
+	  generated manual mutable mutants package-root programs soak tests tests-slow tidy

@@ -35,15 +35,45 @@ progress_keeps_errors_and_status_body() {
 	atf_check -s exit:3 -o match:CC -e ignore env V=1 "$@"
 }
 
-# Makes a source tree whose suite has one case of each kind.
-sample_suite() {
-	mkdir regress
+# Makes a source tree whose suite has the cases of the standard input.
+make_suite() {
+	mkdir -p regress
 	cp -R "$WEAVED_SRCDIR/regress/run" "$WEAVED_SRCDIR/regress/quick" regress
 	echo 'syntax(2) test_suite("s") atf_test_program{name="a_test"}' >regress/Kyuafile
+	awk -v shell="$(command -v atf-sh)" -f "$WEAVED_SRCDIR/regress/lib/cases.awk" >regress/a_test
+	chmod +x regress/a_test
+}
+
+# One case of each kind.
+sample_suite() {
 	printf '%s\n' 'plain_body() { :; }' 'one_body() { atf_skip why; }' 'two_body() { atf_skip why; }' \
 	    'hosts_head() { atf_set require.user root; }' 'hosts_body() { unshare --net true || exit; }' |
-	    awk -v shell="$(command -v atf-sh)" -f "$WEAVED_SRCDIR/regress/lib/cases.awk" >regress/a_test
-	chmod +x regress/a_test
+	    make_suite
+}
+
+first_attempt() {	# command that only the first attempt of a case runs
+	rm -rf tried
+	echo "once_body() { ! mkdir $PWD/tried || $1; }" | make_suite
+}
+
+# shellcheck disable=SC2016 # for the sample's shell
+crashed_case_gets_no_second_attempt_body() {
+	first_attempt 'atf_fail late'
+	atf_check -o match:'^passed only when run again' regress/run/check.sh .
+	for crash in 'kill -SEGV $$' 'atf_check sh -c "kill -SEGV \$\$"'; do
+		first_attempt "$crash"
+		atf_check -s exit:1 -o match:'^0 passed, 1 failed$' regress/run/check.sh .
+	done
+}
+
+case_sees_a_fixed_machine_with_a_login_head() { atf_set require.user root; }
+case_sees_a_fixed_machine_with_a_login_body() {
+	first_attempt "{ env; ip link; ss -Htn; ls /run; cat /etc/resolv.conf; } >$PWD/seen"
+	atf_check -o ignore unshare --net --mount sh -ec 'ip link add outer type bridge
+	    mount -t tmpfs none /run; echo "search outer" >/run/outer
+	    [ ! -e /etc/resolv.conf ] || mount --bind /run/outer /etc/resolv.conf
+	    http_proxy=outer SOAK_SEED=7 regress/run/check.sh .'
+	atf_check -o not-match:outer -o match:'^ESTAB .*:22 ' -o match:SOAK_SEED=7 cat seen
 }
 
 unlisted_skip_is_a_failure_head() { atf_set require.user root; }

@@ -1,28 +1,12 @@
-# Tests the Debian package on a fresh host with systemd. The host's root is made
-# once, below the build directory. RELEASE chooses another release of Debian
-# than that of this machine.
+# Tests the Debian package on a fresh host with systemd, whose root is from
+# regress/run/package_root.sh. RELEASE chooses another release of Debian than
+# that of this machine.
 
-# The root has the packages that weaved depends on, so that apt-get downloads
-# nothing later. An incomplete list of them shows, because the daemon runs
-# there.
-make_root() {
+find_root() {
 	# shellcheck source=/dev/null
 	release=${RELEASE:-$(. /etc/os-release && echo "$VERSION_CODENAME")}
-	depends=$(sed -n 's/ ([^)]*)//g; s/, systemd .*//; s/, /,/g
-	    s/^Depends: //p' "$WEAVED_SRCDIR/etc/debian/control")
 	root=$WEAVED_BUILDDIR/root-$release
-	exec 9>"$root.lock"
-	flock 9
-	if [ "$(cat "$root/packages" 2>/dev/null)" != "$depends" ]; then
-		rm -rf "$root"
-		mmdebstrap --quiet --variant=apt \
-		    --include="$depends,systemd-sysv" \
-		    --dpkgopt=force-unsafe-io \
-		    "$release" "$root" >root.log 2>&1 ||
-		    atf_skip "no root of Debian $release: $(tail -n 1 root.log)"
-		echo "$depends" >"$root/packages"
-	fi
-	exec 9>&-
+	[ -e "$root/packages" ] || atf_skip "no root of Debian $release; root makes it with SLOW=yes"
 }
 
 # installed DIRECTORY ARGUMENT...: what "make install" installs, of the programs
@@ -152,14 +136,14 @@ package_installs_upgrades_and_purges_head() {
 	atf_set descr "the package connects a fresh host, upgrades beside" \
 	    "running pods, and leaves nothing behind"
 	atf_set require.user root
-	atf_set require.progs "mmdebstrap systemd-nspawn"
+	atf_set require.progs systemd-nspawn
 	atf_set timeout 900
 }
 package_installs_upgrades_and_purges_body() {
 	case $WEAVED_BUILDDIR in
 	*/sanitize) atf_skip "sanitized programs need more libraries" ;;
 	esac
-	make_root
+	find_root
 	EARLIER=yes make_package 0.0.1
 	make_package 0.0.2
 	BROKEN=yes make_package 0.0.3

@@ -5,7 +5,7 @@
 # Five tests run at a time on each core, because most of them wait a lot.
 # If only a few fail, they run again one at a time, because a busy machine can
 # break deadlines. The second result counts, and the last lines name the tests
-# that passed only then.
+# that passed only then. After a crash no test runs again.
 #
 #   check.sh BUILD [kyua filter...]
 #
@@ -18,7 +18,7 @@
 set -u
 
 cd "$(dirname "$0")/../.." || exit 2
-PATH=$PATH:/usr/sbin:/sbin
+export PATH="$PATH:/usr/sbin:/sbin" LC_ALL=C
 unprivileged=
 if ! regress/run/as_root.sh >/dev/null; then
 	unprivileged=yes
@@ -31,18 +31,11 @@ export WEAVED_SRCDIR WEAVED_BUILDDIR
 # Sanitized programs need about three times the CPU time, so fewer tests run.
 per_core=5
 [ -z "${SANITIZE:-}" ] || per_core=2
-# "make SANITIZE=... check" exports this. For a test that runs
-# "make install", it would name a directory below WEAVED_BUILDDIR.
-unset SANITIZE
-# Such a test cannot use the job server of "make -j check" either.
-unset MAKEFLAGS SLOW WERROR
-verbose=${V:-} skips=${SKIPS:-} part=${PART:-} programs=${PROGRAMS:-}
-unset V SKIPS PART PROGRAMS
+skips=${SKIPS:-} part=${PART:-} programs=${PROGRAMS:-}
 shift
 
 again_max=${AGAIN_MAX-5}
 suite=regress${SUITE:+/$SUITE}
-unset SUITE
 state=$WEAVED_BUILDDIR/kyua
 results=$state/results.db
 root=$WEAVED_BUILDDIR
@@ -66,8 +59,9 @@ list() {		# kyua filter...; prints the names of the cases of PART
 run() {			# tests at a time, case...
 	parallel=$1
 	shift
-	HOME=$state V=$verbose regress/run/progress.sh testing "of $# cases" \
-	    env -u V kyua --config=none --logfile="$state/log" \
+	HOME=$state regress/run/progress.sh testing "of $# cases" \
+	    regress/run/isolated.py ${unprivileged:+--unprivileged} \
+	    kyua --config=none --logfile="$state/log" \
 	    --variable=parallelism="$parallel" test \
 	    --kyuafile="$suite/Kyuafile" \
 	    --build-root="$root/$suite" \
@@ -90,6 +84,13 @@ tell_failed() {
 failed_names() {
 	report --results-filter=broken,failed |
 	    sed -n 's/^\([^ ]*:[^ ]*\)  ->  .*/\1/p'
+}
+
+# kyua calls a case broken if it has crashed or timed out. The other words are
+# those of atf_check and of the shells for a program that has crashed.
+has_crash() {
+	report --results-filter=broken | grep -e '  ->  broken' | grep -qv 'timed out' ||
+	    tell_failed | grep -qE 'did not exit cleanly|Segmentation fault|Aborted|Bus error'
 }
 
 list_skipped() {	# prints "PROGRAM:CASE REASON"
@@ -148,7 +149,7 @@ if [ $(($(count total) + $(wc -l <"$state/privileged"))) != "$total" ]; then
 	exit 1
 fi
 
-if [ "$failed" -gt 0 ] && [ "$failed" -le "$again_max" ]; then
+if [ "$failed" -gt 0 ] && [ "$failed" -le "$again_max" ] && ! has_crash; then
 	names=$(failed_names)
 	results=$state/again.db
 	echo "===> Once more, by themselves"

@@ -24,6 +24,7 @@
 
 #include "common/net/port_label.h"
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/netns.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/stretched.h"
 #include "regress/lib/traffic/cleartext.h"
@@ -218,12 +219,8 @@ set_up(const char *name)
 int
 net_namespace(struct net *net)
 {
-	int ns;
+	const int ns = enter_new_namespace();
 
-	if (unshare(CLONE_NEWNET) == -1)
-		atf_tc_fail("unshare: %s", strerror(errno));
-	ns = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
-	ATF_REQUIRE(ns != -1);
 	net_write_file("/proc/sys/net/ipv6/conf/all/disable_ipv6", "1");
 	net_write_file("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
 	set_up("lo");

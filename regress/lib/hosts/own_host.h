@@ -17,6 +17,7 @@
 
 #include "common/clock.h"
 #include "common/net/netlink_message.h"
+#include "regress/lib/hosts/netns.h"
 #include "regress/lib/test.h"
 
 /* Run a shell command on the host. SH() requires that it succeeds. */
@@ -103,17 +104,6 @@ succeeds_in(int ns, const char *format, ...)
 	status = system(command);
 	ATF_REQUIRE_EQ(0, setns(own.ns, CLONE_NEWNET));
 	return status == 0;
-}
-
-static inline int
-enter_new_namespace(void)
-{
-	int ns;
-
-	ATF_REQUIRE_EQ(0, unshare(CLONE_NEWNET));
-	ATF_REQUIRE(
-	    (ns = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC)) != -1);
-	return ns;
 }
 
 /* Returns the path of a namespace, which is valid until the next call. */

@@ -69,7 +69,8 @@ static const char *
 local_path(const char *path)
 {
 	return path +
-	    (strncmp(path, "/etc/", 5) == 0 || strncmp(path, "/run/", 5) == 0);
+	    (strncmp(path, "/etc/", 5) == 0 || strncmp(path, "/run/", 5) == 0 ||
+		strncmp(path, "/proc/net/", 10) == 0);
 }
 
 FAKE(int, open, const char *path, int flags, mode_t mode)
