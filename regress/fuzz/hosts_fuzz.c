@@ -8,54 +8,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/log.h"
+#include "regress/fuzz/parent.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/known_hosts.h"
-#include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/parent_internal.h"
 
 #define PEER UINT64_C(0x0a0000000002)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static char directory[] = "/dev/shm/hosts_fuzz.XXXXXX"; /* saves are fast */
 static uint8_t key[KX3_KEY_LEN], secret[crypto_sign_SECRETKEYBYTES];
-
-static void
-quiet(void *arg, enum log_level level, const char *line)
-{
-}
-
-static void
-clean(void)
-{
-	state_erase(parent.state, directory);
-}
-
-static void
-setup(void)
-{
-	static struct conf conf = {
-	    .set.mesh = "weave", .set.mesh_rotation = true};
-	static const uint8_t prs[KX3_PRS_LEN] = {1};
-	static const struct spawn_conf account;
-	static const struct spawn_ops ops;
-	char error[CONF_ERROR_MAX];
-
-	log_init(quiet, NULL);
-	parent.conf = &conf;
-	if (sodium_init() == -1 || mkdtemp(directory) == NULL ||
-	    (parent.state = state_open(directory, error)) == NULL ||
-	    (parent.base = event_base_new()) == NULL ||
-	    !parent_start_exchanges())
-		abort();
-	atexit(clean);
-	parent.procs[PROC_ENGINE] =
-	    spawn_new(parent.base, PROC_ENGINE, &account, &ops);
-	kx3_set_slots(parent.kx3, prs, NULL);
-	crypto_sign_seed_keypair(key, secret, prs);
-	rotation_driver_start();
-}
 
 static void
 evict(const uint8_t *data, size_t size)
@@ -69,6 +30,7 @@ evict(const uint8_t *data, size_t size)
 	    (uint16_t)(size - 1 < SESSION_PAYLOAD_MAX ? size - 1
 						      : SESSION_PAYLOAD_MAX);
 	memcpy(body.payload, data + 1, body.len);
+	parent.conf->set.strict_keys = data[0] & 8;
 	memcpy(from.key, key, sizeof(key));
 	known_hosts_admit(&from, "peer");
 	if (data[0] & 1)
@@ -111,8 +73,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	    len == 0 ? NULL : fmemopen((void *)(uintptr_t)data, len, "r");
 	uint64_t before;
 
-	if (parent.conf == NULL)
-		setup();
+	if (parent.conf == NULL) {
+		start_parent();
+		crypto_sign_seed_keypair(
+		    key, secret, (const uint8_t[KX3_KEY_LEN]){1});
+	}
 	known_hosts_read(file);
 	if (file != NULL)
 		fclose(file);
