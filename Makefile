@@ -143,6 +143,9 @@ OFFERED	:= $(foreach f,-ftrivial-auto-var-init=zero -fstack-clash-protection \
 	  -fcf-protection -mbranch-protection=standard -Wno-format-truncation, \
 	  $(shell $(CC) -Werror $(f) -x c -c /dev/null -o /dev/null \
 	  2>/dev/null && echo $(f)))
+# glibc warns of level 3 if the compiler lacks it.
+FORTIFY	:= $(shell $(CC) -O2 -Werror -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 \
+	  -include features.h -E -x c /dev/null >/dev/null 2>&1 && echo 3 || echo 2)
 HARDEN	:= -fPIE -fstack-protector-strong $(OFFERED)
 endif
 
@@ -152,7 +155,7 @@ WARN	= -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes \
 	  -Wundef -Wvla -Wformat=2 -Wimplicit-fallthrough \
 	  -Wno-missing-field-initializers -Wno-unused-parameter $(WERROR)
 ifeq ($(SANITIZE),)
-OPT	?= -O2 $(if $(filter _FORTIFY_SOURCE,$(MACROS)),,-D_FORTIFY_SOURCE=2)
+OPT	?= -O2 $(if $(filter _FORTIFY_SOURCE,$(MACROS)),,-D_FORTIFY_SOURCE=$(FORTIFY))
 else
 OPT	?= -O1
 SANFLAGS = -fsanitize=$(SANITIZE) -fno-omit-frame-pointer \

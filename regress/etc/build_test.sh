@@ -54,7 +54,9 @@ findings_compile_only_with_their_details_body() {
 
 packager_flags_are_respected_body() {
 	begin
-	atf_check -o match:FORTIFY_SOURCE=2 ./mk -n CC='cc -U_FORTIFY_SOURCE' "$object"
+	atf_check -o match:FORTIFY_SOURCE=3 ./mk -n CC='clang -U_FORTIFY_SOURCE' "$object"
+	atf_check -o match:FORTIFY_SOURCE=2 ./mk -n \
+	    CC='clang -U_FORTIFY_SOURCE -U__clang_major__ -D__clang_major__=8' "$object"
 	for flags in CPPFLAGS=-D_FORTIFY_SOURCE=1 CFLAGS=-Wp,-D_FORTIFY_SOURCE=1; do
 		atf_check -o ignore env "$flags" ./mk -B WERROR=-Werror "$object"
 	done
