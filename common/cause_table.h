@@ -824,11 +824,12 @@ FINDING(483, OWNERS_GONE, WARNING, BY_CLIENT, IPAM,
 FINDING(484, IPAM_CONFLICT, WARNING, BY_CLIENT, IPAM,
     "hosts disagree about addresses: %s",
     "weavectl(8) explains conflicts under ip owners")
-/* %s: NUMBER | LOAD | | , or more workers | , but RPS can relieve it */
+/*
+ * %s: NUMBER | LOAD | | mostly waits for a CPU, or needs a full CPU core |
+ * give weaved more CPU time, or more workers
+ */
 FINDING(485, LANE_BUSY, WARNING, BY_CLIENT, LANES,
-    "lane %s is %s% busy, which limits throughput%s",
-    "if a CPU quota (cgroup) or other programs hold weaved back, give it more "
-    "cores%s; one flow uses only one lane%s")
+    "lane %s is %s% busy, which limits throughput%s: it %s", "%s")
 /* %s: PORT | SOME | ALL | OTHER-PORT */
 FINDING(486, LANES_SHARE, NOTE, BY_CLIENT, LANES,
     "lanes share port %s towards %s of %s peers, because tests from their own "

@@ -351,7 +351,8 @@ struct ctl_lane {
 	 * NAT or a firewall blocks the lane's port; 0 for lane 0
 	 */
 	uint32_t shared;
-	uint32_t pad;
+	/* the part of "load" in which it waited for a CPU; 0 if unknown */
+	uint32_t waiting;
 };
 
 /* A problem of this host, and the command that solves it. */

@@ -580,6 +580,53 @@ check_ipam(struct list *list)
 				    text_clean(conflict->text, text))));
 }
 
+static void
+advise_on_full_core(
+    const struct report *report, size_t at_limit, char advice[CAUSE_TEXT_MAX])
+{
+	const size_t lanes = report->rows[CTL_LANE].count;
+	char workers[64] = "", rps[192] = "";
+
+	if (lanes < CTL_LANES_MAX)
+		snprintf(workers, sizeof(workers),
+		    "if cores are idle, set workers above %zu and restart; ",
+		    lanes);
+	if (at_limit == 1)
+		snprintf(rps, sizeof(rps),
+		    ", but RPS moves some of its work to idle cores, and can "
+		    "slow small requests: \"tee /sys/class/net/%s/queues/rx-*/rps_cpus "
+		    "</proc/irq/default_smp_affinity\"",
+		    report->status.tap);
+	snprintf(advice, CAUSE_TEXT_MAX, "%sone flow uses only one lane%s",
+	    workers, rps);
+}
+
+/* The larger part of the busiest lane's load tells why it is the limit. */
+static void
+add_lane_busy(
+    struct list *list, const struct ctl_lane *busiest, size_t at_limit)
+{
+	const size_t lanes = list->report->rows[CTL_LANE].count;
+	const bool starved = busiest->waiting >= busiest->load / 2;
+	char tally
+	    [64] = "",
+       advice[CAUSE_TEXT_MAX] =
+	    "give weaved more CPU time: in Kubernetes raise the value "
+	    "resources.requests.cpu and any limit, under systemd CPUWeight= "
+	    "and any CPUQuota=";
+
+	if (lanes > 1)
+		snprintf(tally, sizeof(tally),
+		    " (lanes at their limit: %zu of %zu)", at_limit, lanes);
+	if (!starved)
+		advise_on_full_core(list->report, at_limit, advice);
+	add_finding(list,
+	    REASON(LANE_BUSY, DETAIL("%u", busiest->number),
+		DETAIL("%u", busiest->load), tally,
+		starved ? "mostly waits for a CPU" : "needs a full CPU core",
+		advice));
+}
+
 /*
  * Checks the lanes. A shared source port has only the severity "note", because
  * packets arrive from either port.
@@ -587,9 +634,8 @@ check_ipam(struct list *list)
 static void
 check_lanes(struct list *list)
 {
-	size_t lanes = list->report->rows[CTL_LANE].count, at_limit = 0;
+	size_t at_limit = 0;
 	const struct ctl_lane *row, *busiest = NULL, *most_shared = NULL;
-	char tally[64] = "", advice[64] = "", rps[192] = "";
 
 	REPORT_FOREACH(row, list->report, CTL_LANE) {
 		if (row->load >= LOAD_LIMIT)
@@ -600,23 +646,8 @@ check_lanes(struct list *list)
 		    (most_shared == NULL ? 0 : most_shared->shared))
 			most_shared = row;
 	}
-	if (lanes > 1)
-		snprintf(tally, sizeof(tally),
-		    " (lanes at their limit: %zu of %zu)", at_limit, lanes);
-	if (lanes < CTL_LANES_MAX)
-		snprintf(advice, sizeof(advice),
-		    "; if cores are idle, set workers above %zu and restart",
-		    lanes);
-	if (at_limit == 1)
-		snprintf(rps, sizeof(rps),
-		    ", but RPS moves some of its work to idle cores, and can "
-		    "slow small requests: \"tee /sys/class/net/%s/queues/rx-*/rps_cpus "
-		    "</proc/irq/default_smp_affinity\"",
-		    list->report->status.tap);
 	if (at_limit > 0)
-		add_finding(list,
-		    REASON(LANE_BUSY, DETAIL("%u", busiest->number),
-			DETAIL("%u", busiest->load), tally, advice, rps));
+		add_lane_busy(list, busiest, at_limit);
 	if (most_shared != NULL)
 		add_finding(list,
 		    REASON(LANES_SHARE, DETAIL("%u", list->report->status.port),

@@ -291,10 +291,11 @@ json_lane(const struct report *report, const void *data)
 	const struct ctl_lane *row = data;
 
 	/* clang-format off */
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
 	    "Number", json_number(row->number),
 	    "Port", json_number(row->port),
 	    "Load", json_number(row->load),
+	    "WaitingForCPU", json_number(row->waiting),
 	    "BusyMicroseconds", json_number(row->busy),
 	    "FramesIn", json_number(row->frames_in),
 	    "FramesOut", json_number(row->frames_out),

@@ -447,7 +447,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "A lane of a is at its limit"
-              description: "It limits the throughput of pods. weavectl doctor says what helps."
+              description: "It limits the throughput of pods. If weaved_lane_cpu_wait_ratio is above 0.4, weaved lacks CPU time: raise resources.requests.cpu, or CPUWeight= of its unit. Otherwise the lane needs a full core. weavectl doctor says what helps."
   - name: WeavedAddressesUnreachable
     interval: 1m
     input_series:

@@ -52,6 +52,10 @@ static const struct number_family lane_families[] = {
 	"Time that the lane had work, including waits for a CPU. At a "
 	"rate near 1, the lane is at its limit.",
 	NUMBER_OF(ctl_lane, busy, 1e6)},
+    {"weaved_lane_cpu_wait_ratio", "gauge",
+	"Share of the last two seconds in which the lane had work, but waited "
+	"for a CPU.",
+	NUMBER_OF(ctl_lane, waiting, 100)},
     {"weaved_lane_frames_in_total", "counter",
 	"Frames that the lane received from local pods.",
 	NUMBER_OF(ctl_lane, frames_in, 1)},

@@ -120,21 +120,6 @@ lane_has_work(const struct lane *lane)
 	return !fq_empty(lane->local) || !fq_empty(lane->remote);
 }
 
-/* Adds a batch's duration, us, to the load that the status shows. */
-void
-lane_worked(struct lane *lane, uint64_t start, uint64_t end)
-{
-	uint64_t period = end / LANE_PERIOD;
-	size_t slot = period % 2; /* the other slot keeps the last period */
-
-	if (lane->periods[slot].number != period) {
-		lane->periods[slot].busy = 0;
-		lane->periods[slot].number = period;
-	}
-	lane->periods[slot].busy += end - start;
-	lane->busy += end - start;
-}
-
 /*
  * The lock. A single lane needs none, and defers nothing.
  */

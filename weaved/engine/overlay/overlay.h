@@ -282,6 +282,9 @@ bool overlay_tested(const struct overlay *overlay);
  */
 void overlay_show(const struct overlay *overlay, uint32_t parts, mesh_emit emit,
     void *arg, uint64_t now);
+/* Ends the period for which overlay_show() gives the lanes' loads. */
+void overlay_update_loads(
+    struct overlay *overlay, const struct imsg_lane_times *scheduler);
 /* Sets "why" to a MAC address that keeps moving, or to CAUSE_NONE. */
 void overlay_flap_problem(
     const struct overlay *overlay, struct reason *why, uint64_t now);

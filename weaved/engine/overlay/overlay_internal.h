@@ -26,6 +26,7 @@
 #include "weaved/engine/overlay/fasttable.h"
 #include "weaved/engine/overlay/forward.h"
 #include "weaved/engine/overlay/mactable.h"
+#include "weaved/engine/overlay/lane_load.h"
 #include "weaved/engine/overlay/overlay.h"
 #include "weaved/engine/frame/packet.h"
 #include "weaved/engine/overlay/bench.h"
@@ -53,7 +54,6 @@
  * collected are sent before the next frame is handled.
  */
 #define LANE_PACKETS_LOW 8
-#define LANE_PERIOD 2000000 /* time for which a lane's load is shown, us */
 
 /*
  * The address for which a frame was last dropped; it is reported until "until".
@@ -228,12 +228,8 @@ struct lane {
 	_Atomic uint64_t tap_frames_in;
 	_Atomic uint64_t tap_frames_out;
 	_Atomic uint64_t drop[OVERLAY_DROP_MAX]; /* drops without the lock */
-	_Atomic uint64_t busy; /* time at work, us */
-	/* Time at work in the last two periods; the index is "number" & 1. */
-	struct {
-		_Atomic uint64_t number;
-		_Atomic uint64_t busy;
-	} periods[2];
+	_Atomic uint64_t worked, polled; /* see struct lane_times */
+	struct lane_load load; /* belongs to the engine's thread */
 };
 
 struct overlay {
@@ -299,8 +295,6 @@ uint64_t lane_lock(struct lane *lane, uint64_t now);
 void lane_unlock(struct lane *lane, uint64_t now);
 /* Returns true if frames wait for the lane's next batch. */
 bool lane_has_work(const struct lane *lane);
-/* Adds a batch to the lane's busy time. The times are in us. */
-void lane_worked(struct lane *lane, uint64_t start, uint64_t end);
 
 /* lane_receive.c */
 /* Passes a frame on towards the TAP. */

@@ -109,24 +109,36 @@ show_connections(const struct overlay *overlay, const struct show_arg *show)
 	}
 }
 
-/* The lane's load is that of the last complete period. */
+void
+overlay_update_loads(
+    struct overlay *overlay, const struct imsg_lane_times *scheduler)
+{
+	for (unsigned i = 0; i <= overlay->conf.threads; i++) {
+		struct lane *lane = overlay->lanes[i];
+		const struct lane_times times = {.now = scheduler->now,
+		    .worked = lane->worked,
+		    .polled = lane->polled,
+		    .ran = scheduler->lanes[i].ran,
+		    .waited = scheduler->lanes[i].waited};
+
+		lane_load_update(&lane->load, &times);
+	}
+}
+
 static void
 show_lane(const struct lane *lane, const struct show_arg *show)
 {
-	uint64_t period = show->now * 1000 / LANE_PERIOD - 1, busy = 0;
 	const struct overlay_conn *conn;
 	struct ctl_lane row;
 
 	memset(&row, 0, sizeof(row));
 	row.number = lane->number;
 	row.port = lane->port;
-	row.busy = lane->busy;
+	row.busy = lane->worked + lane->load.unseen;
 	row.frames_in = lane->tap_frames_in;
 	row.frames_out = lane->tap_frames_out;
-	if (lane->periods[period & 1].number == period)
-		busy = lane->periods[period & 1].busy;
-	row.load =
-	    busy < LANE_PERIOD ? (uint32_t)(busy * 100 / LANE_PERIOD) : 100;
+	row.load = lane->load.busy;
+	row.waiting = lane->load.waiting;
 	OVERLAY_FOREACH(conn, lane->overlay, by_peer) {
 		if (!sleeve_established(conn->sleeve))
 			continue;

@@ -102,7 +102,7 @@ worker_serve(const struct epoll_event *ready, int n)
 		lane_miss_readable(lane, now);
 	bytes += lane_tap_readable(lane, now);
 	end = clock_us(CLOCK_MONOTONIC);
-	lane_worked(lane, start, end);
+	lane->worked += end - start;
 	busy_poll_batch(&self->busy_poll, start, end, bytes);
 	lane->idle = busy_poll_is_idle(&self->busy_poll);
 	return end;
@@ -125,6 +125,7 @@ serve_and_poll(struct epoll_event *ready, int n)
 		n = epoll_wait(self->inner, ready, READY_MAX, 0);
 		before = now;
 		now = clock_us(CLOCK_MONOTONIC);
+		self->lane->polled += now - before;
 		busy_poll_polled(&self->busy_poll, before, now);
 		if (n > 0)
 			now = worker_serve(ready, n);

@@ -211,7 +211,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A lane of {{ $labels.instance }} is at its limit"
-          description: "It limits the throughput of pods. weavectl doctor says what helps."
+          description: "It limits the throughput of pods. If weaved_lane_cpu_wait_ratio is above 0.4, weaved lacks CPU time: raise resources.requests.cpu, or CPUWeight= of its unit. Otherwise the lane needs a full core. weavectl doctor says what helps."
 
       - alert: WeavedAddressesUnreachable
         expr: weave_ipam_unreachable_percentage > 0 unless on (job) up{job=~".*weave.*"} == 0

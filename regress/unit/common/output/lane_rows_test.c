@@ -70,6 +70,7 @@ TEST(lanes_appear_in_text_and_json)
 
 	lanes[0].load = 7;
 	lanes[1].load = 100;
+	lanes[1].waiting = 25;
 	lanes[1].busy = UINT64_C(86400250000);
 	lanes[1].frames_in = UINT64_C(5000000000);
 	lanes[1].frames_out = 4;
@@ -85,10 +86,12 @@ TEST(lanes_appear_in_text_and_json)
 	check_has("\nweaved_lane_frames_in_total{lane=\"1\"} 5000000000\n");
 	check_has("\nweaved_lane_frames_out_total{lane=\"1\"} 4\n");
 	check_has("\nweaved_lane_shared_peers{lane=\"1\"} 2\n");
+	check_has("\nweaved_lane_cpu_wait_ratio{lane=\"1\"} 0.25\n");
 	print(output_json);
 	root = json_loads(text, 0, NULL);
 	wanted = json_loads(
 	    "{\"Number\": 1, \"Port\": 61008, \"Load\": 100, "
+	    "\"WaitingForCPU\": 25, "
 	    "\"BusyMicroseconds\": 86400250000, \"FramesIn\": 5000000000, "
 	    "\"FramesOut\": 4, \"Peers\": 5, \"SharedPeers\": 2}",
 	    0, NULL);
@@ -103,9 +106,7 @@ TEST(lanes_appear_in_text_and_json)
 }
 
 #define WELL "ok       host       no problem found; 0 peers are connected\n"
-#define QUOTA                                                            \
-	"; if a CPU quota (cgroup) or other programs hold weaved back, " \
-	"give it more cores"
+#define FULL ": it needs a full CPU core"
 #define FLOW "; one flow uses only one lane"
 
 /* A released daemon sends no rows about lanes. */
@@ -129,7 +130,7 @@ TEST(doctor_reports_saturated_lane)
 	check_doctor(0, WELL);
 	lanes[0].load = 85;
 	check_doctor(1,
-	    "problem  lanes      lane 0 is 85% busy, which limits throughput" QUOTA
+	    "problem  lanes      lane 0 is 85% busy, which limits throughput" FULL
 	    "; if cores are idle, set workers above 1 and restart" FLOW
 	    ", but RPS moves some of its work to idle cores, and can slow "
 	    "small requests: "
@@ -147,7 +148,20 @@ TEST(doctor_reports_saturated_lane)
 	lanes[5].load = 99;
 	check_doctor(1,
 	    "problem  lanes      lane 5 is 99% busy, which limits throughput "
-	    "(lanes at their limit: 3 of 16)" QUOTA FLOW "\n");
+	    "(lanes at their limit: 3 of 16)" FULL FLOW "\n");
+}
+
+TEST(starved_lane_is_advised_cpu_time_instead_of_workers)
+{
+	struct ctl_lane *lanes = lanes_new(1);
+
+	lanes[0].load = 95;
+	lanes[0].waiting = 87;
+	check_doctor(1,
+	    "problem  lanes      lane 0 is 95% busy, which limits throughput: "
+	    "it mostly waits for a CPU; give weaved more CPU time: in "
+	    "Kubernetes raise the value resources.requests.cpu and any limit, "
+	    "under systemd CPUWeight= and any CPUQuota=\n");
 }
 
 TEST(shared_port_is_a_note)
