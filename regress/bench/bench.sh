@@ -22,7 +22,7 @@ seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The last two have many pods, which the kernel needs a while to remove.
-parts=${parts:-apps pinned lanes quota overlays way ipv6 punched shared links \
+parts=${parts:-apps pinned busy lanes quota overlays way ipv6 punched shared links \
 names ciphers policies flows meshes scope attach guard multicast}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WEAVER:+weave} \
@@ -87,6 +87,13 @@ part_pinned() {
 	taskset -c 1 $here/measure.sh "$build" "$range" "$seconds" \
 	    "pinned app_redis app_single load" pinned-weaved-guard \
 	    rps-weaved-guard pinned-wireguard-go-nat rps-wireguard-go-nat
+}
+
+part_busy() {
+	taskset -c 0 $here/measure.sh "$build" "$range" "$seconds" \
+	    "app_download app_keepalive beside" busy-250-vxlan-nat \
+	    busy-250-weaved-guard busy-250-nebula-nat busy-50-weaved-guard \
+	    ${BENCH_OLD:+busy-50-old-weaved-guard}
 }
 
 # Only one stream is shown as a ratio. A median needs three rounds.

@@ -40,6 +40,8 @@ pids=
 . regress/bench/apps.sh
 # shellcheck source=/dev/null
 . regress/bench/pinned.sh
+# shellcheck source=/dev/null
+. regress/bench/busy.sh
 
 die() {
 	logs=$build/bench/logs-$peer
@@ -94,7 +96,8 @@ start() {		# namespace name command...
 	namespace=$1 name=$2
 	shift 2
 	mkdir "$work/$name"
-	env -C "$work/$name" ip netns exec "$namespace" "$@" </dev/null \
+	(enter_node "$namespace" &&
+	    exec env -C "$work/$name" ip netns exec "$namespace" "$@") </dev/null \
 	    >"$work/$name.log" 2>&1 &
 	pids="$pids $!"
 }
@@ -388,8 +391,11 @@ for n in $(seq $#); do
 	esac
 done
 sleep 2			# until the path MTUs are known
+case $peer in
+busy-*) start_busy_job ;;
+esac
 for round in $(seq "$most"); do
-	echo "machine busy $(busy)"
+	[ "$peer" != "${peer#busy-}" ] || echo "machine busy $(busy)"
 	for turn in $(seq $#); do
 		use $(((round + turn - 2) % $# + 1)) "$@"
 		for test in $tests; do

@@ -5,20 +5,27 @@
 # from its pod. Each interface has the largest MTU that fits into the underlay's
 # 1500 bytes.
 
+# With "old-" before the name, the daemon is that of BENCH_OLD.
+start_named() {		# name
+	case $1 in
+	old-*) weaved=$(realpath "${BENCH_OLD:?}/weaved") start_named "${1#old-}" ;;
+	*) "start_$(echo "$1" | tr - _)" ;;
+	esac
+}
+
 peer_start() {
 	case $peer in
 	workers-* | slow-*) weaved_hosts required -o "workers=${peer#*-}" ;;
 	shared-*) shared_hosts "${peer#*-}" ;;
 	guard-*) guard_hosts yes "${peer#*-}" ;;
 	unguarded-*) guard_hosts no "${peer#*-}" ;;
-	old-weaved*) weaved=$(realpath "${BENCH_OLD:?}/weaved") \
-	    "start_$(echo "${peer#old-}" | tr - _)" ;;
-	old-*) weaved=$(realpath "${BENCH_OLD:?}/weaved") \
+	busy-*) busy_hosts ;;
+	old-[0-9]*) weaved=$(realpath "${BENCH_OLD:?}/weaved") \
 	    weaved_hosts required -o "workers=${peer#*-}" ;;
 	pinned-* | rps-*) "${peer%%-*}_hosts" "start_$(echo "${peer#*-}" | tr - _)" ;;
 	weaved-ipv4) start_weaved ;;
-	link-*) "start_$(echo "${peer#link-*-*-}" | tr - _)" ;;
-	*) "start_$(echo "$peer" | tr - _)" ;;
+	link-*) start_named "${peer#link-*-*-}" ;;
+	*) start_named "$peer" ;;
 	esac
 }
 

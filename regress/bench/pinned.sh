@@ -4,14 +4,14 @@
 # underlay. With "rps-", core 1 takes the packets that the daemons write, too.
 # measure.sh sources this file.
 
-steer_to_core_1() {	# namespace device
-	echo 2 | within "$1" sh -c "tee /sys/class/net/$2/queues/rx-*/rps_cpus"
+steer_to_core() {	# namespace device core
+	echo $((1 << $3)) | within "$1" sh -c "tee /sys/class/net/$2/queues/rx-*/rps_cpus"
 }
 
 pinned_hosts() {	# function that starts NAME
 	daemon_core=0 "$1" || return
 	for host in "$a" "$b"; do
-		offloads "$host" on on && steer_to_core_1 "$host" under || return
+		offloads "$host" on on && steer_to_core "$host" under 1 || return
 	done
 }
 
@@ -20,7 +20,7 @@ rps_hosts() {		# function that starts NAME
 	for host in "$a" "$b"; do
 		for tun in $(ip -n "$host" -j link show type tun |
 		    jq -r '.[].ifname // empty'); do
-			steer_to_core_1 "$host" "$tun" || return
+			steer_to_core "$host" "$tun" 1 || return
 		done
 	done
 }
