@@ -504,6 +504,23 @@ label_chooses_the_network_of_a_node_body() {
 	new_pods_get flannel
 }
 
+finish_waits_while_flannel_is_in_use_body() {
+	flannel_node
+	rm host/run/flannel/subnet.env
+	printf '#!/bin/sh\ncat links\n' >bin/ip
+	chmod +x bin/ip
+	: >links
+	waits() { atf_check -o match:'may still run' -x "NODE=a $move finish; test -e cni/10-flannel.conflist"; }
+	waits
+	echo '{"items":[{"metadata":{"generateName":"kube-flannel-ds-"}}]}' >node
+	waits
+	echo '{"items":[]}' >node
+	echo '7: veth1@if2: <UP> mtu 1450 master cni0 state UP' >links
+	waits
+	: >links
+	atf_check -x "NODE=a $move finish; test -e done"
+}
+
 finish_removes_all_of_flannel_and_nothing_else_head() {
 	atf_set require.progs "iptables unshare"
 	atf_set require.user root

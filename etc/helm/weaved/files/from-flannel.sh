@@ -42,7 +42,20 @@ remove_rules() {
 	chroot "$host" nft delete table ip flannel-ipv4 2>/dev/null || $found
 }
 
+# Without a view of the cluster, as under Argo CD, the chart cannot refuse a finish
+# that comes too early. Outside a pod, NODE is unset and there is no server to ask.
+flannel_is_unused() {
+	! ip -o link | grep -q ' master cni0 ' || return
+	[ -n "${NODE:-}" ] || return 0
+	pods=$(call-api.sh "api/v1/pods?resourceVersion=0&fieldSelector=spec.nodeName%3D$NODE" -q) || return
+	! printf '%s\n' "$pods" | grep -q '"generateName": *"kube-flannel'
+}
+
 finish() {
+	if ! flannel_is_unused; then
+		echo "Flannel or its pods may still run here; to go on with the move, set fromFlannel=true"
+		return 1
+	fi
 	rm -f "$conf/10-flannel.conflist" && rm -f "$link" || return
 	if [ -e "$has_run" ] && ! remove_rules; then
 		echo "cannot remove Flannel's firewall rules; drain and reboot this node"
