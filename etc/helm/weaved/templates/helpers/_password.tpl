@@ -54,6 +54,9 @@ and in place of a salt the checksum is slow to compute (scrypt).
       {{- $_ := set $result "checksum" (print . $wanted | sha256sum) }}
     {{- end }}
   {{- else if $wanted }}
+    {{- /* When password.value is removed, Argo CD would prune the Secret despite "keep". */}}
+    {{- $_ := set $annotations "argocd.argoproj.io/sync-options" "Prune=false" }}
+    {{- $_ := set $annotations "argocd.argoproj.io/compare-options" "IgnoreExtraneous" }}
     {{- $_ := set $data $given.key $wanted }}
     {{- $_ := set $result "object" $object }}
     {{- $_ := set $result "checksum" (derivePassword 1 "basic" $given.value "weaved" "checksum") }}
