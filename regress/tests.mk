@@ -22,7 +22,7 @@ DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
 	  tcpdump
 DEPS_ENGINES = iproute2 mmdebstrap procps util-linux
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
-TOOLS_CHECK = helm:kubernetes-helm
+TOOLS_CHECK = helm:kubernetes-helm kubectl:kubernetes-client=1.34
 TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
 	  kube-apiserver:kubernetes-server=1.34 kubelet:kubernetes-node=1.34 \
 	  kubectl:kubernetes-client=1.34

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints the plain manifest, which is what the chart gives by default.
+# Prints the plain manifest, which is what "helm template" gives without values.
 # "make generated" writes it to etc/kubernetes/weaved.yaml.
 set -eu
 
@@ -14,7 +14,8 @@ cat <<'END'
 #   kubectl -n kube-system create secret generic weave-passwd \
 #       --from-literal=weave-passwd="$(head -c 24 /dev/urandom | base64)"
 #   kubectl apply -k etc/kubernetes
-# docs/guides/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
+# This encrypts less than "helm install"; an overlay in etc/kustomize adds the rest.
+# docs/reference/helm.md has the details. etc/helm/manifest.sh makes this file.
 END
 printf '%s\n' "$manifest" | grep -v -e '^# Source: ' -e '^ *$' \
     -e 'app.kubernetes.io/managed-by'

@@ -6,7 +6,8 @@
 #   kubectl -n kube-system create secret generic weave-passwd \
 #       --from-literal=weave-passwd="$(head -c 24 /dev/urandom | base64)"
 #   kubectl apply -k etc/kubernetes
-# docs/guides/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
+# This encrypts less than "helm install"; an overlay in etc/kustomize adds the rest.
+# docs/reference/helm.md has the details. etc/helm/manifest.sh makes this file.
 ---
 apiVersion: v1
 kind: ServiceAccount

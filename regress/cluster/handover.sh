@@ -196,7 +196,7 @@ step_crash_later() {
 step_full_node() {
 	local free
 	start_probes "$image"
-	free=$(kubectl get node node3 -o json | jq '.status.allocatable.cpu | tonumber * 1000 - 55')
+	free=$(kubectl get node node3 -o json | jq '.status.allocatable.cpu | tonumber * 1000 - 255')
 	kubectl create deployment filler --image "$image" --dry-run=client -o json -- sleep 3600 |
 	    jq --arg cpu "$((free / 2))m" '.spec.replicas = 3 | .spec.template.spec |=
 		(.nodeSelector = {"kubernetes.io/hostname": "node3"} |
@@ -214,7 +214,7 @@ step_full_node() {
 	kubectl label node node3 --overwrite weaved=unwanted >/dev/null
 	eventually 60 has_pods 2
 	kubectl run last --image "$image" --overrides '{"spec": {"nodeName": "node3", "containers":
-	    [{"name": "last", "image": "'"$image"'", "resources": {"requests": {"cpu": "50m"}}}]}}'
+	    [{"name": "last", "image": "'"$image"'", "resources": {"requests": {"cpu": "250m"}}}]}}'
 	kubectl label node node3 --overwrite weaved=wanted >/dev/null
 	eventually 60 has_pods 3
 	rolled_out

@@ -3,23 +3,8 @@
 #
 # shellcheck disable=SC2016 # jq expands its own variables
 
-chart=$WEAVED_SRCDIR/etc/helm/weaved
-
-find_helm() {
-	PATH=${WEAVED_BUILDDIR%/sanitize}/tools/bin:$PATH
-	command -v helm >/dev/null || atf_skip "helm is missing"
-}
-
-to_json() {
-	python3 -c 'import json, sys, yaml
-json.dump({d["kind"]: d for d in yaml.safe_load_all(sys.stdin) if d}, sys.stdout)'
-}
-
-# Writes out.json, with the chart's objects by kind.
-render() {		# argument of helm...
-	helm template weaved "$chart" --kube-version 1.34.0 "$@" >out.yaml || atf_fail "helm refuses $*"
-	to_json <out.yaml >out.json || atf_fail "the chart gives no YAML for $*"
-}
+# shellcheck source=/dev/null
+. "$WEAVED_SRCDIR/regress/etc/chart_fixture.sh"
 
 # From now on the chart is a copy, which sees this instead of asking a cluster.
 in_cluster() {		# program of jq that changes a new cluster
@@ -29,28 +14,6 @@ in_cluster() {		# program of jq that changes a new cluster
 	    >chart/templates/cluster/_cluster.tpl
 	jq -n --slurpfile out out.json '{service: "10.96.0.1", podCIDR: "", secret: {}} | '"$1" \
 	    >chart/cluster.json
-}
-
-refuses() {		# pattern, argument of helm...
-	pattern=$1
-	shift
-	atf_check -s exit:1 -e match:"$pattern" helm template "$chart" "$@"
-}
-
-# says EXPECTED PROGRAM: the program of jq can use pod, main and variable(NAME).
-says() {
-	found=$(jq -cr 'def pod: .DaemonSet.spec.template.spec;
-	    def main: pod.containers[0];
-	    def variable($name): [main.env[] | select(.name == $name)][0]; '"$2" out.json)
-	[ "$found" = "$1" ] || atf_fail "$2 is $found, not $1"
-}
-
-# Prints the configuration that the daemon reads from out.json.
-configuration() {
-	eval "$(jq -r --arg weaved "$WEAVED_BUILDDIR/weaved" '
-	    .DaemonSet.spec.template.spec.containers[0] | ["env", "-i",
-	    (.env[] | "\(.name)=\(.value // "x")"), $weaved, "-nv", .command[2:][],
-	    "-o", "kubernetes-api=127.0.0.1:1"] | @sh' out.json)"
 }
 
 chart_passes_helm_lint_body() {
@@ -83,6 +46,7 @@ rendering_is_repeatable_body() {
 	done
 	says 'one null' '.Secret | "\(.data["weave-passwd"] | @base64d) \(
 	    .metadata.annotations["helm.sh/hook"])"'
+	says Prune=false '.Secret.metadata.annotations["argocd.argoproj.io/sync-options"]'
 	mv out.json first.json
 	render --set password.value=two
 	differ .DaemonSet "a new password restarts no pod"
@@ -282,18 +246,6 @@ hand_over_sets_update_strategy_body() {
 	says null 'variable("WEAVED_HANDOVER")'
 }
 
-snooping_follows_the_cluster_body() {
-	find_helm
-	snoops='[main.command[] | select(startswith("multicast-snooping"))]'
-	render
-	says '[]' "$snoops"
-	in_cluster '.snooping = true'
-	render
-	says '["multicast-snooping=yes"]' "$snoops"
-	render --set settings.multicast-snooping=false
-	says '["multicast-snooping=no"]' "$snoops"
-}
-
 # The hook gets the daemon's settings, and avoids nodes that are down.
 check_hook_gets_daemon_settings_body() {
 	find_helm
@@ -343,73 +295,6 @@ scope_must_not_lock_nodes_out_body() {
 	refuses 'encryptionExemptPorts=.22,2379,2380,6443,10250,8443.' --set encryptionScope=node-to-node
 	render --set 'encryptionScope=node-to-node,encryptionExemptPorts={22,8443}'
 	atf_check -o match:encryption-scope=node-to-node -o match:encryption-exempt-ports=22,8443 cat out.yaml
-}
-
-new_release_gets_pod_to_node_body() {
-	find_helm
-	scope='[main.command[] | select(startswith("encryption-scope"))] | join(" ")'
-	: >out.json
-	in_cluster '.podToNode = true'
-	render
-	says encryption-scope=pod-to-node "$scope"
-	in_cluster '.podToNode = true | .installed = true | .daemonSet = $out[0].DaemonSet'
-	render --is-upgrade --set image=new
-	says encryption-scope=pod-to-node "$scope"
-	render --is-upgrade --set settings.encryption-scope=node-to-node
-	says encryption-scope=node-to-node "$scope"
-	render --is-upgrade --set encryptionScope=
-	says '' "$scope"
-	# The variable remembers the scope, and the option overrides it.
-	for values in encryption=false settings.encryption=none; do
-		render --is-upgrade --set $values
-		says encryption-scope=pod-to-pod "$scope"
-		says '-o encryption-scope=pod-to-node' 'variable("WEAVED_DEFAULTS").value'
-	done
-}
-
-# From now on the chart is a copy that reads the cluster as the real one does, but
-# finds these objects, by kind or by KIND/NAME. Its notes are the object "Notes".
-among() {		# program of jq that changes a cluster without nodes
-	if [ ! -d chart ]; then
-		cp -r "$chart" chart
-		chart=$PWD/chart
-		sed -Ei 's/lookup "[^"]*" "([A-Za-z]*)" [^ ]* ("[^"]*"|\([^)]*\))/dig (print "\1\/" \2 | trimSuffix "\/") dict ($.Files.Get "objects.json" | fromJson)/' \
-		    chart/templates/cluster/*
-		cp chart/templates/NOTES.txt chart/notes
-		printf '%s\n' 'kind: Notes' 'text: {{ tpl (.Files.Get "notes") . | toJson }}' >chart/templates/notes.yaml
-		touch out.json
-	fi
-	jq -n --slurpfile out out.json '{"Service/kubernetes": {spec: {clusterIP: "10.96.0.1"}}} |
-	    def installed: .["DaemonSet/weave-net"] = $out[0].DaemonSet; '"$1" >chart/objects.json
-}
-
-notes() {		# check of atf_check...
-	atf_check "$@" jq -r .Notes.text out.json
-}
-
-exempts() {		# ports
-	atf_check_equal "$1" "$(configuration | sed -n 's/,/, /g; s/^encryption-exempt-ports: //p' | tr -d "\"'")"
-	notes -o match:"ports $1\$"
-}
-
-only_a_new_release_exempts_memberlist_and_konnectivity_body() {
-	find_helm
-	render --set encryptionScope=pod-to-node
-	among installed
-	render --is-upgrade --set encryptionScope=node-to-node
-	exempts '22, 2379, 2380, 6443, 10250'
-	among .
-	render
-	exempts '22, 2379, 2380, 6443, 7946, 8132, 10250'
-	among installed
-	render --is-upgrade --set encryptionScope=node-to-node
-	exempts '22, 2379, 2380, 6443, 7946, 8132, 10250'
-	render --is-upgrade --set 'encryptionExemptPorts={22,6443}'
-	exempts '22, 6443'
-	render --is-upgrade --set-json 'encryptionExemptPorts=[]'
-	among installed
-	render --is-upgrade
-	exempts '22, 2379, 2380, 6443, 10250'
 }
 
 notes_name_what_stays_in_clear_body() {
@@ -507,19 +392,6 @@ flux_is_not_asked_for_the_log_of_the_check_body() {
 	among 'installed | .["DaemonSet/weave-net"].metadata.labels["helm.toolkit.fluxcd.io/name"] = "a"'
 	render --skip-tests --is-upgrade
 	says '["pre-upgrade",null]' "$policy"
-}
-
-# Argo CD replaces the command, but keeps a variable that its own text lacks.
-chosen_options_outlive_an_adoption_body() {
-	find_helm
-	render
-	says null 'variable("WEAVED_DEFAULTS")'
-	in_cluster '.podToNode = true | .snooping = true | .dns = ["10.43.0.10/32"]'
-	render
-	says '-o encryption-scope=pod-to-node -o policy-dns=10.43.0.10/32 -o multicast-snooping=yes' \
-	    'variable("WEAVED_DEFAULTS").value'
-	render --set encryptionScope=pod-to-node,settings.multicast-snooping=yes,policies=false
-	says null 'variable("WEAVED_DEFAULTS")'
 }
 
 scope_does_not_begin_with_the_upgrade_from_0_5_body() {

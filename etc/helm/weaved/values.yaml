@@ -1,7 +1,13 @@
 # Settings of the chart. docs/reference/helm.md explains them.
 #
-# A value that is commented out has the default shown. So the chart can tell that
-# an upgrade has forgotten it, and refuses if it had another value before.
+# Some values are commented out, so that the chart can tell whether they are given.
+# It refuses an upgrade that has forgotten a vital one. They show their default,
+# unless their comment says that "defaults" decides.
+
+# The generation of defaults, such as "0.10", with the quotes: what a new "helm
+# install" of that version gets. Empty means the newest at "helm install", no change
+# at an upgrade, and none with "helm template". See docs/reference/defaults.md.
+#defaults: ""
 
 # The image, as "make push" prints it. Empty means the image of the release; in
 # the sources, weaved:VERSION, an archive from "make image" that the nodes have.
@@ -37,13 +43,13 @@ hairpin: true
 
 #encryption: true
 # Which traffic between nodes is encrypted: pod-to-pod, pod-to-node or
-# node-to-node. Without this value, "helm install" takes pod-to-node, and upgrades
-# keep that; "helm template" takes pod-to-pod. See docs/guides/encryption-scope.md.
+# node-to-node. Without this value, "defaults" decides.
+# See docs/guides/encryption-scope.md.
 #encryptionScope: pod-to-node
 # Ports of nodes that stay outside, so that a node without weaved can be started
-# and repaired. Empty means those of SSH, etcd, API server and kubelet. Without
-# this value, "helm install" adds those of MetalLB and konnectivity.
-#encryptionExemptPorts: []
+# and repaired. Without this value, "defaults" decides. An empty list means only
+# those of SSH, etcd, API server and kubelet.
+#encryptionExemptPorts: [22, 2379, 2380, 6443, 7946, 8132, 10250]
 password:
   # An existing Secret in kube-system. If empty, the Secret is weave-passwd, and
   # Helm makes it with a random password unless it exists.
@@ -113,7 +119,10 @@ tolerations:
   - operator: Exists
 # Raise the memory for more than four workers, or for thousands of pods. A CPU
 # limit lowers the number of workers, unless settings.workers gives it.
+# With the request auto, "defaults" decides. Unless a limit or a quota is too low
+# for it, the daemon of a new release gets:
+#   cpu: 250m
 resources:
   requests:
-    cpu: 50m
+    cpu: auto
     memory: 64Mi

@@ -102,7 +102,7 @@ spec:
         {{- include "weaved.variables" . | trim | nindent 8 }}
         {{- with .Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
       resources:
-        {{- toYaml .Values.resources | nindent 8 }}
+        {{- include "weaved.hookResources" . | nindent 8 }}
       securityContext:
         readOnlyRootFilesystem: true
         allowPrivilegeEscalation: false

@@ -64,7 +64,7 @@ spec:
         {{- /* The default container is for kubectl logs and exec without -c. */}}
         {{- $annotations := dict "kubectl.kubernetes.io/default-container" "weave" }}
         {{- with $password.checksum }}{{ $_ := set $annotations "checksum/password" . }}{{ end }}
-        {{- merge $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
+        {{- merge $annotations (include "weaved.generationRecord" . | fromJson) (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: weave-net
       hostNetwork: true
@@ -109,10 +109,6 @@ spec:
                   optional: true # the daemon reports a missing password
             {{- end }}
             {{- include "weaved.variables" . | trim | nindent 12 }}
-            {{- with include "weaved.chosen" . }}
-            - name: WEAVED_DEFAULTS
-              value: {{ quote . }}
-            {{- end }}
             - name: WEAVE_NET_CONFIG
               value: /etc/weave-net/weave-net-config
             {{- if $handOver }}
@@ -179,7 +175,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
           resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- include "weaved.daemonResources" . | nindent 12 }}
           securityContext:
             privileged: false
             readOnlyRootFilesystem: true

@@ -41,7 +41,7 @@ spec:
           done
           exit 1
       resources:
-        {{- toYaml .Values.resources | nindent 8 }}
+        {{- include "weaved.hookResources" . | nindent 8 }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65534

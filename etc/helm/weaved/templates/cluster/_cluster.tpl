@@ -9,7 +9,7 @@ All that the chart knows of the cluster, as a JSON object. Only this folder call
 
 It also has the keys of _release.tpl. A list of nodes is slow in a large cluster,
 so it has those of _nodes.tpl only where the range must be checked, or if the
-argument has "listNodes".
+argument has "listNodes". It has those of _limits.tpl where the CPU request may rise.
 */}}
 {{- define "weaved.cluster" -}}
   {{- /* Many templates ask, so the answer is kept among the values. */}}
@@ -35,5 +35,9 @@ argument has "listNodes".
   {{- if or $release.first $release.move .Values.fromFlannel }}
     {{- $networks = include "weaved.readNetworks" . | fromJson }}
   {{- end }}
-  {{- merge (dict "service" $service "dns" $dns "secret" $secret "networks" $networks) $release $nodes | toJson }}
+  {{- $limits := dict }}
+  {{- if and (or $release.first .Values.defaults) (eq (((.Values.resources).requests).cpu | toString) "auto") }}
+    {{- $limits = include "weaved.readLimits" . | fromJson }}
+  {{- end }}
+  {{- merge (dict "service" $service "dns" $dns "secret" $secret "networks" $networks) $release $nodes $limits | toJson }}
 {{- end }}

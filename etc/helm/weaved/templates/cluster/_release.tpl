@@ -5,36 +5,30 @@ What is installed of weaved, as a JSON object.
   daemonSet  its labels, annotations, UID and pod template
   httpProbe  whether another program than Helm owns its readiness probe by HTTP
   first      whether Helm sees a cluster, and no weaved runs in it
-  snooping   whether this is a first installation, or the running pods have
-             multicast-snooping; an update must not switch that on
-  podToNode  the same for encryption-scope=pod-to-node
-  morePorts  the same for the exempt ports of "weaved.newExemptPorts"
+  running    the pod template, or else a pod that a deleted DaemonSet has left
   move       the value fromFlannel that is installed, as a string, or empty
   moveWaits  the number of nodes that have not done their part in it
 */}}
 {{- define "weaved.readRelease" -}}
   {{- $daemonSet := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net" }}
   {{- $mover := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net-move" }}
-  {{- $running := dig "spec" dict $daemonSet }}
+  {{- $running := dig "spec" "template" dict $daemonSet }}
   {{- /* After "kubectl delete daemonset --cascade=orphan", only the pods show what ran. */}}
   {{- if not $daemonSet }}
     {{- range (lookup "v1" "Pod" "kube-system" "").items }}
       {{- if and (eq (dig "metadata" "labels" "name" "" .) "weave-net") (not .metadata.ownerReferences) }}
-        {{- $running = .spec }}
+        {{- $running = pick . "metadata" "spec" }}
       {{- end }}
     {{- end }}
   {{- end }}
   {{- $first := and (empty $running) (lookup "v1" "Service" "default" "kubernetes" | empty | not) }}
-  {{- $morePorts := print "-o encryption-exempt-ports=" (include "weaved.newExemptPorts" .) `"` }}
   {{- $metadata := pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid" }}
   {{- dict
     "installed" ($daemonSet | empty | not)
     "daemonSet" (dict "metadata" $metadata "spec" (dig "spec" dict $daemonSet))
     "httpProbe" (include "weaved.hasForeignProbe" $daemonSet | empty | not)
     "first" $first
-    "snooping" (or $first (toJson $running | contains "multicast-snooping=yes"))
-    "podToNode" (or $first (toJson $running | contains "encryption-scope=pod-to-node"))
-    "morePorts" (or $first (toJson $running | contains $morePorts))
+    "running" $running
     "move" (dig "metadata" "annotations" "weaved/from-flannel" "" $mover)
     "moveWaits" (dig "status" "numberUnavailable" 0 $mover)
     | toJson }}

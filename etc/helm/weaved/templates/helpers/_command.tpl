@@ -3,6 +3,11 @@
 {{/* Options and variables that the daemon shares with the check before an upgrade. */}}
 {{- define "weaved.options" -}}
   {{- $settings := include "weaved.settings" . | fromJson }}
+  {{- $clear := eq (get $settings "encryption" | toString) "none" }}
+  {{- /* A release without a generation has two of its defaults in the command, too. */}}
+  {{- $older := dict }}
+  {{- if not (include "weaved.generation" . | fromJson).name }}{{ $older = include "weaved.defaultSettings" . | fromJson }}{{ end }}
+  {{- if not $clear }}{{ $_ := merge $settings (pick $older "encryption-scope") }}{{ end }}
   {{- range $key, $value := $settings }}
 - -o
 - {{ print $key "=" (include "weaved.value" $value) | toJson }}
@@ -11,44 +16,42 @@
 - -o
 - "flows=yes"
   {{- end }}
-  {{- if and .Values.policies (not (hasKey $settings "policy-dns")) }}
-    {{- with (include "weaved.cluster" . | fromJson).dns }}
+  {{- with include "weaved.foundDns" . }}
 - -o
-- {{ print "policy-dns=" (join "," .) | toJson }}
-    {{- end }}
+- {{ print "policy-dns=" . | toJson }}
   {{- end }}
-  {{- if and (not (hasKey $settings "multicast-snooping")) (include "weaved.cluster" . | fromJson).snooping }}
+  {{- if hasKey $older "multicast-snooping" }}
 - -o
 - "multicast-snooping=yes"
   {{- end }}
   {{- /* Without encryption, the daemon would refuse a scope that is left in WEAVED_DEFAULTS. */}}
-  {{- if and (eq (get $settings "encryption" | toString) "none") (not (hasKey $settings "encryption-scope")) }}
+  {{- if and $clear (not (hasKey $settings "encryption-scope")) }}
 - -o
 - "encryption-scope=pod-to-pod"
   {{- end }}
 {{- end }}
 
+{{/* The setting policy-dns, if the chart takes it from the cluster. */}}
+{{- define "weaved.foundDns" -}}
+  {{- if and .Values.policies (not (hasKey .Values.settings "policy-dns")) }}
+    {{- (include "weaved.cluster" . | fromJson).dns | join "," }}
+  {{- end }}
+{{- end }}
+
 {{/*
-Repeats the options that the chart has chosen because it sees the cluster. When
-Argo CD adopts the release, it replaces the command, but leaves a variable alone
-that it does not have itself. An option of the command overrides the variable.
+The options that the chart has chosen, for WEAVED_DEFAULTS. The command and
+EXTRA_ARGS override that variable. When Argo CD adopts the release, it replaces the
+command, but leaves a variable alone that it does not have itself.
 */}}
 {{- define "weaved.chosen" -}}
-  {{- $chosen := list }}
-  {{- /* Also without encryption, so that the scope returns with it. */}}
-  {{- if and (include "weaved.cluster" . | fromJson).podToNode
-    (not (or (has "encryptionScope" .Values.given) (hasKey .Values.settings "encryption-scope"))) }}
-    {{- $chosen = append $chosen "-o encryption-scope=pod-to-node" }}
+  {{- $chosen := include "weaved.defaultSettings" . | fromJson }}
+  {{- with include "weaved.foundDns" . }}{{ $_ := set $chosen "policy-dns" . }}{{ end }}
+  {{- $options := list }}
+  {{- /* This is the order of 0.9. Another one would restart the pods. */}}
+  {{- range $key := concat (list "encryption-scope" "policy-dns" "multicast-snooping") (keys $chosen | sortAlpha) | uniq }}
+    {{- with get $chosen $key }}{{ $options = append $options (print "-o " $key "=" .) }}{{ end }}
   {{- end }}
-  {{- range include "weaved.options" . | fromYamlArray }}
-    {{- $key := splitList "=" . | first }}
-    {{- if and (has $key (list "multicast-snooping" "policy-dns")) (not (has (print "settings." $key) $.Values.given)) }}
-      {{- $chosen = append $chosen (print "-o " .) }}
-    {{- end }}
-  {{- end }}
-  {{- /* "weaved.readRelease" looks for this at the end. */}}
-  {{- with include "weaved.chosenExemptPorts" . }}{{ $chosen = append $chosen (print "-o encryption-exempt-ports=" .) }}{{ end }}
-  {{- join " " $chosen }}
+  {{- join " " $options }}
 {{- end }}
 
 {{- define "weaved.variables" -}}
@@ -71,4 +74,8 @@ that it does not have itself. An option of the command overrides the variable.
 # Enforce network policies.
 - name: EXPECT_NPC
   value: "{{ ternary 1 0 .Values.policies }}"
+  {{- with include "weaved.chosen" . }}
+- name: WEAVED_DEFAULTS
+  value: {{ quote . }}
+  {{- end }}
 {{- end }}

@@ -45,8 +45,3 @@ imagePullSecrets:
   {{- end }}
 {{- end }}
 {{- end }}
-
-{{/* The resources of a container that runs only a script. */}}
-{{- define "weaved.smallResources" -}}
-{{ .Values.cni.resources | default (merge (dict "requests" (dict "cpu" "1m" "memory" "4Mi")) (pick .Values.resources "limits")) | toYaml }}
-{{- end }}

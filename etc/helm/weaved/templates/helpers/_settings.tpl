@@ -14,7 +14,7 @@
   {{- if not (has (include "weaved.value" . | lower) (list "no" "false" "off")) }}on{{ end }}
 {{- end }}
 
-{{/* The daemon's options, as a JSON object. "settings" has the last word. */}}
+{{/* The settings that the values give, as a JSON object. "settings" has the last word. */}}
 {{- define "weaved.settings" -}}
   {{- $all := dict "kubernetes" true "guard" .Values.guard }}
   {{- if not .Values.encryption }}
@@ -31,10 +31,6 @@
     {{- $_ := set $all "fast-path" .Values.fastPath }}
   {{- end }}
   {{- range $key, $value := .Values.settings }}{{ $_ := set $all $key $value }}{{ end }}
-  {{- if and (include "weaved.cluster" . | fromJson).podToNode (not (has "encryptionScope" .Values.given))
-    (ne (get $all "encryption" | toString) "none") }}
-    {{- $_ := set $all "encryption-scope" (get $all "encryption-scope" | default "pod-to-node") }}
-  {{- end }}
   {{- toJson $all }}
 {{- end }}
 
@@ -44,26 +40,14 @@
 {{- end }}
 
 {{- define "weaved.scope" -}}
-{{ get (include "weaved.settings" . | fromJson) "encryption-scope" | default "pod-to-pod" }}
-{{- end }}
-
-{{/*
-A new release also exempts MetalLB's memberlist and konnectivity, which must work
-while weaved is down. An update must not uncover these ports.
-*/}}
-{{- define "weaved.newExemptPorts" -}}
-22,2379,2380,6443,7946,8132,10250
-{{- end }}
-
-{{/* The exempt ports that the chart has chosen, if it has. */}}
-{{- define "weaved.chosenExemptPorts" -}}
-  {{- if and (include "weaved.cluster" . | fromJson).morePorts
-    (not (or (has "encryptionExemptPorts" .Values.given) (hasKey .Values.settings "encryption-exempt-ports"))) }}
-    {{- include "weaved.newExemptPorts" . }}
+  {{- $settings := include "weaved.settings" . | fromJson }}
+  {{- if ne (get $settings "encryption" | toString) "none" }}
+    {{- $_ := merge $settings (include "weaved.defaultSettings" . | fromJson) }}
   {{- end }}
+  {{- get $settings "encryption-scope" | default "pod-to-pod" }}
 {{- end }}
 
 {{- define "weaved.exemptPorts" -}}
-  {{- $default := include "weaved.chosenExemptPorts" . | default "22,2379,2380,6443,10250" }}
-  {{- include "weaved.settings" . | fromJson | dig "encryption-exempt-ports" $default | include "weaved.value" | nospace }}
+  {{- $settings := merge (include "weaved.settings" . | fromJson) (include "weaved.defaultSettings" . | fromJson) }}
+  {{- dig "encryption-exempt-ports" "22,2379,2380,6443,10250" $settings | include "weaved.value" | nospace }}
 {{- end }}
