@@ -109,6 +109,8 @@ def clear_family: scope as $scope | select($scope.InForce | IN("pod-to-node", "n
 # A node with a wider scope than another one names that node in a finding.
 def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) | sentence) //
 	(scope | select(.InForce != .Setting) | "\(.Setting) is not in force");
+def helm_upgrade($values): "helm upgrade \(.release) etc/helm/weaved -n \($cluster[0].helm_namespace) " +
+	"--reset-then-reuse-values --set \($values)";
 # Helm does not undo a change that kubectl has made.
 def rollback: "if helm began it, by helm rollback \(.release) REVISION -n \($cluster[0].helm_namespace), " +
 	"with the last good revision of helm history; otherwise by kubectl -n kube-system rollout undo daemonset weave-net";
@@ -246,6 +248,30 @@ def jobs($flows): map(select(.Kind |
 		{(.[] | identity | id): $job}] | add // {} end;
 '
 
+jq_settings='# The daemon'\''s settings in a pod template, as objects from name to text.
+
+def daemon: first(.spec.containers[]? | select(.name == "weave")) // {};
+def variable($name): first(daemon.env[]? | select(.name == $name).value) // "";
+def options: [scan("(?:^|\\s)(?:-o\\s*|--)([a-z0-9-]+)=(\\S*)") | {(.[0]): .[1]}] | add // {};
+# Those that override WEAVED_DEFAULTS, without the chart'\''s default range.
+def own_settings:
+	({"ipalloc-range": variable("IPALLOC_RANGE"), mtu: variable("WEAVE_MTU")} |
+	    with_entries(select(.value | IN("", "10.32.0.0/12") | not))) +
+	(variable("EXTRA_ARGS") | options) +
+	(daemon | [.command[]?, .args[]?] | join(" ") | options);
+def settings: (variable("WEAVED_DEFAULTS") | options) + own_settings;
+
+# Takes the DaemonSet. "template" is Argo CD, or whatever else applies the output
+# of "helm template". Helm'\''s annotation stays when Argo CD adopts a release.
+def installer: .metadata |
+	if .labels["app.kubernetes.io/managed-by"] != "Helm" then "manifest"
+	elif .annotations["meta.helm.sh/release-name"] == null or
+	    .annotations["argocd.argoproj.io/tracking-id"] or
+	    any(.managedFields[]?; .manager == "argocd-controller") then "template"
+	elif .labels["helm.toolkit.fluxcd.io/name"] then "flux"
+	else "helm" end;
+'
+
 jq_workloads='# Finds the selector for a workload of the record. $context[0] has the cluster'\''s
 # objects, as policy_context.jq leaves them.
 
@@ -359,7 +385,7 @@ if $json then . else .[] |
 '
 
 jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is a problem.
-# Variables: cluster json kubelets secret tiers
+# Variables: cluster json kubelets review secret tiers
 '"$jq_older"'
 
 def wrong_password: .CauseNumber | IN(1, 4, 24, 25, 26, 55, 56); # see common/cause_table.h
@@ -384,14 +410,18 @@ def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.diff
 	"a node off; restore it, or give all nodes a new password: kubectl weave password rotate"
     else "weaved was started with another password than the Secret \($secret.name) has; " +
 	"run: kubectl weave password finish" end;
-def notes: told("note"), limits, (select($kubelets | .other == null or .range == null) |
+def retired_password: select(uses_secret and $secret.retired) |
+    "the Secret \($secret.name) has a retired password again; remove it from its source, such as " +
+    "password.value in Argo CD, then run: kubectl weave password rotate";
+def notes: told("note"), limits, ($review | split("\n")[]),
+    (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 map(if .doctor.Checks then .doctor.Checks |= map(with_peer_address) else . end) |
 any(refused) as $split |
 all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |
 any(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $some_differ |
 (findings(beside(if $split then told_despite_password else told("problem") end),
-    secret_problem($all_differ),
+    (retired_password // secret_problem($all_differ)),
     (select(refused and ($some_differ | not)) |
 	"nodes have different passwords; run: kubectl weave password finish"),
     (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
@@ -409,6 +439,78 @@ if $json then {Result: (if $problems == [] then "ok" else "problem" end),
 else "problem  " + grouped end),
 (findings(notes) | "note     " + grouped) end,
 exit(if $problems == [] then 0 else 1 end)
+'
+
+jq_doctor_defaults='# Prints a note for each default of a new installation that this one lacks, and
+# one with the step that adds them. The input is the nodes'\'' answers.
+#
+#   $daemonset    weave-net, in an array
+#   $dns          the Service kube-dns, in an array that may be empty
+#   $generations  files/generations.json of the chart
+#
+# Variables: cluster daemonset dns generations
+'"$jq_settings"'
+
+def template: $daemonset[0].spec.template;
+def newest: $generations[-1].name;
+def dns_subnets: [$dns[0].spec.clusterIPs[]? | select(. != "None") |
+	. + if contains(":") then "/128" else "/32" end] | join(",");
+def dns_of_overlay: "10.96.0.10/32";
+def has_policies: template | variable("EXPECT_NPC") != "0";
+
+# The defaults that make a difference in this cluster.
+def recommended: any(.status.Router.Encryption) as $encrypted |
+	($generations | map(.defaults) | add) + {"policy-dns": dns_subnets} |
+	if has_policies and dns_subnets != "" then . else del(.["policy-dns"]) end |
+	if $encrypted then . else del(.["encryption-scope", "encryption-exempt-ports"]) end |
+	if (template | own_settings["encryption-scope"]) == "pod-to-pod"
+	then del(.["encryption-exempt-ports"]) else . end;
+
+# Whether the pods neither have a default nor override it. The chart'\''s annotation
+# shows the choices that look like none: an empty value, and the request of 50m.
+def lacks($key; $default): template |
+	((.metadata.annotations["weaved/overrides"] // "{}" | fromjson? | objects) // {})[$key] as $override |
+	if $key == "cpu" then daemon.resources.requests.cpu == "50m" and $override != "50m"
+	else own_settings[$key] == null and $override != "" and
+	    (settings[$key] | . != $default and IN(null, dns_of_overlay)) end;
+
+# The API server refuses a request above the limit, which the pods may have from a
+# LimitRange. It writes each amount below one core in millicores.
+def within_cpu_limit:
+	([.cpu, $cluster[0].nodes[].cpu_limit | strings | select(endswith("m")) | rtrimstr("m") | tonumber] | min) as $most |
+	if .cpu and $most > 50 then .cpu = "\($most)m" else del(.cpu) end;
+
+def effect: {
+	"cpu": "the daemon requests only 50m of CPU, which slows pods'\'' traffic on a busy node",
+	"encryption-scope": "what pods send to the addresses of other nodes is not encrypted",
+	"encryption-exempt-ports": "the ports of MetalLB and konnectivity are not exempt from the encryption scope",
+	"multicast-snooping": "each node gets all multicast",
+	"policy-dns": "domainNames in policies do not use the cluster'\''s DNS"}[.] // "a default is missing";
+
+# Takes the missing defaults. Applying the overlay would also reset the image and
+# the range unless the files at hand have them, so this changes nothing else.
+def patch: (del(.cpu) | to_entries | map("-o \(.key)=\(.value)")) as $options |
+	([template | variable("WEAVED_DEFAULTS") | select(. != "")] + $options | join(" ")) as $variable |
+	{spec: {template: {
+	    metadata: {annotations: {"weaved/defaults": newest}},
+	    spec: {containers: [{name: "weave", env: [{name: "WEAVED_DEFAULTS", value: $variable}]} +
+		if .cpu then {resources: {requests: {cpu}}} else {} end]}}}};
+
+def step: ($daemonset[0] | installer) as $installer |
+	"add defaults: \"\(newest)\"" as $add |
+	if $installer == "manifest" then "use the overlay etc/kustomize/\(newest) for later updates, and now run: " +
+	    "kubectl -n kube-system patch daemonset weave-net -p \(patch | tojson | @sh)"
+	elif $installer == "helm" then "\($add) to the chart'\''s values; if you ran helm in weaved'\''s sources, run: " +
+	    ($cluster[0].nodes | max_by(.pod != null) | helm_upgrade("defaults=\(newest)"))
+	elif $installer == "template" and has_policies and (template | own_settings["policy-dns"]) == null
+	then "\($add) and settings: {policy-dns: \"\(dns_subnets)\"} to the chart'\''s values"
+	else "\($add) to the chart'\''s values" end;
+
+# A move from another network comes first.
+select(template and $cluster[0].move == null and (template | own_settings.protocol) != "mixed") |
+recommended | with_entries(select(lacks(.key; .value))) | within_cpu_limit | select(. != {}) |
+(to_entries[] | "older defaults: \(.key | effect); a new installation has \(.key)=\(.value)"),
+"to get the defaults of \(newest), read docs/guides/production.md, \(step)"
 '
 
 jq_doctor_find='# Functions that find the pods which the arguments of "doctor" mean.
@@ -461,6 +563,42 @@ else .[] | (.Result + " " * 9)[:9] + (.Check + " " * 11)[:11] +
     (if .Node == "" then "" else "\(.Node): " end) + .Text +
     (if .Advice == "" then "" else "; " + .Advice end) | gsub("[[:cntrl:]]"; " ") end,
 ("" | halt_error(if $result == "ok" then 0 else 1 end))
+'
+
+jq_doctor_unchecked='# Prints notes about what the chart refuses only if Helm sees the cluster. The
+# input is the nodes'\'' answers. Each variable is an array that may be empty:
+#
+#   $api        the EndpointSlice of the API server
+#   $daemonset  weave-net
+#   $revisions  the list of its ControllerRevisions
+#
+# Variables: api cluster daemonset revisions
+'"$jq_settings"'
+
+# The settings whose loss can cost traffic or protection without stopping the update.
+# Each has the value that means the same as its absence.
+def vital: {
+	"encryption-exempt-ports": "22,2379,2380,6443,10250", "encryption-scope": "pod-to-pod",
+	"expose": "", "host-ranges": "no", "ipalloc-default-subnet": "", "ipalloc-range": "10.32.0.0/12",
+	"kubernetes-api": "", "listen": "auto", "masquerade-ipv6": "yes", "mesh-rotation": "yes", "mtu": "1376",
+	"no-masq-subnets": "", "password-hardened": "", "peers": "", "policy-dns": "", "rotation-leaders": "",
+	"sealed-only": "no", "strict-keys": "no"};
+
+# Takes the DaemonSet. An update that changes no setting does not end the note.
+def lost_settings: (.spec.template | own_settings) as $own | (.spec.template | settings) as $now |
+	$revisions[0].items // [] | sort_by(.revision) |
+	map(.data.spec.template | own_settings | select(. != $own)) | last // {} | to_entries[] |
+	select((.key | in(vital)) and $own[.key] == null and .value != ($now[.key] // vital[.key])) |
+	"an update has removed the setting \(.key)=\(.value); give it again, or confirm the change by " +
+	"giving that setting its new value";
+
+def covered_api_port: $api[0].ports[0].port as $port |
+	select(any($api[0].endpoints[]?.addresses[]; $cluster[0].at[.])) |
+	first(.[] | scope | select(.Setting == "node-to-node" and all(.ExemptPorts[]?; . != $port))) |
+	"a node that boots cannot reach the API server, whose port is not exempt from encryption; " +
+	"set encryptionExemptPorts to \(.ExemptPorts + [$port])";
+
+($daemonset[] | select(installer | IN("manifest", "template")) | lost_settings), covered_api_port
 '
 
 jq_doctor_way='# Functions that judge one step of "doctor POD POD". Each gets an array with the
@@ -597,8 +735,6 @@ def stage: if .foreign == null then "unknown"
 	elif .foreign | contains("flannel") then (if facts.labelled then "switching" else "flannel" end)
 	elif .foreign != "" then "unknown"
 	elif facts.old_pods then "reboot" else "moved" end;
-def upgrade($values): "helm upgrade \(.release) etc/helm/weaved -n \($cluster[0].helm_namespace) " +
-	"--reset-then-reuse-values --set \($values)";
 def first_with(condition; text): first(.[] | select(condition) | {node, text: text});
 def without($number): del((.status.Findings, .doctor.Checks)[]? | select(.Number == $number));
 def see_mover: "see the log of its pod of weave-net-move";
@@ -614,8 +750,8 @@ def next_step:
 	first_with($move.step == "finish" and (facts.clean | not);
 	    "wait until Flannel'\''s rules are removed from this node; after a minute, " + see_mover) //
 	{text: (.[0] | if $move.flannel then "delete Flannel, after which no node can go back"
-	    elif $move.step != "finish" then upgrade("fromFlannel=finish")
-	    else upgrade("fromFlannel=false,policies=true") end)};
+	    elif $move.step != "finish" then helm_upgrade("fromFlannel=finish")
+	    else helm_upgrade("fromFlannel=false,policies=true") end)};
 next_step as $next |
 "move from Flannel: \(map(select(stage == "moved")) | length) of \(length) nodes have moved, and network policies are off; see docs/guides/migrate-flannel.md" as $progress |
 .[] | . + {
@@ -681,6 +817,7 @@ def obstacle: [(.status.containerStatuses[]? | select(.ready | not) | last_words
 	    stuck_because: ($newest[$node] | obstacle),
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
+	    cpu_limit: [$pod.spec.containers[]? | select(.name == "weave")][0].resources.limits.cpu,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),
 	    state: (if $pod == null then "has no pod on this node"
@@ -1458,6 +1595,14 @@ if grep -qs eth0 /proc/net/if_inet6; then any="-6 ::"; else any=0.0.0.0; fi &&
 httpd -p 8080 && httpd -p 8081 && exec nc -d -u -l -k $any 9 >>heard
 '
 
+chart_generations='[
+  {"name": "0.7", "defaults": {"encryption-scope": "pod-to-node", "multicast-snooping": "yes"}},
+  {"name": "0.8", "defaults": {}},
+  {"name": "0.9", "defaults": {"encryption-exempt-ports": "22,2379,2380,6443,7946,8132,10250"}},
+  {"name": "0.10", "defaults": {"cpu": "250m"}}
+]
+'
+
 # What several commands need: finding the nodes, and asking them.
 
 PARALLEL=16 # nodes that are asked at the same time
@@ -2111,13 +2256,34 @@ kubelet_registers() {	# name spec
 	fi
 }
 
-# Prints the Secret's name, whether it has a password, and the nodes that were
-# started with another one. Fails if there is no such Secret to read, as for a
-# user who may not read Secrets.
+# Prints the Secret's name, whether it has a password, whether that is retired, and
+# the nodes that were started with another one. Fails if there is no such Secret
+# to read, as for a user who may not read Secrets.
 compare_secret() {
 	find_secret && read_secret && survey || return
-	query '{name: $name, gone: ($has == ""), differs: map(select(.answers and .stale).node)}' \
-	    --arg name "$secret" --arg has "${wanted:+yes}"
+	retired=false
+	! is_retired || retired=true
+	query '{name: $name, gone: ($has == ""), retired: $retired, differs: map(select(.answers and .stale).node)}' \
+	    --arg name "$secret" --arg has "${wanted:+yes}" --argjson retired $retired
+}
+
+# Writes NAME.json, which stays empty if the object is missing or may not be read.
+save_object() {		# name namespace argument...
+	file=$work/$1.json from=$2
+	shift 2
+	kube -n "$from" get "$@" -o json --show-managed-fields >"$file" 2>/dev/null || :
+}
+
+# Prints the notes about the installation as a whole, one a line.
+review_installation() {
+	save_object daemonset kube-system daemonset weave-net
+	save_object revisions kube-system controllerrevisions -l name=weave-net
+	save_object dns kube-system service kube-dns
+	save_object api default endpointslice kubernetes
+	query "$jq_doctor_unchecked" --slurpfile daemonset "$work/daemonset.json" \
+	    --slurpfile revisions "$work/revisions.json" --slurpfile api "$work/api.json"
+	query "$jq_doctor_defaults" --slurpfile daemonset "$work/daemonset.json" \
+	    --slurpfile dns "$work/dns.json" --argjson generations "$chart_generations"
 }
 
 doctor_cluster() {
@@ -2130,7 +2296,7 @@ doctor_cluster() {
 	# Most clusters do not have this kind.
 	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
 	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson kubelets "$kubelets" \
-	    --argjson secret "$secret_state" --argjson json "$json"
+	    --argjson secret "$secret_state" --arg review "$(review_installation)" --argjson json "$json"
 }
 
 command_doctor() {	# [client target]
@@ -2433,6 +2599,14 @@ of_secret() {		# program
 	printf %s "$stored" | jq -r --arg key "$key" --arg mark $UNFINISHED "$1"
 }
 
+# Succeeds if the Secret's password was replaced earlier, and has come back.
+is_retired() {
+	case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
+	*"${wanted:-none}"*) ;;
+	*) return 1 ;;
+	esac
+}
+
 # The chart never uses a password again whose hash is in "retired-passwords".
 # The resourceVersion lets only one of two commands at the same time succeed.
 write_secret() {
@@ -2589,10 +2763,8 @@ spread_password() {
 	for round in 1 2 3 4 5; do
 		read_secret
 		[ -n "$wanted" ] || give_up "the Secret $secret has no password"
-		case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
-		*"$wanted"*) give_up "something has put a retired password into the Secret" \
+		! is_retired || give_up "something has put a retired password into the Secret" \
 		    "$secret; change it at its source, then run: kubectl weave password finish"
-		esac
 		survey
 		if [ "$surge" = true ] && [ "$round" = 1 ]; then
 			checksum=

@@ -48,7 +48,10 @@ cluster() {
 	*networkpolicy/p) echo '{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {}}' ;;
 	*'create -f -') cat >>created ;;
 	*'get secret pw'*) cat pw.secret ;;
-	*'get daemonset weave-net -o json') cat daemonset.json 2>/dev/null ;;
+	*'get daemonset weave-net -o json'*) cat daemonset.json 2>/dev/null ;;
+	*'get controllerrevisions'*) cat revisions.json ;;
+	*'get service kube-dns -o'*) cat kube-dns.json ;;
+	*'get endpointslice kubernetes'*) cat api.json ;;
 	*'rotate-key status'*) echo '[] []'; base64 <"$pod.password" | tr -d '\n' | sha256sum | sed 's/ .*/"/; s/^/"/' ;;
 	*'get secret login'*) cat login.json ;;
 	*weave-test-*'get pods'*) jq -s '{items: [.[].items[]? | select(.kind == "Pod" and env.PODS_START) |
@@ -487,6 +490,80 @@ doctor_compares_the_secret_with_the_nodes_body() {
 		change $node.status '.Router.PasswordSource = ""'
 	done
 	weave_says 0 '^ok  *no problem' doctor
+}
+
+retired_password_is_a_problem_body() {
+	cluster_with_secret
+	change pw.secret '.data["retired-passwords"] = ("0123\n" | @base64)'
+	weave_says 0 '^ok  *no problem' doctor
+	hash=$(jq -j .data.k pw.secret | sha256sum | cut -c 1-64)
+	change pw.secret '.data["retired-passwords"] = ("'"$hash"'\n" | @base64)'
+	weave_says 1 '^problem  a, b, c: the Secret pw has a retired password' doctor
+}
+
+cluster_of_manifest() {
+	cluster
+	daemon='.spec.template.spec.containers[0]'
+	python3 -c 'import json, sys, yaml; json.dump(list(yaml.safe_load_all(sys.stdin)), sys.stdout)' \
+	    <"$WEAVED_SRCDIR/etc/kubernetes/weaved.yaml" | jq '.[] | select(.kind == "DaemonSet")' >daemonset.json
+	echo '{"spec": {"clusterIPs": ["10.43.0.10"]}}' >kube-dns.json
+}
+
+lacks_defaults() {	# name...
+	weave_says 0 '^ok  *no problem' doctor
+	atf_check_equal "$*" "$(sed -n 's/^note .*a new installation has \(.*\)=.*/\1/p' out | LC_ALL=C sort | xargs)"
+}
+
+doctor_notes_older_defaults_but_no_own_choice_body() {
+	cluster_of_manifest
+	lacks_defaults cpu encryption-exempt-ports encryption-scope multicast-snooping policy-dns
+	atf_check -o match:'patch daemonset .*policy-dns=10.43.0.10/32.*"250m"' cat out
+	change pods.json '.items[].spec.containers[0].resources.limits.cpu = "100m"'
+	change daemonset.json "$daemon"'.env += [{name: "EXTRA_ARGS", value: "-o multicast-snooping=no"},
+	    {name: "WEAVED_DEFAULTS", value: "-o encryption-scope=node-to-node -o policy-dns=10.96.0.10/32"}]'
+	lacks_defaults cpu encryption-exempt-ports policy-dns
+	atf_check -o match:'patch .*node-to-node.*"100m"' -o not-match:'snooping|pod-to-node' cat out
+	change daemonset.json "$daemon"'.command += ["-o", "policy-dns="] |
+	    .spec.template.metadata.annotations["weaved/overrides"] = ({cpu: "50m", "encryption-exempt-ports": ""} | tojson)'
+	lacks_defaults
+	atf_check -o not-match:note cat out
+}
+
+step_to_new_defaults_fits_the_installer_body() {
+	cluster_of_manifest
+	change daemonset.json '.metadata.labels["app.kubernetes.io/managed-by"] = "Helm"'
+	weave_says 0 'add defaults: "[0-9.]*" and settings: .policy-dns: "10.43.0.10/32"' doctor
+	change daemonset.json '.metadata.annotations["meta.helm.sh/release-name"] = "weaved"'
+	weave_says 0 'run: helm upgrade weaved .* --reset-then-reuse-values --set defaults=[0-9.]*$' doctor
+	change daemonset.json '.metadata.labels["helm.toolkit.fluxcd.io/name"] = "weaved"'
+	weave_says 0 'add defaults: "[0-9.]*" to the .* values$' doctor
+	change daemonset.json '.metadata.managedFields = [{manager: "argocd-controller"}]'
+	weave_says 0 'and settings: .policy-dns' doctor
+}
+
+doctor_names_a_setting_that_a_sync_has_removed_body() {
+	cluster_of_manifest
+	jq '{items: [{revision: (10, 11), data: .}, {revision: 9, data: ('"$daemon"'.command +=
+	    ["-o", "sealed-only=yes", "-o", "workers=2", "-o", "strict-keys=no"])}]}' daemonset.json >revisions.json
+	weave_says 0 '^note .*removed the setting sealed-only=yes' doctor
+	atf_check -o not-match:'workers|strict' cat out
+	change daemonset.json "$daemon"'.command += ["-o", "sealed-only=no"]'
+	change revisions.json '.items |= .[2:]'
+	weave_says 0 '^ok' doctor
+	atf_check -o not-match:removed cat out
+}
+
+doctor_names_a_covered_port_of_the_api_server_body() {
+	cluster
+	change a.status '.Router.EncryptionScope = {Setting: "node-to-node", InForce: "node-to-node", ExemptPorts: [6443]}'
+	echo '{"ports": [{"port": 8443}], "endpoints": [{"addresses": ["10.0.0.2"]}]}' >covered.json
+	cp covered.json api.json
+	weave_says 0 '^note .*encryptionExemptPorts to .6443,8443' doctor
+	for harmless in '.ports[0].port = 6443' '.endpoints[0].addresses = ["192.0.2.1"]'; do
+		jq "$harmless" covered.json >api.json
+		weave_says 0 '^ok' doctor
+		atf_check -o not-match:'API server' cat out
+	done
 }
 
 one_wrong_password_is_one_problem_body() {

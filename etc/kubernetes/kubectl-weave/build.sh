@@ -40,6 +40,7 @@ set -eu
 END
 embed jq jq/lib/*.jq jq/*.jq
 embed pod pod/*.sh
+embed chart ../../helm/weaved/files/generations.json
 for part in common move status doctor_find doctor_client doctor_way doctor test report \
     rotate_key flows denied policy options; do
 	echo

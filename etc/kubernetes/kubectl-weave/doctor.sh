@@ -13,13 +13,34 @@ kubelet_registers() {	# name spec
 	fi
 }
 
-# Prints the Secret's name, whether it has a password, and the nodes that were
-# started with another one. Fails if there is no such Secret to read, as for a
-# user who may not read Secrets.
+# Prints the Secret's name, whether it has a password, whether that is retired, and
+# the nodes that were started with another one. Fails if there is no such Secret
+# to read, as for a user who may not read Secrets.
 compare_secret() {
 	find_secret && read_secret && survey || return
-	query '{name: $name, gone: ($has == ""), differs: map(select(.answers and .stale).node)}' \
-	    --arg name "$secret" --arg has "${wanted:+yes}"
+	retired=false
+	! is_retired || retired=true
+	query '{name: $name, gone: ($has == ""), retired: $retired, differs: map(select(.answers and .stale).node)}' \
+	    --arg name "$secret" --arg has "${wanted:+yes}" --argjson retired $retired
+}
+
+# Writes NAME.json, which stays empty if the object is missing or may not be read.
+save_object() {		# name namespace argument...
+	file=$work/$1.json from=$2
+	shift 2
+	kube -n "$from" get "$@" -o json --show-managed-fields >"$file" 2>/dev/null || :
+}
+
+# Prints the notes about the installation as a whole, one a line.
+review_installation() {
+	save_object daemonset kube-system daemonset weave-net
+	save_object revisions kube-system controllerrevisions -l name=weave-net
+	save_object dns kube-system service kube-dns
+	save_object api default endpointslice kubernetes
+	query "$jq_doctor_unchecked" --slurpfile daemonset "$work/daemonset.json" \
+	    --slurpfile revisions "$work/revisions.json" --slurpfile api "$work/api.json"
+	query "$jq_doctor_defaults" --slurpfile daemonset "$work/daemonset.json" \
+	    --slurpfile dns "$work/dns.json" --argjson generations "$chart_generations"
 }
 
 doctor_cluster() {
@@ -32,7 +53,7 @@ doctor_cluster() {
 	# Most clusters do not have this kind.
 	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
 	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson kubelets "$kubelets" \
-	    --argjson secret "$secret_state" --argjson json "$json"
+	    --argjson secret "$secret_state" --arg review "$(review_installation)" --argjson json "$json"
 }
 
 command_doctor() {	# [client target]

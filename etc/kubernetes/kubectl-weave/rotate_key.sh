@@ -39,6 +39,14 @@ of_secret() {		# program
 	printf %s "$stored" | jq -r --arg key "$key" --arg mark $UNFINISHED "$1"
 }
 
+# Succeeds if the Secret's password was replaced earlier, and has come back.
+is_retired() {
+	case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
+	*"${wanted:-none}"*) ;;
+	*) return 1 ;;
+	esac
+}
+
 # The chart never uses a password again whose hash is in "retired-passwords".
 # The resourceVersion lets only one of two commands at the same time succeed.
 write_secret() {
@@ -195,10 +203,8 @@ spread_password() {
 	for round in 1 2 3 4 5; do
 		read_secret
 		[ -n "$wanted" ] || give_up "the Secret $secret has no password"
-		case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
-		*"$wanted"*) give_up "something has put a retired password into the Secret" \
+		! is_retired || give_up "something has put a retired password into the Secret" \
 		    "$secret; change it at its source, then run: kubectl weave password finish"
-		esac
 		survey
 		if [ "$surge" = true ] && [ "$round" = 1 ]; then
 			checksum=

@@ -1,5 +1,5 @@
 # Prints the problems and the notes. The exit status is 1 if there is a problem.
-# Variables: cluster json kubelets secret tiers
+# Variables: cluster json kubelets review secret tiers
 include "older";
 
 def wrong_password: .CauseNumber | IN(1, 4, 24, 25, 26, 55, 56); # see common/cause_table.h
@@ -24,14 +24,18 @@ def secret_problem($all_differ): select(uses_secret and (.node | IN($secret.diff
 	"a node off; restore it, or give all nodes a new password: kubectl weave password rotate"
     else "weaved was started with another password than the Secret \($secret.name) has; " +
 	"run: kubectl weave password finish" end;
-def notes: told("note"), limits, (select($kubelets | .other == null or .range == null) |
+def retired_password: select(uses_secret and $secret.retired) |
+    "the Secret \($secret.name) has a retired password again; remove it from its source, such as " +
+    "password.value in Argo CD, then run: kubectl weave password rotate";
+def notes: told("note"), limits, ($review | split("\n")[]),
+    (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 map(if .doctor.Checks then .doctor.Checks |= map(with_peer_address) else . end) |
 any(refused) as $split |
 all(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $all_differ |
 any(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $some_differ |
 (findings(beside(if $split then told_despite_password else told("problem") end),
-    secret_problem($all_differ),
+    (retired_password // secret_problem($all_differ)),
     (select(refused and ($some_differ | not)) |
 	"nodes have different passwords; run: kubectl weave password finish"),
     (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |

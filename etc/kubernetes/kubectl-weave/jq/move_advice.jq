@@ -9,8 +9,6 @@ def stage: if .foreign == null then "unknown"
 	elif .foreign | contains("flannel") then (if facts.labelled then "switching" else "flannel" end)
 	elif .foreign != "" then "unknown"
 	elif facts.old_pods then "reboot" else "moved" end;
-def upgrade($values): "helm upgrade \(.release) etc/helm/weaved -n \($cluster[0].helm_namespace) " +
-	"--reset-then-reuse-values --set \($values)";
 def first_with(condition; text): first(.[] | select(condition) | {node, text: text});
 def without($number): del((.status.Findings, .doctor.Checks)[]? | select(.Number == $number));
 def see_mover: "see the log of its pod of weave-net-move";
@@ -26,8 +24,8 @@ def next_step:
 	first_with($move.step == "finish" and (facts.clean | not);
 	    "wait until Flannel's rules are removed from this node; after a minute, " + see_mover) //
 	{text: (.[0] | if $move.flannel then "delete Flannel, after which no node can go back"
-	    elif $move.step != "finish" then upgrade("fromFlannel=finish")
-	    else upgrade("fromFlannel=false,policies=true") end)};
+	    elif $move.step != "finish" then helm_upgrade("fromFlannel=finish")
+	    else helm_upgrade("fromFlannel=false,policies=true") end)};
 next_step as $next |
 "move from Flannel: \(map(select(stage == "moved")) | length) of \(length) nodes have moved, and network policies are off; see docs/guides/migrate-flannel.md" as $progress |
 .[] | . + {

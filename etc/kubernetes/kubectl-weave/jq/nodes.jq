@@ -41,6 +41,7 @@ def obstacle: [(.status.containerStatuses[]? | select(.ready | not) | last_words
 	    stuck_because: ($newest[$node] | obstacle),
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
+	    cpu_limit: [$pod.spec.containers[]? | select(.name == "weave")][0].resources.limits.cpu,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),
 	    state: (if $pod == null then "has no pod on this node"

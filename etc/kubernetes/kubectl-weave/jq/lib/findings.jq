@@ -65,6 +65,8 @@ def clear_family: scope as $scope | select($scope.InForce | IN("pod-to-node", "n
 # A node with a wider scope than another one names that node in a finding.
 def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) | sentence) //
 	(scope | select(.InForce != .Setting) | "\(.Setting) is not in force");
+def helm_upgrade($values): "helm upgrade \(.release) etc/helm/weaved -n \($cluster[0].helm_namespace) " +
+	"--reset-then-reuse-values --set \($values)";
 # Helm does not undo a change that kubectl has made.
 def rollback: "if helm began it, by helm rollback \(.release) REVISION -n \($cluster[0].helm_namespace), " +
 	"with the last good revision of helm history; otherwise by kubectl -n kube-system rollout undo daemonset weave-net";
