@@ -23,7 +23,7 @@ chart=etc/helm/weaved
 image=weaved:$(sed -n 's/^appVersion: //p' $chart/Chart.yaml)
 # The releases from which an upgrade is tested, by manifest and by chart.
 old_manifest=$build/cluster/173ffb0b old_chart=$build/cluster/6bd124bc
-before_hand_over=$build/cluster/cbfe96fc
+before_hand_over=$build/cluster/cbfe96fc before_generations=$build/cluster/c0d1bb43
 last_release=$build/cluster/$(grep -oE '\b[0-9a-f]{7,8}\b' regress/lib/hosts/releases.h | tail -n 1)
 more_images=() # for the nodes of the step "start"
 totals= # the last line, if a step counts tests
@@ -144,7 +144,7 @@ end_traffic() {
 
 step_start() {
 	local images=("$build/weaved-image.tar" "${more_images[@]}") old cloud=
-	for old in upgrade="$old_manifest" upgrade_chart="$old_chart" \
+	for old in upgrade="$old_manifest" upgrade_chart="$old_chart" manifest_0_9="$before_generations" \
 	    before_hand_over="$before_hand_over" last_release="$last_release"; do
 		[[ " $steps " = *" ${old%%=*} "* ]] || continue
 		old=${old#*=}
@@ -694,6 +694,8 @@ step_cluster_cidr() {
 
 # shellcheck source=regress/cluster/conformance.sh
 . regress/cluster/conformance.sh
+# shellcheck source=regress/cluster/defaults.sh
+. regress/cluster/defaults.sh
 # shellcheck source=regress/cluster/encryption.sh
 . regress/cluster/encryption.sh
 # shellcheck source=regress/cluster/handover.sh
@@ -767,6 +769,9 @@ passwords) set -- start network hand_over_password rotation rotate_key rollback 
 releases)
 	set -- start network upgrade upgrade_chart before_hand_over
 	[ "$STACK" = 4 ] || set -- ;;
+defaults)
+	set -- start manifest_0_9 scope_pods doctor_patches overlay doctor_upgrades argo
+	[ "$STACK" = 4 ] || set -- ;;
 distributions)
 	set -- k3s cluster_cidr kubeadm external_address chained_bandwidth start_closed
 	[ "$STACK" = 4 ] || set -- ;;
@@ -790,7 +795,7 @@ addons | addons,ranges)
 flannel)
 	needs flannel/kube-flannel.yml
 	set -- flannel application move_begins move_and_back move_nodes move_finishes move_ends moved ;;
-flannel,ranges | k0s,ranges | flux,ranges | crio,ranges) set -- ;;
+defaults,ranges | flannel,ranges | k0s,ranges | flux,ranges | crio,ranges) set -- ;;
 habits,ranges | stuck,ranges | nodes,ranges | passwords,ranges | releases,ranges | distributions,ranges) set -- ;;
 esac
 [ $# != 0 ] || { echo "this group has no steps for this kind of cluster"; exit; }

@@ -68,6 +68,15 @@ template_with_the_value_equals_a_new_release_body() {
 	same_state_as new
 }
 
+application_of_the_manual_equals_a_new_release_body() {
+	install_new
+	use_chart "$sources"
+	awk -v RS='```(yaml)?' '/kind: Application/' "$WEAVED_SRCDIR/docs/reference/helm.md" | to_json |
+	    jq .Application.spec.source.helm.valuesObject >values.json
+	render -f values.json
+	same_state_as new
+}
+
 overlay_equals_a_new_release_body() {
 	install_new
 	atf_check "$WEAVED_SRCDIR/etc/helm/overlay.sh" made
