@@ -1,17 +1,17 @@
 # Functions that make ipBlocks. A network is a text such as "10.1.0.0/16".
 
-def is_six: contains(":");
+def is_ipv6: contains(":");
 def prefix_length: split("/")[1] | tonumber;
 def ipv4_number: split("/")[0] | split(".") | reduce .[] as $byte (0; . * 256 + ($byte | tonumber));
 def leading($length): ipv4_number / pow(2; 32 - $length) | floor;
 def private_networks: "10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12",
 	"192.168.0.0/16", "fc00::/7", "fe80::/10";
-def everywhere($six): if $six then "::/0" else "0.0.0.0/0" end;
-def single: . + if is_six then "/128" else "/32" end;
+def everywhere($ipv6): if $ipv6 then "::/0" else "0.0.0.0/0" end;
+def single: . + if is_ipv6 then "/128" else "/32" end;
 # Of IPv6 networks, this knows only that ::/0 has all others.
 def lies_in($outer): ($outer | prefix_length) as $length |
-	is_six == ($outer | is_six) and prefix_length > $length and
-	if is_six then $length == 0 else leading($length) == ($outer | leading($length)) end;
+	is_ipv6 == ($outer | is_ipv6) and prefix_length > $length and
+	if is_ipv6 then $length == 0 else leading($length) == ($outer | leading($length)) end;
 def block(holes): . as $cidr | [holes | select(lies_in($cidr))] as $holes |
 	{ipBlock: ({cidr: $cidr} + ($holes | map(select(. as $hole |
 		any($holes[]; . as $other | $hole | lies_in($other)) | not)) | unique |
@@ -20,10 +20,10 @@ def block(holes): . as $cidr | [holes | select(lies_in($cidr))] as $holes |
 # Takes addresses, and returns the networks that they are probably in. The
 # neighbours of a public IPv4 address may belong to anybody.
 def networks_around:
-	(map(select(is_six) | split("::") | map(split(":")) |
+	(map(select(is_ipv6) | split("::") | map(split(":")) |
 		.[0] + [range(8 - (add | length)) | "0"] + .[1] |
 		.[:4] | join(":") | sub("(:0)+$"; "") + "::/64") | unique[]),
-	(map(select(is_six | not) | single) | group_by(leading(16))[] |
+	(map(select(is_ipv6 | not) | single) | group_by(leading(16))[] |
 		if .[0] as $first | any(private_networks; . as $net | $first | lies_in($net)) | not
 		then unique[]
 		else first(range(24; 15; -1) as $length |

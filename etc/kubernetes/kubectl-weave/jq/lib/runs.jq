@@ -22,8 +22,8 @@ def jobs($flows): map(select(.Kind |
 	([$flows[] | select(.Passed) | [.Client, .Server | identity] as [$client, $server] |
 		[$client, "to", $server, .Port], [$server, "from", $client, .Port]] |
 		index_by(.[0] | id)) as $talks |
-	def gone: . as $it | $context[0] != [] and
-		(any($running | having($it.Namespace; $it.Labels); true) | not);
+	def gone: . as $workload | $context[0] != [] and
+		(any($running | having($workload.Namespace; $workload.Labels); true) | not);
 	[group_by(family)[] | run_keys as $keys | def steady: .Labels | delpaths($keys | map([.]));
 		group_by(steady)[] | (.[0] | steady) as $labels |
 		select(any($keys[]; names_run) or (length > 1 and .[0].Labels != {} and
