@@ -157,6 +157,7 @@ enum ctl_type {
 	CTL_REFUSED, /* struct ctl_refused: part of CTL_SHOW_STATUS */
 	CTL_ABSENT, /* struct ctl_absent: part of CTL_SHOW_CONNECTIONS */
 	CTL_FINDING, /* struct ctl_finding: part of CTL_SHOW_STATUS */
+	CTL_UNSET, /* struct ctl_unset: part of CTL_SHOW_STATUS */
 	CTL_TYPE_MAX
 };
 
@@ -384,6 +385,16 @@ struct ctl_finding {
 	uint32_t warning; /* 0 for a note */
 	char wrong[CTL_CAUSE_MAX];
 	char advice[CTL_CAUSE_MAX];
+};
+
+/*
+ * The settings that a new host's weaved.conf turns on. Each is 1 if it is off
+ * only because the operator has not given it. Not sent in Kubernetes.
+ */
+struct ctl_unset {
+	uint8_t guard;
+	uint8_t multicast_snooping;
+	uint8_t pad[6];
 };
 
 struct ctl_subnet {

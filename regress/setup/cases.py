@@ -774,6 +774,23 @@ def docker_option_refuses_the_network_of_a_former_range(a):
     a.must('rm /run/networks/weave && weavectl join --docker && cat /run/networks/weave', says='10.96.0.0/16')
 
 
+def own_file_gets_a_note_for_each_setting_that_it_leaves_off(a, b, packaged):
+    def notes(host):
+        return [note['Text'].split()[0] for note in json.loads(host.must('weavectl -j doctor'))['Defaults']]
+
+    token = a.must(f'echo "nickname: web1" >{CONF} && weavectl init', says='guard is off')
+    b.must(f'echo "multicast-snooping: no" >{CONF} && weavectl join', token, says='guard is off')
+    check('is off' not in packaged.must('weavectl join 2>&1', token), 'a false note')
+    await_ok(a, b, packaged)
+    found = [notes(host) for host in (a, b, packaged)]
+    check(found == [['guard', 'multicast-snooping'], ['guard'], []], found)
+    for line, command in re.findall(r'add "(.*?)".* run: (.*)', a.must('weavectl doctor')):
+        a.must(f'echo "{line}" >>{CONF} && {command}')
+    a.must('weavectl config show', says='\nguard: yes')
+    b.must(f'echo "guard: no" >>{CONF} && weavectl config reload')
+    wait('the end of the notes', lambda: not notes(a) and not notes(b))
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -218,3 +218,6 @@ docker_option_refuses_the_network_of_a_former_range_body() {
 status_names_a_docker_host_that_leaks_body() {
 	run cases.py status_names_a_docker_host_that_leaks
 }
+own_file_gets_a_note_for_each_setting_that_it_leaves_off_body() {
+	run cases.py own_file_gets_a_note_for_each_setting_that_it_leaves_off
+}

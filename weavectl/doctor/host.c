@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/output/output.h"
+#include "weavectl/doctor/defaults.h"
 #include "weavectl/doctor/doctor.h"
 
 /*
@@ -210,11 +211,15 @@ doctor_host(
 	doctor_set_result(&all_ok, DOCTOR_OK, "no problem found; %s",
 	    findings_ok_text(report, (char[TEXT_TIME_MAX]){0}));
 	if (json)
-		output_json_print(json_pack("{s:n, s:s, s:o}", "Peer", "Result",
-				      host.problems > 0 ? "problem" : "ok",
-				      "Checks", host.json),
+		output_json_print(
+		    json_pack("{s:n, s:s, s:o, s:o}", "Peer", "Result",
+			host.problems > 0 ? "problem" : "ok", "Checks",
+			host.json, "Defaults", defaults_json(report)),
 		    stdout);
-	else if (host.problems == 0)
-		doctor_line("", &all_ok, stdout);
+	else {
+		if (host.problems == 0)
+			doctor_line("", &all_ok, stdout);
+		defaults_print(report, stdout);
+	}
 	return host.problems > 0;
 }

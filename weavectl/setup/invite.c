@@ -261,9 +261,10 @@ setup_init(struct call *call)
 		service_undo(&service);
 	done = done && print_token(call, address) &&
 	    docker_setup_network(&docker, &service);
-	if (done && service_has_changed(&service))
+	if (done && service_has_changed(&service)) {
+		service_print_defaults(&service);
 		service_print_next(&service);
-	else if (done && fflush(stdout) == 0)
+	} else if (done && fflush(stdout) == 0)
 		print_error("nothing changed: this host is in a mesh");
 	if (done)
 		docker_setup_print_next(&docker, call);

@@ -698,6 +698,7 @@ finish(struct join *join)
 			return;
 	}
 	run_selftest(join->call);
+	service_print_defaults(&join->service);
 	service_print_next(&join->service);
 }
 

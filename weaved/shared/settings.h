@@ -155,6 +155,10 @@ struct settings {
 	struct endpoint health_target; /* port is 0 if there is none */
 	bool docker;
 	bool drop_leaks; /* forward no packet for the range out of the mesh */
+	/* The operator has given these settings, perhaps with their default. */
+	struct {
+		bool guard, guard_multicast, multicast_snooping, drop_leaks;
+	} given;
 };
 
 /* Returns true for "host-ranges: kubernetes". */

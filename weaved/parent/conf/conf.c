@@ -291,13 +291,13 @@ conf_key_parse(const struct conf_key *key, struct conf *conf, const char *text,
 		conf_hint_text(text, cause);
 		return false;
 	}
+	if (key->given_offset != 0)
+		*(bool *)((char *)conf + key->given_offset) = true;
 	if (strcmp(key->name, "ipalloc-default-subnet") == 0)
 		conf->subnet_from_init = false;
 	/* Up to 0.5, guard-broadcasts was the budget for multicast, too. */
-	if (strcmp(key->name, "guard-multicast") == 0)
-		conf->guard_multicast_given = true;
 	if (strcmp(key->name, "guard-broadcasts") == 0 &&
-	    !conf->guard_multicast_given)
+	    !conf->set.given.guard_multicast)
 		conf->set.guard_multicast = CONF_BUDGET_SHARED;
 	return true;
 }

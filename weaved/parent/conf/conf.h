@@ -35,7 +35,6 @@ struct conf {
 	 * over WEAVE_PASSWORD
 	 */
 	bool password_file_option;
-	bool guard_multicast_given; /* that setting is not its default */
 	bool subnet_from_init; /* see common/files/init_subnet.h */
 	char *control_socket; /* absolute path of at most 107 bytes */
 	char *state_directory; /* absolute path */

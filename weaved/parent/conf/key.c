@@ -74,6 +74,7 @@ static const struct conf_word log_words[] = {
 #define FIELD(f)                            \
 	.offset = offsetof(struct conf, f), \
 	.size = sizeof(((struct conf *)NULL)->f)
+#define GIVEN(f) .given_offset = offsetof(struct conf, set.given.f)
 
 /* All keys, in the order in which they are printed. */
 const struct conf_key conf_keys[] = {
@@ -164,7 +165,8 @@ const struct conf_key conf_keys[] = {
 	.fallback = "no"},
     {"no-masq-subnets", &conf_type_subnets, FIELD(set.no_masq),
 	.count_offset = offsetof(struct conf, set.nno_masq)},
-    {"drop-leaks", &conf_type_yesno, FIELD(set.drop_leaks), .fallback = "no"},
+    {"drop-leaks", &conf_type_yesno, FIELD(set.drop_leaks), GIVEN(drop_leaks),
+	.fallback = "no"},
     {"masquerade-ipv6", &conf_type_yesno, FIELD(set.masquerade_ipv6),
 	.fallback = "yes"},
     {"kubernetes", &conf_type_yesno, FIELD(set.kubernetes), .fallback = "no",
@@ -184,13 +186,14 @@ const struct conf_key conf_keys[] = {
     {"policy-dns-grace", &conf_type_number, FIELD(set.policy_dns_grace),
 	.min = 1, .max = 604800, .fallback = "60"},
     {"flows", &conf_type_yesno, FIELD(set.flows), .fallback = "no"},
-    {"guard", &conf_type_yesno, FIELD(set.guard), .fallback = "no"},
+    {"guard", &conf_type_yesno, FIELD(set.guard), GIVEN(guard),
+	.fallback = "no"},
     {"guard-broadcasts", &conf_type_number, FIELD(set.guard_broadcasts),
 	.max = 100000, .fallback = "200"},
     {"guard-multicast", &conf_type_budget, FIELD(set.guard_multicast),
-	.max = 2000000000, .fallback = "125000000"},
+	GIVEN(guard_multicast), .max = 2000000000, .fallback = "125000000"},
     {"multicast-snooping", &conf_type_yesno, FIELD(set.multicast_snooping),
-	.fallback = "no"},
+	GIVEN(multicast_snooping), .fallback = "no"},
     {"health-check", &conf_type_yesno, FIELD(set.health_check),
 	.fallback = "yes"},
     {"health-target", &conf_type_endpoint, FIELD(set.health_target),

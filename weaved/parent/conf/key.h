@@ -51,6 +51,7 @@ struct conf_key {
 	size_t count_offset;
 	size_t offset; /* offset of the key's field in struct conf */
 	size_t size; /* size of the key's field in struct conf, bytes */
+	size_t given_offset; /* of its flag in settings.given, or 0 */
 	uint32_t min; /* smallest number, or least length of a text in bytes */
 	uint32_t max;
 	const struct conf_word *words; /* allowed words; the last one is NULL */
