@@ -1313,3 +1313,16 @@ FINDING(781, DOCKER_LEAKS, NOTE, BY_NETCFG, NONE,
     "in clear",
     "set \"drop-leaks: yes\" and reload, unless containers need other machines "
     "in that range")
+/* %s: RANGE */
+FINDING(782, HOST_LEAKS, NOTE, BY_NETCFG, NONE,
+    "this host's own packets for %s, such as those of --net=host and of log "
+    "drivers, leave in clear",
+    "unless it needs other machines in that range, set "
+    "\"drop-host-leaks: yes\" and reload or, to encrypt them, run: "
+    "weavectl ip expose")
+/* %s: RANGE | RANGE */
+FINDING(783, SUBNETS_ONLY, NOTE, BY_NETCFG, NONE,
+    "this host routes only its own subnets into the mesh, so its packets for "
+    "the rest of %s can leave in clear",
+    "if it needs other machines there, set \"drop-host-leaks: no\" and reload; "
+    "otherwise run: weavectl ip expose net:%s")

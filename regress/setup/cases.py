@@ -677,7 +677,7 @@ def docker_option_sets_up_driver_names_and_network(a, b, member):
     a.must('weavectl dns add db 10.32.0.7')
     for host in a, b, member:
         host.must('cat /run/networks/weave', says='"Subnet": "10.32.0.0/16"')
-        host.must('weavectl config show', says='drop-leaks: yes')
+        host.must('weavectl config show', says='drop-leaks: yes\ndrop-host-leaks: yes')
         wait('the name', lambda: '10.32.0.7' in host.run(f'dig +short @172.2{host.number}.0.1 db').out)
         for command in 'init', 'join':
             host.must(f'weavectl {command} --docker', says='nothing changed')
@@ -789,6 +789,50 @@ def own_file_gets_a_note_for_each_setting_that_it_leaves_off(a, b, packaged):
     a.must('weavectl config show', says='\nguard: yes')
     b.must(f'echo "guard: no" >>{CONF} && weavectl config reload')
     wait('the end of the notes', lambda: not notes(a) and not notes(b))
+
+
+def new_docker_host_sends_nothing_for_its_network_to_the_lan(a, b, router):
+    router.must('ip address add 10.32.9.2/32 dev lo && ip address add 10.40.0.2/32 dev lo')
+    for host in a, b:
+        host.start_docker()
+        host.must(f'ip route add default via {router.address}')
+    token = a.must('weavectl init --docker', says='10.32.0.0/16 only through the mesh')
+    a.must('ping -c 1 10.40.0.2 && ! ping -c 1 -W 1 10.32.9.2')
+    router.must(f'ping -c 1 -I 10.32.9.2 {a.address}')
+    check('in clear' not in a.must('weavectl status'), 'a false note')
+    b.must(f'SSH_CONNECTION="10.32.9.2 40000 {b.address} 22" weavectl join --docker && ping -c 1 10.32.9.2', token)
+    for address in b.must('ip netns add pod && weavectl pod attach pod'), a.must('weavectl ip expose'):
+        a.must(f'ping -c 1 -w 20 {address.split("/")[0]}')
+
+
+def older_docker_host_keeps_its_reach_and_gets_a_note(a, router):
+    def has_note():
+        return "host's own packets" in a.must('weavectl status')
+
+    router.must('ip address add 10.32.9.2/32 dev lo')
+    a.start_docker()
+    a.must(f'ip route add default via {router.address} && weavectl init --docker')
+    forget = f'sed -i /^drop-/d {CONF} && weavectl config reload && weavectl join --docker'
+    choices = [f'echo "drop-host-leaks: {value}" >>{CONF} && weavectl config reload' for value in ('yes', 'no')]
+    for step in *choices, 'weavectl ip expose':
+        a.must(f'{forget} && ping -c 1 10.32.9.2')
+        wait('the note', has_note)
+        a.must(step)
+        wait(f'its end, by {step}', lambda: not has_note())
+
+
+def host_that_routes_only_its_subnets_gets_a_command_that_helps(a):
+    a.must(f'printf "ipalloc-range: 10.32.0.0/12\\nipalloc-default-subnet: 10.32.0.0/16\\n" >>{CONF} && weavectl init')
+    script = 'weavectl ip expose net:10.33.1.0/24 && weavectl ip expose'
+    addresses = [address.split('/')[0] for address in a.must(script).split()]
+    a.must('ip netns add pod && weavectl pod attach 10.33.2.7/12 pod')
+    wait('the note', lambda: 'in clear' in a.must('weavectl status'))
+    a.must(re.search('otherwise run: (.*)', a.must('weavectl status'))[1])
+    for before in ':', 'systemctl restart weaved':
+        a.must(before)
+        wait('the end of the note', lambda: 'in clear' not in a.must('weavectl status'))
+        for address in '10.33.2.7', *addresses:
+            a.must(f'ping -c 1 -w 20 {address}')
 
 
 def main():

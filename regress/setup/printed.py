@@ -13,7 +13,7 @@ from machines import BUILD, SOURCE, write
 
 SAMPLES = {'TIME': '1d', 'LEVEL': 'debug', 'SUBNET': '10.32.1.0/24', 'ADDRESS': '10.32.0.7', 'SECONDS': '5',
            'ADDRESS/LENGTH': '10.32.0.7/12', 'RANGE': '10.32.0.0/12', 'FILE': '/run/empty.json',
-           'NAMESPACE/POD:PORT': 'shop/db:80', 'net:SUBNET': 'net:10.32.1.0/24'}
+           'NAMESPACE/POD:PORT': 'shop/db:80', 'net:SUBNET': 'net:10.32.1.0/24', 'net:RANGE': 'net:10.32.0.0/12'}
 # Without "weavectl", these are commands of ip(8) and of "kubectl weave".
 FOREIGN = re.compile('ip (link|neigh|route|rule)|policy suggest')
 # In a sentence, these words end a command.
@@ -54,7 +54,7 @@ def printed():
     """Yields the file, the words, and whether the text may only name the command, without its arguments."""
     nouns = set(re.findall(r'^ +([a-z]+) [a-z-]+ .*', weavectl(['help', '--all']).stdout, re.M))
     for path, text in files('common/**/*.[ch]', 'weave*/**/*.c'):
-        text = re.sub(r'/\*.*?\*/', '', text, flags=re.S)
+        text = re.sub(r'/\*.*?\*/', '', text, flags=re.S).replace(' net:%s', ' net:SUBNET')
         for string in re.findall(r'"((?:[^"\\\n]|\\.)*)"', re.sub(r'(?<!\\)"[\s\\]*\n\s*"', '', text)):
             yield from ((path, *found) for found in in_sentences(string))
     for path, text in files('etc/debian/post*', 'etc/installed.sh', 'etc/helm/weaved/files/*.yml'):

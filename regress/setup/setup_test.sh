@@ -221,3 +221,12 @@ status_names_a_docker_host_that_leaks_body() {
 own_file_gets_a_note_for_each_setting_that_it_leaves_off_body() {
 	run cases.py own_file_gets_a_note_for_each_setting_that_it_leaves_off
 }
+new_docker_host_sends_nothing_for_its_network_to_the_lan_body() {
+	run cases.py new_docker_host_sends_nothing_for_its_network_to_the_lan
+}
+older_docker_host_keeps_its_reach_and_gets_a_note_body() {
+	run cases.py older_docker_host_keeps_its_reach_and_gets_a_note
+}
+host_that_routes_only_its_subnets_gets_a_command_that_helps_body() {
+	run cases.py host_that_routes_only_its_subnets_gets_a_command_that_helps
+}

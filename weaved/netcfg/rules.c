@@ -8,6 +8,7 @@
  *                                 port, and invalid ones, which cannot be
  *                                 masqueraded; with "confined" also packets
  *                                 for pods that would leave the mesh
+ *    leaks         "own_confined" drops such packets of the host itself
  *    sources       "protected"    drops packets with a forged pod address
  *    prerouting,   "fast"         exempt VXLAN from conntrack
  *    output
@@ -120,6 +121,26 @@ write_leaks(struct nft_batch *batch, const struct rules *rules)
 	    "ip daddr %s ct direction reply ct status snat accept", range);
 	nft_add_rule(batch, "forward",
 	    "ip daddr %s fib daddr . iif oif 0 counter drop", range);
+}
+
+/*
+ * The same for the host's own packets. Answers pass, so that an operator whose
+ * machine is in the subnet can still log in. The hook follows the last routing
+ * decision; at "output", a redirected packet still has its first interface.
+ */
+static void
+write_own_leaks(struct nft_batch *batch, const struct rules *rules)
+{
+	char subnet[SUBNET_STRLEN];
+
+	subnet_format(rules->own_confined, subnet);
+	nft_add_hook(batch, "leaks", "filter", NF_INET_POST_ROUTING, 0);
+	nft_add_rule(batch, "leaks", "ip daddr != %s accept", subnet);
+	nft_add_rule(batch, "leaks", "oifname \"%s\" accept", rules->bridge);
+	nft_add_rule(batch, "leaks", "oifname \"lo\" accept");
+	nft_add_rule(batch, "leaks", "ct direction reply accept");
+	nft_add_rule(batch, "leaks",
+	    "ip daddr %s fib saddr type local counter drop", subnet);
 }
 
 /*
@@ -365,6 +386,8 @@ rules_apply(const struct rules *rules, struct reason *why)
 	write_forward(&batch, rules);
 	if (rules->confined.len != 0)
 		write_leaks(&batch, rules);
+	if (rules->own_confined.len != 0)
+		write_own_leaks(&batch, rules);
 	if (rules->protected.len != 0)
 		write_sources(&batch, rules);
 	if (rules->fast)

@@ -31,6 +31,7 @@ struct rules {
 	struct subnet protected;
 	/* range that is forwarded only to the bridge; len is 0 for none */
 	struct subnet confined;
+	struct subnet own_confined; /* the same for the host's own packets */
 };
 
 /*

@@ -113,9 +113,7 @@ void
 exposed_load(void)
 {
 	const struct settings *set = &parent.conf->set;
-	const struct subnet pods = set->ipalloc_subnet.len != 0
-	    ? set->ipalloc_subnet
-	    : set->ipalloc_range;
+	const struct subnet pods = settings_default_subnet(set);
 
 	host.adopt = state_load_exposed(parent.state, host.current.exposed,
 			 &host.current.n) == -1;

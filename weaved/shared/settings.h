@@ -155,11 +155,20 @@ struct settings {
 	struct endpoint health_target; /* port is 0 if there is none */
 	bool docker;
 	bool drop_leaks; /* forward no packet for the range out of the mesh */
+	bool drop_host_leaks; /* likewise our own, for the default subnet */
 	/* The operator has given these settings, perhaps with their default. */
 	struct {
-		bool guard, guard_multicast, multicast_snooping, drop_leaks;
+		bool guard, guard_multicast, multicast_snooping;
+		bool drop_leaks, drop_host_leaks;
 	} given;
 };
+
+static inline struct subnet
+settings_default_subnet(const struct settings *set)
+{
+	return set->ipalloc_subnet.len != 0 ? set->ipalloc_subnet
+					    : set->ipalloc_range;
+}
 
 /* Returns true for "host-ranges: kubernetes". */
 static inline bool

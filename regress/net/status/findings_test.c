@@ -915,8 +915,8 @@ static const enum cause exempt[] = {
     CAUSE_IPAM_RESTORED, CAUSE_DNS_DROPS,
     /* net/pods/docker_names_test has this. */
     CAUSE_DNS_BYPASSED,
-    /* setup/setup_test has this. */
-    CAUSE_DOCKER_LEAKS,
+    /* setup/setup_test has these. */
+    CAUSE_DOCKER_LEAKS, CAUSE_HOST_LEAKS, CAUSE_SUBNETS_ONLY,
     /* health_check_test.c has these. */
     CAUSE_HEALTH_BRIDGE, CAUSE_HEALTH_SOURCE, CAUSE_HEALTH_GATEWAY,
     CAUSE_HEALTH_DNS, CAUSE_HEALTH_TARGET, CAUSE_POD_ROUTE, CAUSE_MAC_FLAPS,

@@ -167,6 +167,8 @@ const struct conf_key conf_keys[] = {
 	.count_offset = offsetof(struct conf, set.nno_masq)},
     {"drop-leaks", &conf_type_yesno, FIELD(set.drop_leaks), GIVEN(drop_leaks),
 	.fallback = "no"},
+    {"drop-host-leaks", &conf_type_yesno, FIELD(set.drop_host_leaks),
+	GIVEN(drop_host_leaks), .fallback = "no"},
     {"masquerade-ipv6", &conf_type_yesno, FIELD(set.masquerade_ipv6),
 	.fallback = "yes"},
     {"kubernetes", &conf_type_yesno, FIELD(set.kubernetes), .fallback = "no",
