@@ -280,7 +280,7 @@ static const struct command_option options[] = {
     {"-n NAMESPACE", "only the flows from or to this namespace"},
     {"--mesh", "on all hosts, not only on this one"},
     {"--force", "go on without the hosts that cannot take part"},
-    {"--hardened", "the password of hardened-password-file"},
+    {"--hardened", "the password in the file of password-hardened"},
     {"--file FILE", "the new password; - is standard input"},
     {"--generate", "make a random password"},
     {"--all", "list every command and alias"},

@@ -41,8 +41,8 @@ help_usage(FILE *out)
 		if (alias->flags & FAMILIAR)
 			fprintf(out, "  %-*sshort for: %s\n", SHORT_COLUMN - 2,
 			    alias->words, alias->command);
-	fputs("A noun alone lists. \"weavectl help peer\" shows its verbs, "
-	      "\"help --all\" all.\n",
+	fputs("\"weavectl help peer\" shows the verbs of peer, "
+	      "\"help --all\" every command.\n",
 	    out);
 }
 

@@ -201,7 +201,7 @@ recipes_for_hosts_work_head() {
 recipes_for_hosts_work_body() {
 	two_pods
 	follow host-reference 'One host in two meshes'
-	holds host1 'weavectl -s /run/weaved-blue.sock test'
+	holds host1 'weavectl -s /run/weaved-blue/weaved.sock test'
 	follow hosts 'Reach the Internet'
 	holds host2 'ip -n pod route add default via 10.32.0.100'
 	reaches host2 198.51.100.1
