@@ -835,6 +835,17 @@ def host_that_routes_only_its_subnets_gets_a_command_that_helps(a):
             a.must(f'ping -c 1 -w 20 {address}')
 
 
+def docker_option_on_a_member_reads_only_a_token(a, stranger):
+    foreign = mesh(stranger)
+    a.start_docker()
+    mesh(a)
+    by_socket = ('python3 -c "import socket, subprocess, sys; a, b = socket.socketpair(); '
+                 'a.send(sys.stdin.buffer.read()); a.close(); sys.exit(subprocess.call(sys.argv[1:], stdin=b))"')
+    for feed in 'cat |', 'cat >/run/input; </run/input', by_socket:
+        a.must(f'{feed} bash -e', 'weavectl join --docker\necho next-step\n', says='next-step')
+        a.refuses(f'{feed} weavectl join --docker', f'Welcome\n{foreign}', 'another password')
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

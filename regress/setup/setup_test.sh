@@ -230,3 +230,6 @@ older_docker_host_keeps_its_reach_and_gets_a_note_body() {
 host_that_routes_only_its_subnets_gets_a_command_that_helps_body() {
 	run cases.py host_that_routes_only_its_subnets_gets_a_command_that_helps
 }
+docker_option_on_a_member_reads_only_a_token_body() {
+	run cases.py docker_option_on_a_member_reads_only_a_token
+}

@@ -650,7 +650,7 @@ needs_token(const struct join *join)
 	    !service_has_password(service) ||
 	    !membership_has_id(service->state_directory) ||
 	    membership_has_left(service->state_directory, NULL) ||
-	    prompt_has_input();
+	    prompt_has_token();
 }
 
 /* After a restart, waits for a peer, so that the test finds the mesh. */

@@ -1,8 +1,10 @@
 /* Reads the join token from standard input; see prompt.h. */
 #include "weavectl/setup/prompt.h"
 
-#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 
+#include <fcntl.h>
 #include <poll.h>
 #include <termios.h>
 #include <unistd.h>
@@ -12,6 +14,7 @@
 #define INPUT_MAX (4 * TOKEN_MAX) /* bytes, with the text around the token */
 #define PIPE_MS \
 	5000 /* ssh keeps the pipe open even if it has nothing to send */
+#define PEEK_MS 100 /* between two looks at the pipe */
 #define PASTE_MS 500 /* a pause of this length ends a paste of several lines */
 
 /*
@@ -71,12 +74,44 @@ prompt_token(struct token *token)
 	return error == NULL;
 }
 
-bool
-prompt_has_input(void)
+/* Like read(2) without waiting, but leaves the input for the next reader. */
+static ssize_t
+peek(mode_t type, char *text, size_t size)
 {
-	struct pollfd input = {STDIN_FILENO, POLLIN};
-	int waiting = 0;
+	ssize_t len;
+	int copy[2];
 
-	return !isatty(STDIN_FILENO) && poll(&input, 1, PIPE_MS) == 1 &&
-	    ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0;
+	if (S_ISREG(type))
+		return pread(
+		    STDIN_FILENO, text, size, lseek(STDIN_FILENO, 0, SEEK_CUR));
+	if (S_ISSOCK(type))
+		return recv(STDIN_FILENO, text, size, MSG_PEEK | MSG_DONTWAIT);
+	if (pipe(copy) == -1)
+		return -1;
+	if ((len = tee(STDIN_FILENO, copy[1], size, SPLICE_F_NONBLOCK)) > 0)
+		len = read(copy[0], text, size);
+	close(copy[0]);
+	close(copy[1]);
+	return len;
+}
+
+bool
+prompt_has_token(void)
+{
+	struct pollfd hangup = {STDIN_FILENO, POLLRDHUP};
+	bool found = false, complete = false;
+	char text[INPUT_MAX] = "";
+	struct stat st;
+
+	if (fstat(STDIN_FILENO, &st) == -1 || S_ISCHR(st.st_mode))
+		return false;
+	/* Other text, such as a banner of ssh, may come before the token. */
+	for (int ms = 0; ms < PIPE_MS && !found && !complete; ms += PEEK_MS) {
+		complete =
+		    S_ISREG(st.st_mode) || poll(&hangup, 1, PEEK_MS) != 0;
+		found = peek(st.st_mode, text, sizeof(text) - 1) > 0 &&
+		    token_is_in(text);
+	}
+	explicit_bzero(text, sizeof(text));
+	return found;
 }

@@ -9,7 +9,10 @@
  * the input.
  */
 bool prompt_token(struct token *token);
-/* Returns true if a file or pipe has input within a few seconds. */
-bool prompt_has_input(void);
+/*
+ * Returns true if a file or pipe has a token within a few seconds. Consumes
+ * nothing, because the input may be the script that runs this command.
+ */
+bool prompt_has_token(void);
 
 #endif
