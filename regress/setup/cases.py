@@ -846,6 +846,17 @@ def docker_option_on_a_member_reads_only_a_token(a, stranger):
         a.refuses(f'{feed} weavectl join --docker', f'Welcome\n{foreign}', 'another password')
 
 
+def attached_pod_must_resolve_names_only_if_it_asks_the_mesh(a):
+    a.must(f'echo "dns: 10.32.0.100" >>{CONF} && weavectl init')
+    for name in 'web', 'db':
+        a.must(f'ip netns add {name} && weavectl pod attach --name {name} {name}')
+    a.must('echo options timeout:1 attempts:1 >/run/resolv.conf')
+    a.start('ip netns exec web sh -c "mount --bind /run/resolv.conf /etc/resolv.conf && touch /run/up && sleep 600"')
+    wait('the client', lambda: a.run('test -e /run/up').status == 0)
+    a.must('weavectl doctor web db', says='note     dns ')
+    a.must('echo nameserver 10.32.0.100 >>/run/resolv.conf && weavectl doctor web db', status=1, says='problem  dns ')
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -233,3 +233,6 @@ host_that_routes_only_its_subnets_gets_a_command_that_helps_body() {
 docker_option_on_a_member_reads_only_a_token_body() {
 	run cases.py docker_option_on_a_member_reads_only_a_token
 }
+attached_pod_must_resolve_names_only_if_it_asks_the_mesh_body() {
+	run cases.py attached_pod_must_resolve_names_only_if_it_asks_the_mesh
+}

@@ -610,7 +610,7 @@ doctor_trace_from(struct call *call, const struct report *report,
 	if (client_known) {
 		server.sender = client.address;
 		trace_resolve(&server, texts[1], false);
-		trace_look_up(&server, client_ns, &dns);
+		trace_look_up(call, &server, &client, client_ns, &dns);
 	}
 	if (!client_known)
 		report_unknown(&client, texts[0], checks);

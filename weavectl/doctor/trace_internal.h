@@ -47,8 +47,8 @@ bool trace_resolve(struct trace *trace, const char *text, bool refuse_peers);
 void trace_retarget(struct trace *trace, struct ipaddr addr);
 
 /* trace_name.c */
-void trace_look_up(
-    struct trace *trace, int client_ns, struct doctor_check *check);
+void trace_look_up(struct call *call, struct trace *trace,
+    const struct trace *client, int client_ns, struct doctor_check *check);
 
 /* trace.c */
 struct doctor_bypass trace_find_bypass(

@@ -5,11 +5,17 @@
  */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <jansson.h>
 #include <netdb.h>
 #include <string.h>
 
+#include "common/podid.h"
+#include "weavectl/client/settings.h"
 #include "weavectl/doctor/lookup.h"
 #include "weavectl/doctor/trace_internal.h"
+
+/* musl, Go and Java treat search domains and several servers differently. */
+#define BY_OUR_LIBRARY "tried with this host's C library"
 
 /*
  * Like most clients, takes the first address that accepts the connection. Some
@@ -51,10 +57,33 @@ choose_address(const struct trace *trace, int client_ns,
 	return working;
 }
 
+/*
+ * A runtime can give its containers the mesh's name server. "pod attach" does
+ * not, so for such a client a name usually only says which pod is meant.
+ */
+static bool
+expects_mesh_names(
+    struct call *call, const struct trace *client, struct ipaddr server)
+{
+	struct endpoint ours;
+	json_t *settings;
+	const char *dns;
+	bool asks_us;
+
+	if (strncmp(client->pod.id, PODID_NETNS, strlen(PODID_NETNS)) != 0)
+		return true;
+	settings = settings_json(call);
+	dns = json_string_value(json_object_get(settings, "dns"));
+	asks_us = dns != NULL && endpoint_parse(dns, &ours) &&
+	    ipaddr_equal(ours.addr, server);
+	json_decref(settings);
+	return asks_us;
+}
+
 /* A name that only doctor knows, such as a container's ID, need not resolve. */
 static void
 report_failure(const struct trace *trace, const struct lookup *lookup,
-    struct doctor_check *check)
+    bool expects_names, struct doctor_check *check)
 {
 	char name[TEXT_CLEAN_MAX], server[IPADDR_STRLEN] = "no name server";
 	char at[ENDPOINT_STRLEN] = "SERVER:53";
@@ -66,14 +95,15 @@ report_failure(const struct trace *trace, const struct lookup *lookup,
 	    !ipaddr_is_loopback(lookup->server))
 		endpoint_format((struct endpoint){lookup->server, 53}, at);
 	doctor_set_result(check, DOCTOR_PROBLEM,
-	    "the client cannot look up %s: %s (its resolv.conf names %s)",
+	    "the client cannot look up %s: %s (its resolv.conf names %s; " BY_OUR_LIBRARY
+	    ")",
 	    text_clean(trace->name, name), gai_strerror(lookup->error), server);
-	if (trace->in_mesh_dns)
+	if (trace->in_mesh_dns && expects_names)
 		doctor_advise(check,
 		    "the mesh has that name, so the client must ask and reach the address of the setting dns; with Docker, give it by --dns. "
 		    "To try its name server, run: weavectl doctor %s %s/udp",
 		    trace->sender, at);
-	else if (trace->inside || trace->is_nickname) {
+	else if (trace->in_mesh_dns || trace->inside || trace->is_nickname) {
 		check->verdict = DOCTOR_NOTE;
 		doctor_advise(
 		    check, "it must use the address %s", trace->address);
@@ -88,7 +118,8 @@ report_failure(const struct trace *trace, const struct lookup *lookup,
  * -1. Leaves the line empty unless the target can be a host name.
  */
 void
-trace_look_up(struct trace *trace, int client_ns, struct doctor_check *check)
+trace_look_up(struct call *call, struct trace *trace,
+    const struct trace *client, int client_ns, struct doctor_check *check)
 {
 	char name[TEXT_CLEAN_MAX];
 	struct lookup lookup;
@@ -104,12 +135,16 @@ trace_look_up(struct trace *trace, int client_ns, struct doctor_check *check)
 			doctor_set_result(check, DOCTOR_UNKNOWN,
 			    "this host has resolved the name, not the client, whose resolv.conf it cannot find");
 	} else if (lookup.error != 0)
-		report_failure(trace, &lookup, check);
+		report_failure(trace, &lookup,
+		    expects_mesh_names(call, client, lookup.server), check);
 	else {
 		trace_retarget(
 		    trace, choose_address(trace, client_ns, &lookup, check));
 		doctor_set_result(check, check->verdict,
 		    "the client resolves %s to %s",
 		    text_clean(trace->name, name), trace->address);
+		if (check->verdict == DOCTOR_OK)
+			strlcat(check->text, " (" BY_OUR_LIBRARY ")",
+			    sizeof(check->text));
 	}
 }
