@@ -286,6 +286,12 @@ expose_safely(struct call *call, const struct ctlip_status *status,
 	int result;
 
 	remotes_list(&remotes, bridge);
+	/* The daemon checks only the address's own subnet for these. */
+	if (status->has_ipam)
+		remotes_add_name_servers(&remotes,
+		    (struct subnet){
+			status->ipam.range_addr, status->ipam.range_len},
+		    wanted->addr);
 	result = expose_host(
 	    call->link, wanted, (uint32_t)call->seconds * 1000, got, error);
 	if (result == 0 &&
@@ -293,7 +299,7 @@ expose_safely(struct call *call, const struct ctlip_status *status,
 		ipaddr_format(*hidden, text);
 		if (take_back(call, *got, old, nold, error) == 0)
 			ctlclient_fail(error,
-			    "an address in the mesh would cut off %s, which is connected to this host. "
+			    "an address in the mesh would cut off %s, which is connected to this host or is its name server. "
 			    "If that is a pod, end its connection. "
 			    "Otherwise use another ipalloc-range, or first give that machine a route, "
 			    "also for the next boot: ip route add %s via GATEWAY",

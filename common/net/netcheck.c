@@ -142,27 +142,36 @@ netcheck_configured(struct netlink *netlink, struct subnet range,
 /*
  * With systemd-resolved, /etc/resolv.conf names only the local stub resolver.
  */
-uint32_t
-netcheck_find_name_server(struct subnet subnet)
+size_t
+netcheck_list_name_servers(struct subnet subnet, uint32_t *servers, size_t max)
 {
 	static const char *const paths[] = {
 	    "/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
 	char line[256], text[IPV4_STRLEN];
-	uint32_t found = 0, addr;
+	uint32_t addr;
+	size_t n = 0;
 
 	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
 		FILE *file = fopen(paths[i], "re");
 
 		if (file == NULL)
 			continue;
-		while (found == 0 && fgets(line, sizeof(line), file) != NULL)
+		while (n < max && fgets(line, sizeof(line), file) != NULL)
 			if (sscanf(line, "nameserver %15[0-9.]", text) == 1 &&
 			    ipv4_parse(text, &addr) &&
 			    subnet_contains(subnet, addr))
-				found = addr;
+				servers[n++] = addr;
 		fclose(file);
 	}
-	return found;
+	return n;
+}
+
+uint32_t
+netcheck_find_name_server(struct subnet subnet)
+{
+	uint32_t server;
+
+	return netcheck_list_name_servers(subnet, &server, 1) == 1 ? server : 0;
 }
 
 bool

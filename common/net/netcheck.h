@@ -42,7 +42,10 @@ bool netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
  */
 bool netcheck_configured(struct netlink *netlink, struct subnet range,
     const struct ip6map *ip6map, const char *bridge, char *error, size_t size);
-/* Returns a name server of this host that is in the subnet, or 0. */
+/* Lists this host's name servers in the subnet, and returns their number. */
+size_t netcheck_list_name_servers(
+    struct subnet subnet, uint32_t *servers, size_t max);
+/* Returns the first of these, or 0. */
 uint32_t netcheck_find_name_server(struct subnet subnet);
 /* Returns false, with the reason in error, if there is such a server. */
 bool netcheck_name_servers(struct subnet range, char *error, size_t size);

@@ -857,6 +857,24 @@ def attached_pod_must_resolve_names_only_if_it_asks_the_mesh(a):
     a.must('echo nameserver 10.32.0.100 >>/run/resolv.conf && weavectl doctor web db', status=1, says='problem  dns ')
 
 
+def expose_spares_each_name_server_in_the_range(a, router):
+    def expose(**expected):
+        return a.must('unshare -m sh -c "mount --bind /run/resolv.conf /etc/resolv.conf && weavectl ip expose" 2>&1',
+                      **expected)
+
+    servers = '10.40.0.53', '10.41.0.53'
+    a.must(f'ip route add default via {router.address} && weavectl init')
+    for server in servers:
+        router.must(f'ip address add {server}/32 dev lo')
+        a.must(f'echo nameserver {server} >>/run/resolv.conf')
+    for server in servers:
+        said = expose(status=1, says=f'cut off {server}')
+        a.must(f'ping -c 1 {server}')
+        a.must(said.split(': ')[-1].replace('GATEWAY', router.address))
+    expose()
+    a.must(' && '.join(f'ping -c 1 {server}' for server in servers))
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

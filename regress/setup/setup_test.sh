@@ -236,3 +236,6 @@ docker_option_on_a_member_reads_only_a_token_body() {
 attached_pod_must_resolve_names_only_if_it_asks_the_mesh_body() {
 	run cases.py attached_pod_must_resolve_names_only_if_it_asks_the_mesh
 }
+expose_spares_each_name_server_in_the_range_body() {
+	run cases.py expose_spares_each_name_server_in_the_range
+}

@@ -10,9 +10,11 @@
 
 #include "common/array.h"
 #include "common/net/acd.h"
+#include "common/net/netcheck.h"
 #include "common/net/route_lookup.h"
 
 #define ARP_PROBES 3
+#define NAME_SERVERS_MAX 16
 #define WORD_DIGITS 8
 
 static int
@@ -31,6 +33,14 @@ is_outside(const struct remotes *remotes, struct ipaddr addr)
 	    link != remotes->bridge;
 }
 
+static void
+add_if_outside(struct remotes *remotes, struct ipaddr addr)
+{
+	if (is_outside(remotes, addr) &&
+	    ARRAY_APPEND(remotes->addrs, remotes->n, SIZE_MAX) != NULL)
+		remotes->addrs[remotes->n - 1] = addr;
+}
+
 /*
  * After "ip hide", connections through the mesh linger, and their peers seem to
  * be outside. Their local address is gone, which tells them apart.
@@ -38,10 +48,9 @@ is_outside(const struct remotes *remotes, struct ipaddr addr)
 static void
 add_remote(struct remotes *remotes, struct ipaddr local, struct ipaddr addr)
 {
-	if (!ipaddr_needs_zone(addr) && is_outside(remotes, addr) &&
-	    link_towards(remotes, local) == ROUTE_LOCAL &&
-	    ARRAY_APPEND(remotes->addrs, remotes->n, SIZE_MAX) != NULL)
-		remotes->addrs[remotes->n - 1] = addr;
+	if (!ipaddr_needs_zone(addr) &&
+	    link_towards(remotes, local) == ROUTE_LOCAL)
+		add_if_outside(remotes, addr);
 }
 
 /* /proc prints an address as one or four words in the machine's byte order. */
@@ -96,6 +105,19 @@ remotes_list(struct remotes *remotes, const char *bridge)
 		add_remote(remotes, local, addr);
 	add_connections(remotes, "/proc/net/tcp");
 	add_connections(remotes, "/proc/net/tcp6");
+}
+
+void
+remotes_add_name_servers(
+    struct remotes *remotes, struct subnet subnet, uint32_t own)
+{
+	uint32_t servers[NAME_SERVERS_MAX];
+	const size_t n =
+	    netcheck_list_name_servers(subnet, servers, NAME_SERVERS_MAX);
+
+	for (size_t i = 0; i < n && remotes->netlink != NULL; i++)
+		if (servers[i] != own)
+			add_if_outside(remotes, ipaddr_from_ipv4(servers[i]));
 }
 
 void

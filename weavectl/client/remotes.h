@@ -19,6 +19,12 @@ struct remotes {
 
 /* The list is empty if the kernel does not tell. */
 void remotes_list(struct remotes *remotes, const char *bridge);
+/*
+ * Adds this host's name servers in the subnet, except at the address "own",
+ * which the host is about to take.
+ */
+void remotes_add_name_servers(
+    struct remotes *remotes, struct subnet subnet, uint32_t own);
 void remotes_free(struct remotes *remotes);
 /* Returns a machine in this subnet, or NULL. */
 const struct ipaddr *remotes_find_in(
