@@ -875,6 +875,19 @@ def expose_spares_each_name_server_in_the_range(a, router):
     a.must(' && '.join(f'ping -c 1 {server}' for server in servers))
 
 
+def closed_forward_chain_warns_only_with_a_pod(a):
+    def warns():
+        return 'inet filter forward' in a.must('weavectl status')
+
+    a.must('sysctl -qw net.ipv4.ip_forward=0 && weavectl init && weavectl ip expose && ip netns add pod')
+    a.must("nft 'table inet filter { chain forward { type filter hook forward priority 0; policy drop; }; }'")
+    for _ in range(2):
+        a.must('weavectl pod attach pod')
+        wait(lambda: f'the warning: {a.verdict()}', warns)
+        a.must('weavectl pod detach pod')
+        await_ok(a)
+
+
 def main():
     case = globals()[sys.argv[1]]
     hosts = begin(case.__code__.co_argcount)

@@ -239,3 +239,6 @@ attached_pod_must_resolve_names_only_if_it_asks_the_mesh_body() {
 expose_spares_each_name_server_in_the_range_body() {
 	run cases.py expose_spares_each_name_server_in_the_range
 }
+closed_forward_chain_warns_only_with_a_pod_body() {
+	run cases.py closed_forward_chain_warns_only_with_a_pod
+}

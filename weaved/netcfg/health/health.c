@@ -318,9 +318,22 @@ find_blocked(void)
 }
 
 /*
+ * Returns true if only this host's own programs use the mesh. A host that
+ * forwards may be the gateway of other hosts' pods.
+ */
+static bool
+serves_only_itself(void)
+{
+	size_t exposed;
+
+	links_exposed(&exposed);
+	return exposed > 0 && !links_has_pods() && !health_host_forwards();
+}
+
+/*
  * Returns true if the probes show that the firewall forwards all that pods
  * need. For a gateway, only the probe of health-target shows that, and only for
- * IPv4. A host that forwards may be the gateway of other hosts' pods.
+ * IPv4.
  */
 static bool
 forwarding_is_proven(void)
@@ -331,7 +344,7 @@ forwarding_is_proven(void)
 	links_exposed(&exposed);
 	if (bridged == 0 || (health.passed & bridged) != bridged)
 		return false;
-	if (exposed == 0 || (!links_has_pods() && !health_host_forwards()))
+	if (exposed == 0)
 		return true;
 	return (health.passed & BIT(PROBE_TARGET)) != 0 &&
 	    (bridged & BIT(PROBE_TCP6)) == 0;
@@ -357,7 +370,7 @@ health_overrule(struct reason found[FOREIGN_KINDS])
 		health.passed = 0;
 		health.ticks_to_round = 0;
 	}
-	if (forwarding_is_proven())
+	if (serves_only_itself() || forwarding_is_proven())
 		reason_set(forward, CAUSE_NONE);
 }
 
