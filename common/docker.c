@@ -20,6 +20,12 @@ docker_is_owner(const char *id)
 	    strncmp(id, PORT_OWNER_PREFIX, strlen(PORT_OWNER_PREFIX)) == 0;
 }
 
+const char *
+docker_owner_name(const char *id)
+{
+	return docker_is_owner(id) ? strchr(id, DOCKER_NAME_MARK) : NULL;
+}
+
 bool
 docker_endpoint_ok(const struct ctl_endpoint *endpoint)
 {

@@ -16,6 +16,8 @@
  */
 #define DOCKER_OWNER_PREFIX "docker/ethwe/"
 #define DOCKER_NAME_MARK '-'
+/* Releasing this id tells IPAM that Docker has started; see released.h. */
+#define DOCKER_STARTED_ID DOCKER_OWNER_PREFIX "started"
 
 /*
  * Makes the veth pair of an endpoint, or removes it if addr is 0. Without a
@@ -37,6 +39,8 @@ bool docker_is_id(const char *text, size_t digits);
  * Weave Net's driver.
  */
 bool docker_is_owner(const char *id);
+/* Returns the part of an id that stands for a container's name, or NULL. */
+const char *docker_owner_name(const char *id);
 /* Returns true if the endpoint names only what belongs to the driver. */
 bool docker_endpoint_ok(const struct ctl_endpoint *endpoint);
 

@@ -21,6 +21,7 @@
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/docker/driver.h"
+#include "weaved/docker/orphans.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"
 
@@ -184,16 +185,34 @@ is_default_subnet(const struct request *request, struct subnet subnet)
 	    subnet.len == request->ipam.subnet_len;
 }
 
+/* Ignores an error, because Docker would then do without the driver. */
+static void
+answer_activation(struct request *request, const char *error)
+{
+	reply_text((struct call *)request, HTTP_OK,
+	    "{\"Implements\":[\"NetworkDriver\",\"IpamDriver\"]}");
+	watcher_start();
+}
+
 /*
- * Docker activates the driver when it starts, if it has containers in our
- * networks.
+ * Tells IPAM that Docker has started. Repeats that while orphans are being
+ * released, because they are containers of Docker's last run.
  */
+static void
+report_start(struct request *request, const char *error)
+{
+	const bool is_last = error != NULL || orphans_are_removed();
+
+	request->data.ip = (struct ctl_ip){DOCKER_STARTED_ID};
+	queue_send(request, CTL_IP_RELEASE, sizeof(request->data.ip),
+	    is_last ? answer_activation : report_start);
+}
+
+/* Each run of Docker activates the driver once, before any other call. */
 static void
 activate(struct call *call)
 {
-	reply_text(call, HTTP_OK,
-	    "{\"Implements\":[\"NetworkDriver\",\"IpamDriver\"]}");
-	watcher_start();
+	report_start(&call->request, NULL);
 }
 
 static void

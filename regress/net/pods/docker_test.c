@@ -555,17 +555,84 @@ TEST(neighbours_learn_the_new_mac_address_of_a_restarted_container)
 	}
 }
 
-TEST(displaced_container_displaces_no_other)
+TEST(address_waits_for_its_name)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
-	int db, web;
+	char name[16];
+	int last[100];
 
 	host_start(host);
-	db = allocate(host, "db");
+	for (int i = 0; i < 100; i++) {
+		snprintf(name, sizeof(name), "app%d", i);
+		last[i] = allocate(host, name);
+		release(host, last[i]);
+	}
+	host_stop(host);
+	host_start(host);
+	docker_start(host);
+	allocate(host, "job");
+	ATF_REQUIRE(exits_saying(host, "ip allocate other", 0, ""));
+	for (int i = 100; i-- > 0;) {
+		snprintf(name, sizeof(name), "app%d", i);
+		ATF_CHECK_EQ(last[i], allocate(host, name));
+	}
+}
+
+/* The containers end without a call, and IPAM's file predates the boot. */
+static void
+cut_power(struct host *host)
+{
+	host_stop(host);
+	net_run(host->ns, "find %s -name ipam | xargs touch -d @1",
+	    host->directory);
+	host_start(host);
+	docker_start(host);
+}
+
+TEST(address_follows_only_a_name_through_a_power_cut)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	int web, db, nameless;
+
+	host_start(host);
 	web = allocate(host, "web");
+	db = allocate(host, "db");
+	nameless = allocate(host, "");
+	cut_power(host);
 	release(host, web);
-	release(host, db);
-	ATF_REQUIRE_EQ(db, allocate(host, "job"));
-	ATF_CHECK(allocate(host, "db") != web);
+	release(host, nameless);
+	ATF_CHECK(allocate(host, "") > nameless);
+	ATF_CHECK_EQ(db, allocate(host, "db"));
 	ATF_CHECK_EQ(web, allocate(host, "web"));
+}
+
+TEST(start_of_docker_ends_the_guessing)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	int first, second;
+
+	host_start(host);
+	first = allocate(host, "");
+	second = allocate(host, "");
+	/* After a crash, Docker releases the addresses at its next start. */
+	for (int crashed = 0; crashed < 2; crashed++) {
+		if (crashed)
+			docker_start(host);
+		release(host, first);
+		release(host, second);
+		if (!crashed)
+			docker_start(host);
+		ATF_CHECK((first = allocate(host, "")) > second);
+		ATF_CHECK((second = allocate(host, "")) > first);
+
+		/* "compose down" and "up" keep the new addresses. */
+		release(host, second);
+		release(host, first);
+		ATF_CHECK_EQ(first, allocate(host, ""));
+		ATF_CHECK_EQ(second, allocate(host, ""));
+	}
+	/* With live-restore, both have run on, and one is restarted. */
+	docker_start(host);
+	release(host, second);
+	ATF_CHECK_EQ(second, allocate(host, ""));
 }

@@ -305,6 +305,9 @@ adopt_store(struct ipam *ipam, struct store *store)
 	ipam->owners = store->owners;
 	owners_init(&store->owners);
 	ipam->space.fixed = store->space.fixed;
+	ipam->space.released = store->space.released;
+	if (ipam->conf.rebooted)
+		released_docker_started(&ipam->space.released);
 	space_init(&store->space);
 	if (has_ring) {
 		ring_free(&ipam->ring);

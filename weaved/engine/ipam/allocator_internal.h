@@ -444,6 +444,9 @@ bool ports_may_free(const struct owner *owner, bool wanted, uint64_t now);
 bool ports_has(const struct ipam *ipam, const struct owner *owner);
 /* Returns true while the request must wait for one new scan. */
 bool ports_await(struct ipam *ipam, struct request *request, uint64_t now);
+/* Returns true if an earlier run of this container of Docker has a record. */
+bool ports_have_namesake(
+    const struct ipam *ipam, const struct request *request);
 uint64_t ports_tick(struct ipam *ipam, uint64_t now);
 
 /* split_brain.c */

@@ -91,7 +91,8 @@ save(struct ipam *ipam)
 	    .range = ipam->universe,
 	    .state = state_of(ipam),
 	    .owners = ipam->owners,
-	    .space.fixed = ipam->space.fixed};
+	    .space.fixed = ipam->space.fixed,
+	    .space.released = ipam->space.released};
 	struct transfer *transfer = &ipam->transfer;
 	const bool transferring = transfer->step == TRANSFER_SAVING;
 	uint8_t *data = NULL;

@@ -25,6 +25,7 @@
  */
 #include <string.h>
 
+#include "common/docker.h"
 #include "common/podid.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
@@ -352,9 +353,33 @@ is_exhausted(const struct ipam *ipam)
 		   &ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
 }
 
+/* Returns true if a container of Docker has the same name as the record's. */
+static bool
+is_namesake(const struct request *request, const struct owner *owner)
+{
+	const char *name = docker_owner_name(request->owner);
+	const char *recorded = docker_owner_name(owner->id);
+
+	return request->kind == REQUEST_ALLOCATE && name != NULL &&
+	    recorded != NULL && strcmp(name, recorded) == 0 &&
+	    subnet_contains(request->subnet, owner->addr);
+}
+
+bool
+ports_have_namesake(const struct ipam *ipam, const struct request *request)
+{
+	if (!docker_is_owner(request->owner))
+		return false;
+	for (struct owner *owner = owners_first(&ipam->owners, NULL);
+	    owner != NULL; owner = owners_next(owner, NULL))
+		if (is_namesake(request, owner))
+			return true;
+	return false;
+}
+
 /*
- * Returns true if a client or a peer asks for this very address, or if it lies
- * in the range of another peer.
+ * Returns true if a client or a peer asks for this very address, if its
+ * container starts again, or if it lies in the range of another peer.
  */
 static bool
 is_wanted(const struct ipam *ipam, const struct owner *owner)
@@ -362,8 +387,9 @@ is_wanted(const struct ipam *ipam, const struct owner *owner)
 	const struct request *request;
 
 	TAILQ_FOREACH(request, &ipam->waiting, entry)
-		if (request->kind == REQUEST_CLAIM &&
-		    request->addr == owner->addr)
+		if (is_namesake(request, owner) ||
+		    (request->kind == REQUEST_CLAIM &&
+			request->addr == owner->addr))
 			return true;
 	return donor_has_request(ipam, owner->addr) ||
 	    conflict_contested(ipam, owner);

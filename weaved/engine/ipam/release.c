@@ -8,6 +8,9 @@
  *
  * request->addr selects one address of the id, or all of them if it is 0.
  */
+#include <string.h>
+
+#include "common/docker.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
 void
@@ -22,6 +25,11 @@ ipam_release(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 		return;
 	request->asker = asker;
 	request->addr = addr;
+	if (strcmp(name, DOCKER_STARTED_ID) == 0) {
+		released_docker_started(&ipam->space.released);
+		ipam_changed(ipam);
+		request_answer(ipam, request, &(struct ipam_answer){0});
+	}
 	requests_try(ipam, now);
 	ipam_commit(ipam, now);
 }
@@ -48,6 +56,7 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 	const char *id = request->owner;
 	struct owner *owner, *next, *copy;
 	char text[IPV4_STRLEN];
+	bool has_run = false;
 	struct reason why;
 
 	for (owner = owners_first(&ipam->owners, id);
@@ -76,10 +85,15 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 			copy = owners_find(&request->released, id, owner->addr);
 			copy_lifetime(copy, owner);
 		}
+		/* Both are 0 in a record from before a power cut. */
+		has_run |=
+		    owner->assigned_scan != 0 || owner->attached_scan != 0;
 		ipam_forget(ipam, owner);
 		ipam->ports.released = ipam->ports.asked;
 		request->count++;
 	}
+	if (has_run)
+		released_container_stopped(&ipam->space.released, id);
 	ipam->counters.releases += request->count;
 	if (request->count == 0)
 		request_fail(ipam, request, REASON(ADDRESS_NONE));

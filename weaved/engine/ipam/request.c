@@ -574,9 +574,11 @@ take_address(struct ipam *ipam, struct request *request, struct round *round,
 
 	/*
 	 * A port that weaved did not create can take an address at any time, so
-	 * rescan first.
+	 * rescan first. A scan also frees what this container had before a
+	 * power cut.
 	 */
-	if (ipam->ports.foreign && ports_await(ipam, request, round->now))
+	if ((ipam->ports.foreign || ports_have_namesake(ipam, request)) &&
+	    ports_await(ipam, request, round->now))
 		return false;
 	if (space_allocate(&ipam->space, range, request->owner, addr))
 		return true;

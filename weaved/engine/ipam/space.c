@@ -2,7 +2,6 @@
  * This host's owned and free addresses (space.h). The list_*() functions
  * implement sets of addresses as sorted arrays of ranges.
  */
-#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -200,65 +199,29 @@ space_set_owned(struct space *space, const struct ip_range *ranges, size_t n)
 	return true;
 }
 
-static uint64_t
-hash(const char *name)
-{
-	static const uint8_t key[crypto_shorthash_KEYBYTES];
-	const char *container = strchr(name, DOCKER_NAME_MARK);
-	uint64_t result;
-
-	if (docker_is_owner(name) && container != NULL)
-		name = container;
-	crypto_shorthash(
-	    (uint8_t *)&result, (const uint8_t *)name, strlen(name), key);
-	return result;
-}
-
 /*
- * Returns the index of the address in "released", or nreleased if it is absent.
+ * Returns the address that this container has released last, or else the lowest
+ * guess, which is right if containers start in their first order; or else 0.
  */
-static size_t
-find_released(const struct space *space, uint32_t addr)
-{
-	size_t i = 0;
-
-	while (i < space->nreleased && space->released[i].addr != addr)
-		i++;
-	return i;
-}
-
-/* Returns true if the owner's last address in the range has been taken. */
-static bool
-is_displaced(
-    const struct space *space, struct ip_range range, uint64_t owner_hash)
-{
-	for (size_t i = space->nreleased; i-- > 0;) {
-		const uint32_t addr = space->released[i].addr;
-
-		if (space->released[i].owner == owner_hash &&
-		    addr >= range.start && addr < range.end)
-			return !list_contains(&space->free, addr);
-	}
-	return false;
-}
-
-/* Returns the released address that suits this container best, or 0. */
 static uint32_t
-find_released_by_docker(
-    const struct space *space, struct ip_range range, uint64_t owner_hash)
+find_old_address(struct space *space, struct ip_range range, const char *id)
 {
+	const bool may_guess = released_begin_guess(&space->released, id);
+	const uint64_t owner = released_hash(id);
 	uint32_t lowest = 0;
 
-	for (size_t i = space->nreleased; i-- > 0;) {
-		const uint32_t addr = space->released[i].addr;
+	for (size_t i = space->released.n; i-- > 0;) {
+		const struct released_address *entry = &space->released.list[i];
+		const uint32_t addr = entry->addr;
 
-		if (!space->released[i].by_docker || addr < range.start ||
-		    addr >= range.end || !list_contains(&space->free, addr) ||
+		if (addr < range.start || addr >= range.end ||
+		    !list_contains(&space->free, addr) ||
 		    list_contains(&space->fixed, addr))
 			continue;
-		if (space->released[i].owner == owner_hash)
+		if (entry->owner == owner)
 			return addr;
-		if (lowest == 0 || addr < lowest)
+		if (may_guess && entry->guessable &&
+		    (lowest == 0 || addr < lowest))
 			lowest = addr;
 	}
 	return lowest;
@@ -273,13 +236,11 @@ bool
 space_allocate(struct space *space, struct ip_range range, const char *owner,
     uint32_t *addr)
 {
-	const uint64_t owner_hash = hash(owner);
-	const bool reuse =
-	    docker_is_owner(owner) && !is_displaced(space, range, owner_hash);
-	size_t oldest = space->nreleased;
+	const uint64_t owner_hash = released_hash(owner);
+	const struct released_address *oldest = NULL;
 
-	if (reuse &&
-	    (*addr = find_released_by_docker(space, range, owner_hash)) != 0)
+	if (docker_is_owner(owner) &&
+	    (*addr = find_old_address(space, range, owner)) != 0)
 		return space_claim(space, *addr);
 	for (size_t i = list_find(&space->free, range.start);
 	    i < space->free.n && space->free.items[i].start < range.end; i++) {
@@ -287,21 +248,22 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 
 		for (uint32_t next = MAX(item->start, range.start);
 		    next < MIN(item->end, range.end); next++) {
-			size_t at = find_released(space, next);
+			const struct released_address *entry =
+			    released_find(&space->released, next);
 
 			if (list_contains(&space->fixed, next))
 				continue;
-			if (reuse || at == space->nreleased ||
-			    space->released[at].owner == owner_hash) {
+			if (entry == NULL || entry->owner == owner_hash) {
 				*addr = next;
 				return space_claim(space, next);
 			}
-			oldest = MIN(oldest, at);
+			if (oldest == NULL || entry < oldest)
+				oldest = entry;
 		}
 	}
-	if (oldest == space->nreleased)
+	if (oldest == NULL)
 		return false;
-	*addr = space->released[oldest].addr;
+	*addr = oldest->addr;
 	return space_claim(space, *addr);
 }
 
@@ -337,28 +299,6 @@ space_claim(struct space *space, uint32_t addr)
 	    list_remove(&space->free, (struct ip_range){addr, addr + 1});
 }
 
-/*
- * Appends the address to "released". First removes the address's earlier entry
- * or, if the list is full, the oldest entry.
- */
-static void
-remember_released(struct space *space, uint32_t addr, const char *owner)
-{
-	size_t at = find_released(space, addr);
-
-	if (at == SPACE_RELEASED_MAX) /* absent from a full list */
-		at = 0;
-	if (at < space->nreleased) {
-		space->nreleased--;
-		memmove(&space->released[at], &space->released[at + 1],
-		    (space->nreleased - at) * sizeof(space->released[0]));
-	}
-	space->released[space->nreleased].addr = addr;
-	space->released[space->nreleased].owner = hash(owner);
-	space->released[space->nreleased].by_docker = docker_is_owner(owner);
-	space->nreleased++;
-}
-
 bool
 space_release(struct space *space, uint32_t addr, const char *owner)
 {
@@ -368,7 +308,9 @@ space_release(struct space *space, uint32_t addr, const char *owner)
 	if (!list_add(&space->free, (struct ip_range){addr, addr + 1}))
 		return false;
 	if (owner != NULL)
-		remember_released(space, addr, owner);
+		released_add(&space->released,
+		    (struct released_address){
+			released_hash(owner), addr, docker_is_owner(owner)});
 	return true;
 }
 

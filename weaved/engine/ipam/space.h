@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "weaved/engine/ipam/released.h"
+
 /* Addresses from start up to, but not including, end. start < end. */
 struct ip_range {
 	uint32_t start;
@@ -28,9 +30,6 @@ struct range_list {
 	size_t n, size;
 };
 
-/* Number of addresses that are remembered as released lately. */
-#define SPACE_RELEASED_MAX 64
-
 /* Maximum number of fixed addresses that are remembered. */
 #define SPACE_FIXED_MAX 4096
 
@@ -47,12 +46,7 @@ struct space {
 	 */
 	struct range_list fixed;
 	uint32_t changes; /* number of changes to the list "owned" */
-	struct {
-		uint32_t addr;
-		bool by_docker;
-		uint64_t owner; /* hash of its previous owner's name */
-	} released[SPACE_RELEASED_MAX]; /* the oldest first */
-	size_t nreleased;
+	struct released released;
 };
 
 void space_init(struct space *space);
@@ -73,11 +67,7 @@ bool space_set_owned(
  * other is free, because packets for that owner may still be on their way. A
  * fixed address is never chosen.
  *
- * A container of Docker is a new owner at each start, but proxies expect it to
- * keep its address. So it gets the one that a container of its name has
- * released, or else the lowest that any has released, or else the lowest free
- * one. That leaves no gap into which it could move later. If its address has
- * been taken, it counts as an ordinary owner, and displaces no other container.
+ * A container of Docker gets its own address back, or a guess; see released.h.
  */
 bool space_allocate(struct space *space, struct ip_range range,
     const char *owner, uint32_t *addr);

@@ -15,6 +15,9 @@
 #define FIXED_ID "weave/fixed/address"
 #define PORTS_END "ports"
 #define PORTS_END_LEN (sizeof(PORTS_END) - 1)
+#define RELEASED_END "released"
+#define RELEASED_END_LEN (sizeof(RELEASED_END) - 1)
+#define RELEASED_LEN 13 /* bytes of one entry */
 
 static void
 put_address(
@@ -45,6 +48,28 @@ put_owners(struct gob_encoder *enc, const struct store *store)
 			put_address(enc, addr, 32, FIXED_ID);
 }
 
+static void
+put_released(struct gob_encoder *enc, const struct released *released)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < released->n; i++) {
+		const struct released_address *entry = &released->list[i];
+
+		if (!entry->by_docker)
+			continue;
+		bytes_put_uint(enc, entry->addr, 4);
+		bytes_put_uint(enc, entry->owner, 8);
+		bytes_put_uint(
+		    enc, entry->guessable && !released->docker_is_starting, 1);
+		n++;
+	}
+	if (n == 0)
+		return;
+	bytes_put_uint(enc, n, 4);
+	gob_encode_raw(enc, RELEASED_END, RELEASED_END_LEN);
+}
+
 uint8_t *
 store_encode(const struct store *store, size_t *len)
 {
@@ -54,6 +79,7 @@ store_encode(const struct store *store, size_t *len)
 	gob_encode_init(&enc, STORE_MAX);
 	gob_encode_init(&state, STORE_MAX);
 	ipam_state_encode(&state, &store->state);
+	put_released(&state, &store->space.released);
 	for (struct owner *owner = owners_first(&store->owners, NULL);
 	    owner != NULL; owner = owners_next(owner, NULL))
 		bytes_put_uint(&state, owner->port, 1);
@@ -108,17 +134,45 @@ read_owners(struct store *store, struct reading *in)
 	return NULL;
 }
 
+/* Reads the optional released addresses, with which these bytes end. */
+static void
+read_released(struct released *released, const uint8_t *state, size_t len)
+{
+	struct reading in;
+	uint64_t n;
+
+	if (len < 4 + RELEASED_END_LEN ||
+	    memcmp(state + len - RELEASED_END_LEN, RELEASED_END,
+		RELEASED_END_LEN) != 0)
+		return;
+	len -= 4 + RELEASED_END_LEN;
+	in = (struct reading){.p = state + len, .end = state + len + 4};
+	n = bytes_take_uint(&in, 4);
+	if (n > RELEASED_DOCKER_MAX || n * RELEASED_LEN > len)
+		return;
+	for (in.p = state + len - n * RELEASED_LEN; n > 0; n--) {
+		struct released_address entry = {.by_docker = true};
+
+		entry.addr = (uint32_t)bytes_take_uint(&in, 4);
+		entry.owner = bytes_take_uint(&in, 8);
+		entry.guessable = bytes_take_uint(&in, 1) != 0;
+		released_add(released, entry);
+	}
+}
+
 /*
- * Reads the optional port states that follow the gossiped state. That state
- * ends with a zero, so it cannot be mistaken for PORTS_END.
+ * Reads the optional parts that follow the gossiped state, from the end. That
+ * state ends with a zero, so it cannot be mistaken for the mark of such a part.
  */
 static void
-read_ports(struct store *store, const uint8_t *state, size_t len)
+read_trailers(struct store *store, const uint8_t *state, size_t len)
 {
 	if (len < store->owners.n + PORTS_END_LEN ||
 	    memcmp(state + len - PORTS_END_LEN, PORTS_END, PORTS_END_LEN) != 0)
 		return;
-	state += len - PORTS_END_LEN - store->owners.n;
+	len -= PORTS_END_LEN + store->owners.n;
+	read_released(&store->space.released, state, len);
+	state += len;
 	for (struct owner *owner = owners_first(&store->owners, NULL);
 	    owner != NULL; owner = owners_next(owner, NULL), state++)
 		owner->port =
@@ -142,7 +196,7 @@ read_body(struct store *store, struct reading *in)
 	if ((error = ipam_state_decode(&store->state, state, len)) != NULL ||
 	    (error = read_owners(store, in)) != NULL)
 		return error;
-	read_ports(store, state, len);
+	read_trailers(store, state, len);
 	if (store->state.has_ring && store->state.ring.nentries > 0 &&
 	    (error = ring_check(&store->state.ring)) != NULL)
 		return error;

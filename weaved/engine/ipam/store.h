@@ -5,8 +5,10 @@
  *
  * 	"weaved ipam 1\n"   BLAKE2b-256 of the rest
  * 	name 8   start 4   end 4   uid 8
- * 	length of the next two lines 4
+ * 	length of the next four lines 4
  * 	state as it is gossiped (messages.h)
+ * 	for each address that Docker released: address 4, owner 8, guessable 1
+ * 	if there are any: their number 4; then "released"
  * 	for each address that has an owner: enum owner_port 1; then "ports"
  * 	number of addresses 4
  * 	for each address: address 4, prefix 1, length of the id 1, id
@@ -14,8 +16,8 @@
  * 128 is added to the prefix of an address that must never be reclaimed. Each
  * fixed address (space.h) has a second entry, with the id
  * "weave/fixed/address". Earlier releases treat such an entry as a container
- * that is gone, and they ignore the port states, so they can read the file,
- * too.
+ * that is gone, and they ignore what they do not know after the gossiped state,
+ * so they can read the file, too.
  */
 #ifndef ENGINE_IPAM_STORE_H
 #define ENGINE_IPAM_STORE_H
@@ -37,7 +39,7 @@ struct store {
 	struct ip_range range;
 	struct ipam_state state;
 	struct owners owners;
-	struct space space; /* only its fixed addresses */
+	struct space space; /* only its fixed and released addresses */
 };
 
 /* Returns *len bytes, which the caller must free, or NULL if out of memory. */

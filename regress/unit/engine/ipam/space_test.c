@@ -214,9 +214,9 @@ TEST(released_addresses_are_reused_last)
 		ATF_CHECK_EQ(order[i], addr);
 	}
 	ATF_CHECK(!space_allocate(&space, few, "new", &addr));
-	for (uint32_t i = 0; i < 3 * SPACE_RELEASED_MAX; i++) {
+	for (uint32_t i = 0; i < 3 * RELEASED_PODS_MAX; i++) {
 		ATF_REQUIRE(space_allocate(&space, all, "new", &addr));
-		ATF_CHECK_EQ(104 + i % (SPACE_RELEASED_MAX + 1), addr);
+		ATF_CHECK_EQ(104 + i % (RELEASED_PODS_MAX + 1), addr);
 		ATF_REQUIRE(space_release(&space, addr, "old"));
 	}
 	/* Its former owner may have an address again at once. */
