@@ -1326,3 +1326,4 @@ FINDING(783, SUBNETS_ONLY, NOTE, BY_NETCFG, NONE,
     "the rest of %s can leave in clear",
     "if it needs other machines there, set \"drop-host-leaks: no\" and reload; "
     "otherwise run: weavectl ip expose net:%s")
+REFUSAL(784, MAC_USED, "another container of this host has that MAC address")

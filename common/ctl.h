@@ -830,7 +830,9 @@ struct ctl_address {
 	uint32_t addr;
 	uint8_t len;
 	uint8_t kept; /* reserved by hand under the ID of a container */
-	uint8_t pad[2];
+	uint8_t
+	    inherited; /* another container of Docker may have had it last */
+	uint8_t pad;
 };
 
 /* An unanswered request for an address. */

@@ -28,6 +28,7 @@
 #define CALL_MS 25000 /* our timeout for a call; Docker's is longer */
 #define CALLS_MAX 1024 /* unanswered calls; a bridge has no more ports */
 #define RECENT_MAX 256 /* see driver.recent */
+#define RANDOM_MAC_BYTE 0x06 /* local and unicast, and not CTL_MAC_PREFIX */
 #define ROUTE_CONNECTED 1 /* Docker's type of a route without a next hop */
 #define GATEWAY "com.docker.network.gateway"
 #define ENDPOINT_NAME "com.docker.network.endpoint.name"
@@ -530,20 +531,44 @@ create_endpoint(struct call *call)
 	queue_lookup(&call->request, addr, prepare_endpoint);
 }
 
+/* Returns the MAC address that the container asks for, or an empty text. */
+static const char *
+given_mac(const struct call *call)
+{
+	return string_member(
+	    json_object_get(call->input, "Interface"), "MacAddress");
+}
+
+/* With host ranges, peers accept only the derived MAC address. */
+static bool
+may_choose_mac(const struct call *call)
+{
+	return *given_mac(call) == '\0' &&
+	    !settings_have_ranges(child_settings());
+}
+
+static void
+make_endpoint_with_random_mac(struct call *call)
+{
+	randombytes_buf(call->endpoint.mac, sizeof(call->endpoint.mac));
+	call->endpoint.mac[0] = RANDOM_MAC_BYTE;
+	make_endpoint(call);
+}
+
 /*
  * Derives the MAC address from the IP address, so that the neighbours' ARP
- * tables stay right if another container gets that IP address.
+ * tables stay right when the container restarts.
  *
- * Tools that copy a container ask for the original's MAC address. The copy then
- * also holds the IP address from which this MAC address was derived, so that no
- * third container, on any host, gets the same MAC address.
+ * Tools that copy a container ask for the original's MAC address. So whoever
+ * inherits the original's IP address gets a random one. If that IP address is
+ * free, the copy holds it, too, so that no other host derives the same MAC
+ * address. On this host, netcfg refuses a duplicate.
  */
 static void
 prepare_endpoint(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
-	const char *given = string_member(
-	    json_object_get(call->input, "Interface"), "MacAddress");
+	const char *given = given_mac(call);
 	struct ctl_endpoint *endpoint = &call->endpoint;
 	uint64_t mac = (uint64_t)CTL_MAC_PREFIX << 32 | request->address.addr;
 
@@ -559,7 +584,10 @@ prepare_endpoint(struct request *request, const char *error)
 		peername_put(mac, endpoint->mac);
 		strlcpy(endpoint->owner, request->address.id,
 		    sizeof(endpoint->owner));
-		reserve_mac(call, mac);
+		if (request->address.inherited && may_choose_mac(call))
+			make_endpoint_with_random_mac(call);
+		else
+			reserve_mac(call, mac);
 	}
 }
 
@@ -588,18 +616,27 @@ reserve_mac(struct call *call, uint64_t mac)
 }
 
 static void
+refuse_mac(struct call *call, const char *error)
+{
+	const uint64_t mac = peername_get(call->endpoint.mac);
+	char text[PEERNAME_STRLEN], addr[IPV4_STRLEN];
+
+	refuse(call,
+	    "the MAC address %s belongs to %s; leave out --mac-address (%s)",
+	    peername_format(mac, text), ipv4_format((uint32_t)mac, addr),
+	    error);
+}
+
+/* An owner on this host may have the address with another MAC address. */
+static void
 reserve_mac_done(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
-	char mac[PEERNAME_STRLEN], addr[IPV4_STRLEN];
 
-	if (error == NULL)
+	if (error == NULL || request->cause == CAUSE_ADDRESS_OWNED)
 		make_endpoint(call);
 	else
-		refuse(call,
-		    "the MAC address %s belongs to %s; leave out --mac-address (%s)",
-		    peername_format(peername_get(call->endpoint.mac), mac),
-		    ipv4_format(request->data.ip.addr, addr), error);
+		refuse_mac(call, error);
 }
 
 static void
@@ -618,10 +655,16 @@ static void
 make_endpoint_done(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
-	const json_t *interface = json_object_get(call->input, "Interface");
 	const struct ctl_endpoint *endpoint = &request->data.endpoint;
 	char mac[PEERNAME_STRLEN];
 
+	if (error != NULL && request->cause == CAUSE_MAC_USED) {
+		if (may_choose_mac(call) && endpoint->mac[0] != RANDOM_MAC_BYTE)
+			make_endpoint_with_random_mac(call);
+		else
+			refuse_mac(call, error);
+		return;
+	}
 	if (error == NULL) {
 		struct recent *recent =
 		    &driver.recent[driver.endpoints_made++ % RECENT_MAX];
@@ -630,7 +673,7 @@ make_endpoint_done(struct request *request, const char *error)
 		    .multicast = is_default_subnet(request, call->subnet)};
 		memcpy(recent->tag, endpoint->tag, sizeof(recent->tag));
 	}
-	if (error != NULL || *string_member(interface, "MacAddress") != '\0')
+	if (error != NULL || *given_mac(call) != '\0')
 		reply_outcome(request, error);
 	else
 		reply(call,

@@ -23,6 +23,12 @@ struct search {
 	struct netlink_link port; /* its index is 0 if there is none */
 };
 
+struct mac_search {
+	const uint8_t *mac;
+	int bridge;
+	bool found;
+};
+
 struct requester {
 	struct pipe *pipe;
 	uint32_t id; /* id of the request */
@@ -42,7 +48,30 @@ remove_pair(const char *name)
 	return 0;
 }
 
-/* Returns -1 with errno, or with the guard's refusal in *why. */
+static void
+match_mac(void *arg, const struct netlink_link *link)
+{
+	struct mac_search *search = arg;
+	struct port_label label;
+
+	if (link->master == search->bridge &&
+	    link_cache_label(link->index, &label) == 0 && label.has_mac &&
+	    memcmp(label.mac, search->mac, sizeof(label.mac)) == 0)
+		search->found = true;
+}
+
+/* Checks only derived MAC addresses; others are the operator's choice. */
+static bool
+mac_is_used(const uint8_t *mac, int bridge)
+{
+	struct mac_search search = {mac, bridge};
+
+	if (peername_get(mac) >> 32 == CTL_MAC_PREFIX)
+		link_cache_list(match_mac, &search);
+	return search.found;
+}
+
+/* Returns -1 with errno, or with a refusal in *why. */
 static int
 make_pair(const struct ctl_endpoint *endpoint, const char *name,
     const char *bridge_name, struct reason *why)
@@ -66,6 +95,10 @@ make_pair(const struct ctl_endpoint *endpoint, const char *name,
 	memcpy(label.mac, endpoint->mac, sizeof(label.mac));
 	if (netlink_get_link(netlink, bridge_name, &bridge) == -1)
 		return -1;
+	if (mac_is_used(endpoint->mac, bridge.index)) {
+		reason_set(why, CAUSE_MAC_USED);
+		return -1;
+	}
 	/* See pod_choose_mtu(). */
 	if (bridge.mtu == POD_MTU_WEAVE)
 		veth.mtu = POD_MTU_WEAVE;

@@ -339,6 +339,33 @@ TEST(copied_mac_address_is_handled)
 	DOCKER_HAS(docker_answer, "MAC address is invalid");
 }
 
+static void
+check_macs_differ(const struct container *a, const struct container *b)
+{
+	net_run(a->ns, "ip link show ethwe0 | grep ether >mac");
+	net_run(b->ns, "ip link show ethwe0 | grep ether | grep -qvFf mac");
+}
+
+TEST(copy_starts_although_another_container_has_its_old_address)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	struct container web, worker;
+
+	host_start(host);
+	ATF_REQUIRE(start(&web, host, ALL, ""));
+	container_stop(&web);
+	ATF_REQUIRE(start(&worker, host, ALL, ""));
+	ATF_REQUIRE_STREQ("10.32.0.1", worker.in[0].address);
+	strlcpy(web.in[0].mac, "02:77:0a:20:00:01", sizeof(web.in[0].mac));
+	ATF_REQUIRE_MSG(container_start(&web), "%s", docker_answer);
+	check_macs_differ(&web, &worker);
+
+	/* The operator pins the other container to that address. */
+	container_stop(&worker);
+	ATF_REQUIRE(start(&worker, host, ALL, "10.32.0.1"));
+	check_macs_differ(&web, &worker);
+}
+
 /* A request that waits for another host holds up only itself. */
 TEST(slow_request_blocks_no_other)
 {

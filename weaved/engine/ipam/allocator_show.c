@@ -269,6 +269,8 @@ show_addresses(const struct ipam *ipam, ipam_emit emit, void *arg)
 		row.addr = owner->addr;
 		row.len = owner->len;
 		row.kept = owner->kept;
+		row.inherited =
+		    space_is_inherited(&ipam->space, owner->addr, owner->id);
 		emit(arg, CTL_ADDRESS, &row, sizeof(row));
 	}
 }

@@ -283,6 +283,17 @@ space_allocate_fixed(struct space *space, struct ip_range range, uint32_t *addr)
 	return space_claim(space, *addr);
 }
 
+bool
+space_is_inherited(const struct space *space, uint32_t addr, const char *owner)
+{
+	const struct released_address *entry =
+	    released_find(&space->released, addr);
+
+	return entry != NULL && entry->by_docker &&
+	    entry->owner != released_hash(owner) &&
+	    !list_contains(&space->fixed, addr);
+}
+
 void
 space_mark_fixed(struct space *space, uint32_t addr)
 {

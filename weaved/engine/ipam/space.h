@@ -74,6 +74,9 @@ bool space_allocate(struct space *space, struct ip_range range,
 /* The same for a fixed address, which is an ordinary one from then on. */
 bool space_allocate_fixed(
     struct space *space, struct ip_range range, uint32_t *addr);
+/* Returns true if "owner" has got addr unasked, from a container of Docker. */
+bool space_is_inherited(
+    const struct space *space, uint32_t addr, const char *owner);
 /* Marks addr as fixed, unless there are too many such addresses. */
 void space_mark_fixed(struct space *space, uint32_t addr);
 /* Marks addr as used. Returns false if it is not ours or already in use. */
