@@ -559,7 +559,7 @@ step_move() {
 # shellcheck source=regress/engines/truth.sh
 . regress/engines/truth.sh
 
-[ $# -gt 0 ] || set -- docker nginx networks readme hosts libvirt lxc containers nomad attach remove reinstall first_host truth ${WEAVER:+move}
+[ $# -gt 0 ] || set -- docker nginx restarts networks readme hosts libvirt lxc containers nomad attach remove reinstall first_host truth ${WEAVER:+move}
 [ -n "${WEAVER:-}" ] || echo "WEAVER is not set, so the move from Weave Net is not tested"
 [ "${KEEP:-}" = yes ] || trap 'hosts down' EXIT
 for step; do

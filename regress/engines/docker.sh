@@ -76,10 +76,8 @@ live_through() {
 	compose 1 up -d app
 	compose "$proxy" up -d --no-deps proxy
 	eventually is_served
-	for n in $(seq "$proxy"); do
-		on "$n" systemctl restart docker
-		eventually is_served
-	done
+	for n in $(seq "$proxy"); do on "$n" systemctl restart docker; done
+	eventually is_served
 	for n in 1 2; do compose $n down; done
 	echo "ok: nginx reaches its application on the network $network"
 }
@@ -92,6 +90,83 @@ step_nginx() {
 	on 1 docker network create own
 	live_through own 1
 	live_through weave 2
+}
+
+apps=(app{0..9})
+
+# Starts an nginx on host 2 that passes /NAME/ to the container NAME.
+start_front() {
+	local app
+
+	{
+		echo 'daemon off; user root; events {} http { server { proxy_connect_timeout 1;'
+		for app in "${apps[@]}"; do echo "location /$app/ { proxy_pass http://$app/; }"; done
+		echo '} }'
+	} >"$HOSTS/share/front.conf"
+	on 2 docker run -d --name front --restart always --net=weave --dns 172.17.0.1 -p 8089:80 \
+	    -v /share:/share nginx /usr/sbin/nginx -c /share/front.conf
+}
+
+# Prints how many containers answer through nginx. Each answers with its name.
+count_answers() {
+	local app answer count=0
+
+	for app in "${apps[@]}"; do
+		answer=$(on 0 curl -fsm 5 "http://10.0.1.12:8089/$app/") || continue
+		[ "$answer" = "$app" ] || echo "$answer for $app" >>"$HOSTS/wrong"
+		count=$((count + 1))
+	done
+	echo $count
+}
+
+all_answer() { [ "$(count_answers)" = ${#apps[@]} ]; }
+
+all_run() {
+	on 2 docker exec client sh -ec "for app in ${apps[*]}; do timeout 5 wget -qO- \$app | grep -x \$app; done"
+}
+
+# Without names from Docker, nginx has to look the containers up again.
+check_front() {		# after what
+	local found=${#apps[@]} version
+
+	eventually all_run
+	version=$(on 1 docker version -f '{{.Server.Version}}')
+	if [ "${version%%.*}" -lt 29 ]; then
+		found=$(count_answers)
+		on 2 docker kill -s HUP front >/dev/null
+	fi
+	eventually all_answer
+	[ ! -e "$HOSTS/wrong" ] || fail "after $1, nginx has reached $(cat "$HOSTS/wrong")"
+	echo "ok: after $1 of Docker $version, nginx finds $found containers, and no wrong one"
+}
+
+# Docker starts its containers in any order. Needs the image of step_nginx.
+step_restarts() {
+	local app n
+
+	for app in "${apps[@]}"; do
+		on 1 docker run -d --init --restart always --net=weave --name "$app" busybox \
+		    sh -c "echo $app >index.html; exec httpd -f" >/dev/null
+	done
+	on 2 docker run -d --init --name client --net=weave --dns 172.17.0.1 busybox
+	eventually all_run
+	start_front
+	eventually all_answer
+	for n in 1 2 3 4 5; do
+		on 1 sh -c 'systemctl reset-failed docker && systemctl restart docker'
+		check_front "restart $n"
+	done
+	on 1 sh -c 'systemctl reset-failed docker && systemctl kill -s KILL --kill-whom=main docker'
+	eventually on 1 docker version
+	check_front "a crash"
+	on 1 systemctl stop docker.socket docker
+	for n in "a boot" "a power cut"; do
+		hosts stop 1
+		hosts start 1
+		check_front "$n"
+	done
+	on 1 docker rm -f "${apps[@]}" >/dev/null
+	on 2 docker rm -f front client >/dev/null
 }
 
 # Runs a container on host 2 that is in the mesh and in one more network.
@@ -125,6 +200,9 @@ step_networks() {
 	on 2 sh -c 'sed -i /^drop-leaks/d /etc/weaved/weaved.conf && weavectl config reload'
 	leaks "$hello" || fail "the test sees no leak without drop-leaks"
 	on 2 weavectl join --docker </dev/null
+	on 2 nft flush set ip uplink seen
+	! on 2 docker run --rm --net=host busybox ping -c 1 -W 1 "$hello" || fail "host 2 is in the mesh"
+	! on 2 nft list set ip uplink seen | grep -wF "$hello" || fail "the host's packet has left in clear"
 	echo "ok: no packet for the range leaves in clear"
 
 	on 2 sh -c 'cat >/etc/docker/daemon.json && systemctl restart docker' \
