@@ -152,3 +152,23 @@ log_solved(struct log_problem *problem)
 		log_info("resolved: %s", problem->text);
 	problem->text[0] = '\0';
 }
+
+bool
+log_repeat_pass(struct log_repeat *repeat, const char *text, uint64_t now)
+{
+	struct logged_text *oldest = &repeat->texts[0];
+	uint64_t hash = 0;
+
+	for (; *text != '\0'; text++)
+		hash = hash * 131 + (unsigned char)*text;
+	for (unsigned i = 0; i < LOG_REPEAT_TEXTS; i++) {
+		struct logged_text *logged = &repeat->texts[i];
+
+		if (logged->hash == hash && now < logged->until)
+			return false;
+		if (logged->until < oldest->until)
+			oldest = logged;
+	}
+	*oldest = (struct logged_text){hash, now + LOG_REPEAT_MS};
+	return true;
+}

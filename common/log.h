@@ -85,4 +85,23 @@ void log_problem(struct log_problem *problem, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 void log_solved(struct log_problem *problem);
 
+/*
+ * Keeps the log short while an operation is retried and keeps failing: each
+ * failure is logged when it is new, and then once in LOG_REPEAT_MS.
+ */
+#define LOG_REPEAT_MS 600000
+/* One state can have several failures in turn, such as no route and timeout. */
+#define LOG_REPEAT_TEXTS 4
+
+/* The failures that were logged last. All zeros forget them. */
+struct log_repeat {
+	struct logged_text {
+		uint64_t hash;
+		uint64_t until; /* ms */
+	} texts[LOG_REPEAT_TEXTS];
+};
+
+/* Returns true if the failure with this text is to be logged now. */
+bool log_repeat_pass(struct log_repeat *repeat, const char *text, uint64_t now);
+
 #endif

@@ -15,7 +15,6 @@
  *
  *   watcher_fail()    retry after a growing delay
  *   watcher_reject()  the same, but read the whole list again
- *   watcher_expire()  the same as watcher_reject(), with the shortest delay
  *
  * An optional kind is "absent" if the server answers 404, or 403 although it
  * has never let us read the kind. watcher_handle_absent() then empties the list
@@ -41,6 +40,9 @@
 /* maximum backoff if the server is unreachable; retries cost it nothing */
 #define BACKOFF_UNREACHABLE_MS 4000
 #define RELIST_MS 180000 /* after this long without the server, list again */
+/* Lists that are repeated within this time wait longer and longer, ms. */
+#define LIST_BACKOFF_RESET_MS 120000
+#define PAGE_RETRIES 10 /* failures of one page, until the list begins again */
 #define STEADY_MS 10000 /* a watch that lasts this long has worked */
 #define OBJECT_NAME_SIZE 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
 #define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
@@ -48,13 +50,17 @@
 #define CONTINUE_MAX 4096
 #define SELECTOR_MAX 320 /* size of the part of a URL that names a node */
 #define PATH_SIZE (CONTINUE_MAX + 512)
-#define GET_SECONDS 30 /* time limit for one page of a list, s */
+/* Time limit for a page, s. The server itself gives up after 60 s. */
+#define PAGE_SECONDS 65
+#define LATE_SECONDS 30 /* how long after its end a watch is given up */
 /* A list with this many times the objects that we can store may be endless. */
 #define ENDLESS_FACTOR 4
 #define HTTP_OK 200
 #define HTTP_FORBIDDEN 403
 #define HTTP_NOT_FOUND 404
 #define HTTP_GONE 410
+#define HTTP_TOO_MANY_REQUESTS 429
+#define HTTP_SERVER_ERROR 500
 
 enum watcher_state {
 	WATCH_WAITING, /* waits until the time in the field retry_at */
@@ -107,6 +113,11 @@ struct watcher {
 	uint64_t not_before; /* the server allows no request before this time */
 	/* last delay after a failure, ms, or 0 after a success */
 	uint64_t backoff;
+	uint64_t rejected_at; /* time of the last watcher_reject() */
+	uint64_t list_backoff; /* "backoff" after that call */
+	unsigned page_failures; /* in a row, without those by throttling */
+	/* the list has expired between two pages, so request it in one piece */
+	bool unpaged;
 	/*
 	 * number of objects read so far from the current list, plus 1 for each
 	 * page, because even empty pages could follow each other for ever; if
@@ -122,7 +133,7 @@ struct watcher {
 	bool listed_one_node;
 	struct json_filter filter;
 	bool page_complete; /* the present page of the list is complete */
-	struct log_limit limit;
+	struct log_repeat failures;
 	struct log_problem problem; /* about objects that were left out */
 	char error[WATCH_ERROR_MAX];
 };
@@ -139,6 +150,7 @@ static const char err_other_kind[] = "another kind of object";
 static const char err_bad_event[] = "the API server sent a malformed change";
 static const char err_version_back[] =
     "the API server's version has gone back, as after a restore of etcd";
+static const char err_throttled[] = "the API server has too many requests";
 static const char err_discarded[] =
     "the API server has discarded changes that weaved still needs";
 
@@ -233,6 +245,8 @@ watcher_forget_position(struct watcher *watcher)
 {
 	watcher->version[0] = '\0';
 	watcher->next_page[0] = '\0';
+	watcher->page_failures = 0;
+	watcher->unpaged = false;
 }
 
 /* Valid node names need no URL escaping; any other name selects all objects. */
@@ -318,7 +332,7 @@ request_version(struct watcher *watcher)
 	watcher->objects_read = 0;
 	snprintf(path, sizeof(path), "%s?%slimit=1", watcher->kind->path,
 	    watcher->kind->only != NULL ? watcher->selector : "");
-	watcher->ops->get(watcher->arg, path, GET_SECONDS);
+	watcher->ops->get(watcher->arg, path, PAGE_SECONDS);
 }
 
 static void
@@ -335,7 +349,7 @@ request_watch(struct watcher *watcher, uint64_t now)
 	    "%s?%swatch=1&allowWatchBookmarks=true"
 	    "&timeoutSeconds=%u&resourceVersion=%s",
 	    watcher->kind->path, watcher->selector, seconds, watcher->version);
-	watcher->ops->get(watcher->arg, path, seconds + GET_SECONDS);
+	watcher->ops->get(watcher->arg, path, seconds + LATE_SECONDS);
 }
 
 static void
@@ -361,9 +375,9 @@ request_page(struct watcher *watcher)
 	else if (watcher->selector[0] != '\0' && !watcher->synced)
 		start = "&resourceVersion=0";
 	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
-	    watcher->selector, watcher->kind->page_size, start,
-	    watcher->next_page);
-	watcher->ops->get(watcher->arg, path, GET_SECONDS);
+	    watcher->selector, watcher->unpaged ? 0 : watcher->kind->page_size,
+	    start, watcher->next_page);
+	watcher->ops->get(watcher->arg, path, PAGE_SECONDS);
 }
 
 /*
@@ -374,10 +388,10 @@ static void
 watcher_fail(struct watcher *watcher, const char *error, uint64_t max_backoff,
     uint64_t now)
 {
-	uint32_t half, suppressed;
+	uint32_t half;
 
 	strlcpy(watcher->error, error, sizeof(watcher->error));
-	watcher->expired = false;
+	watcher->expired = error == err_discarded || error == err_version_back;
 	watcher->backoff =
 	    watcher->backoff == 0 ? BACKOFF_MS : watcher->backoff * 2;
 	if (watcher->backoff > max_backoff)
@@ -388,34 +402,34 @@ watcher_fail(struct watcher *watcher, const char *error, uint64_t max_backoff,
 		watcher->retry_at = watcher->not_before;
 	watcher->retry_at += watcher->ops->random(watcher->arg, half);
 	watcher->state = WATCH_WAITING;
-	if (error[0] != '\0' &&
-	    log_limit_pass(&watcher->limit, now, &suppressed) &&
-	    !outage_is_on())
+	if (error[0] == '\0' || outage_is_on() ||
+	    !log_repeat_pass(&watcher->failures, error, now))
+		return;
+	/* This is routine after a restart of the server, or a fail-over. */
+	if (error == err_discarded)
+		log_info("reading the %s again, because %s",
+		    watcher->kind->plural, error);
+	else
 		log_warn("cannot read the %s: %s; trying again in %u s",
 		    watcher->kind->plural, watcher->error,
 		    (unsigned)((watcher->retry_at - now + 999) / 1000));
 }
 
-/* Rejects an unusable answer, and schedules a new read of the whole list. */
+/*
+ * Ends the request, and schedules a new read of the whole list. Lists are
+ * expensive, so the delay grows even if requests succeed between two calls.
+ */
 static void
 watcher_reject(struct watcher *watcher, const char *error, uint64_t now)
 {
+	const bool again = now - watcher->rejected_at < LIST_BACKOFF_RESET_MS;
+
 	watcher->ops->cancel(watcher->arg);
 	watcher_forget_position(watcher);
+	watcher->backoff = again ? watcher->list_backoff : 0;
 	watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
-}
-
-/*
- * Handles a resource version from which the server cannot resume the watch.
- * That is routine, especially after an outage, so the list is read again
- * without a long delay.
- */
-static void
-watcher_expire(struct watcher *watcher, const char *error, uint64_t now)
-{
-	watcher->backoff = 0;
-	watcher_reject(watcher, error, now);
-	watcher->expired = true;
+	watcher->list_backoff = watcher->backoff;
+	watcher->rejected_at = now;
 }
 
 /*
@@ -598,10 +612,20 @@ list_take(
 	return watcher->page_complete ? NULL : err_no_list;
 }
 
-/*
- * Handles the end of a page or of a version check. After the last page,
- * completes the caller's list.
- */
+/* Completes the caller's list after the last page. */
+static void
+list_complete(struct watcher *watcher, uint64_t now)
+{
+	watcher->kind->end(watcher->store);
+	watcher->omitted = watcher->omitting;
+	watcher_note_rx(watcher, now);
+	watcher->unpaged = false;
+	watcher->synced = true;
+	watcher->listed_one_node = watcher->selector[0] != '\0';
+	watcher_notify(watcher, WATCH_LISTED, now);
+}
+
+/* Handles the end of a page or of a version check. */
 static void
 list_done(struct watcher *watcher, uint64_t now)
 {
@@ -609,18 +633,14 @@ list_done(struct watcher *watcher, uint64_t now)
 		watcher_reject(watcher, err_no_list, now);
 		return;
 	}
+	watcher->state = WATCH_WAITING;
 	if (watcher->must_check_version)
 		watcher->must_check_version = false;
-	else if (watcher->next_page[0] == '\0') {
-		watcher->kind->end(watcher->store);
-		watcher->omitted = watcher->omitting;
-		watcher_note_rx(watcher, now);
-		watcher->backoff = 0;
-		watcher->synced = true;
-		watcher->listed_one_node = watcher->selector[0] != '\0';
-		watcher_notify(watcher, WATCH_LISTED, now);
+	else {
+		watcher->backoff = watcher->page_failures = 0;
+		if (watcher->next_page[0] == '\0')
+			list_complete(watcher, now);
 	}
-	watcher->state = WATCH_WAITING;
 	watcher->retry_at = now;
 }
 
@@ -637,9 +657,13 @@ event_take(struct watcher *watcher, const json_t *event, uint64_t now)
 	if (type == NULL || !json_is_object(object))
 		return err_bad_event;
 	if (strcmp(type, "ERROR") == 0) {
-		if (json_integer_value(json_object_get(object, "code")) ==
-		    HTTP_GONE)
+		const json_int_t code =
+		    json_integer_value(json_object_get(object, "code"));
+
+		if (code == HTTP_GONE)
 			return err_discarded;
+		if (code == HTTP_TOO_MANY_REQUESTS)
+			return err_throttled;
 		return "the API server reported an error instead of a change";
 	}
 	if (!version_take(watcher, object))
@@ -707,9 +731,10 @@ watcher_data(
 		watcher_note_rx(watcher, now);
 	}
 	error = objects_take(watcher, data, len, now);
-	if (error == err_discarded || error == err_version_back)
-		watcher_expire(watcher, error, now);
-	else if (error == err_other_kind) {
+	if (error == err_throttled) {
+		watcher->ops->cancel(watcher->arg);
+		watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
+	} else if (error == err_other_kind) {
 		watcher->ops->cancel(watcher->arg);
 		watcher_handle_absent(watcher, HTTP_NOT_FOUND, now);
 	} else if (error != NULL)
@@ -785,6 +810,27 @@ watch_done(struct watcher *watcher, bool steady, uint64_t now)
 		    watcher->ops->random(watcher->arg, BACKOFF_MS);
 }
 
+/*
+ * Handles a failure after the first page. Repeats only that page if the failure
+ * may be temporary. A list expires when etcd is compacted, usually every five
+ * minutes, so a slower one can succeed only in one piece.
+ */
+static void
+later_page_failed(
+    struct watcher *watcher, unsigned status, const char *error, uint64_t now)
+{
+	const bool temporary = status == 0 || status >= HTTP_SERVER_ERROR;
+
+	if (status == HTTP_GONE) {
+		watcher_reject(watcher, err_discarded, now);
+		watcher->unpaged = true;
+	} else if (temporary && watcher->page_failures++ < PAGE_RETRIES)
+		watcher_fail(watcher, error,
+		    status == 0 ? BACKOFF_UNREACHABLE_MS : BACKOFF_MAX_MS, now);
+	else
+		watcher_reject(watcher, error, now);
+}
+
 /* Backs off after a failure. "status" is 0 if there is no HTTP status. */
 static void
 request_failed(
@@ -813,8 +859,10 @@ request_failed(
  *   1. The watcher has cancelled the request itself: nothing is left to do.
  *   2. An optional kind is absent: its list counts as empty.
  *   3. Success: go on with the next page or the next watch.
- *   4. A watch gets 410 Gone: list again.
- *   5. Any other failure: back off. Then list again if a page has failed or the
+ *   4. The server throttles us: back off, and repeat the same request.
+ *   5. A page other than the first has failed: see later_page_failed().
+ *   6. A watch gets 410 Gone: list again.
+ *   7. Any other failure: back off. Then list again if a page has failed or the
  *      outage is long; otherwise check the version and resume the watch.
  */
 void
@@ -845,8 +893,12 @@ watcher_done(
 		    text, sizeof(text), "the API server answered %u", status);
 		error = text;
 	}
-	if (status == HTTP_GONE && !listing)
-		watcher_expire(watcher, error, now);
+	if (status == HTTP_TOO_MANY_REQUESTS)
+		watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
+	else if (watcher->next_page[0] != '\0')
+		later_page_failed(watcher, status, error, now);
+	else if (status == HTTP_GONE && !listing)
+		watcher_reject(watcher, err_discarded, now);
 	else
 		request_failed(watcher, status, error, now);
 }

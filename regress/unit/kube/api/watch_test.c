@@ -388,7 +388,7 @@ TEST(duplicate_object_is_stored_once)
 
 /*
  * If the server answers 410 to a watch, or in the middle of a list, the list is
- * read again from the start.
+ * read again from the start; in the second case without pages.
  */
 TEST(status_410_restarts_list)
 {
@@ -403,11 +403,90 @@ TEST(status_410_restarts_list)
 	/* An incomplete list removes no node. */
 	ATF_CHECK(nodes_has(it.nodes, "a"));
 	wait_get();
-	ATF_CHECK_STREQ("/api/v1/nodes?limit=50", it.path);
+	ATF_CHECK_STREQ("/api/v1/nodes?limit=0", it.path);
 	answer(LIST("201", "", ITEM("b")));
 	ATF_CHECK(!nodes_has(it.nodes, "a"));
 	ATF_CHECK(nodes_has(it.nodes, "b"));
 	ATF_CHECK_EQ(2, it.synced);
+	end();
+}
+
+TEST(failed_page_is_repeated_alone)
+{
+	static const unsigned statuses[] = {429, 0, 500, 504};
+
+	begin();
+	for (size_t i = 0; i < 40; i++) {
+		answer(LIST("1", "next", ITEM("a")));
+		wait_get();
+		done(statuses[i % 4], "busy");
+		ATF_CHECK(wait_get() <= 1000);
+		ATF_CHECK_STREQ(
+		    "/api/v1/nodes?limit=50&continue=next", it.path);
+	}
+	answer(LIST("1", "", ITEM("b")));
+	ATF_CHECK_EQ(2, nodes_count(it.nodes));
+	end();
+}
+
+TEST(page_that_always_fails_is_given_up_unless_throttled)
+{
+	begin();
+	answer(LIST("1", "next", ITEM("a")));
+	wait_get();
+	for (unsigned i = 0; i < 31; i++) {
+		ATF_CHECK(strstr(it.path, "continue=next") != NULL);
+		done(i < 20 ? 429 : 500, NULL);
+		wait_get();
+	}
+	ATF_CHECK_STREQ("/api/v1/nodes?limit=50", it.path);
+	end();
+}
+
+TEST(throttled_watch_backs_off_and_needs_no_list)
+{
+	static const char event[] =
+	    "{\"type\":\"ERROR\",\"object\":{\"code\":429}}\n";
+
+	begin();
+	sync_one();
+	for (unsigned i = 0; i < 40; i++) {
+		if (i < 20)
+			done(429, NULL);
+		else
+			data(event, strlen(event));
+		ATF_CHECK(wait_get() >= 15000 || i < 5);
+		ATF_CHECK(strstr(it.path, "watch=1") != NULL);
+	}
+	end();
+}
+
+/* A slow server has discarded a list's version before the watch begins. */
+TEST(lists_that_expire_immediately_become_rare)
+{
+	begin();
+	while (it.now < 600000) {
+		sync_one();
+		done(410, NULL);
+	}
+	ATF_CHECK_MSG(it.synced < 35, "%u lists", it.synced);
+	sync_one();
+	it.now += 120000;
+	done(410, NULL);
+	ATF_CHECK(wait_get() <= 1000);
+	end();
+}
+
+TEST(lasting_refusal_is_logged_rarely_and_expiry_is_no_warning)
+{
+	begin();
+	log_set_level(LOGLEVEL_WARNING);
+	sync_one();
+	done(410, NULL);
+	ATF_CHECK_EQ(0, log_lines());
+	for (wait_get(); it.now < 3600000; wait_get())
+		done(403, NULL);
+	ATF_CHECK_EQ(6, log_lines());
 	end();
 }
 
