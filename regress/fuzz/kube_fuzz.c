@@ -35,6 +35,7 @@ static struct {
 	struct watcher *watcher;
 	struct peer_sync *peer_sync;
 	bool getting;
+	bool probing;
 	/* a request for the ConfigMap is waiting for the server's answer */
 	bool asking;
 	bool missing;
@@ -64,6 +65,27 @@ static void
 on_cancel(void *arg)
 {
 	it.getting = false;
+}
+
+static void
+on_probe(void *arg, const char *path, unsigned seconds)
+{
+	require(!it.probing && strpbrk(path, " \r\n#") == NULL);
+	it.probing = true;
+}
+
+static void
+on_cancel_probe(void *arg)
+{
+	it.probing = false;
+}
+
+static void
+on_promote_probe(void *arg)
+{
+	require(it.probing);
+	it.probing = false;
+	it.getting = true;
 }
 
 static void
@@ -135,7 +157,8 @@ on_take(void *arg, uint64_t peer)
 	it.taking = true;
 }
 
-static const struct watcher_ops watcher_ops = {on_get, on_cancel, on_random};
+static const struct watcher_ops watcher_ops = {
+    on_get, on_cancel, on_random, on_probe, on_cancel_probe, on_promote_probe};
 static const struct peer_sync_ops peer_sync_ops = {on_request, on_member,
     on_peer_snapshot, on_alive, on_owns, on_take, on_random, on_owner};
 
@@ -183,7 +206,9 @@ step(enum kind kind, const uint8_t *data, size_t len)
 
 	switch (kind) {
 	case WATCH_DATA:
-		if (it.getting)
+		if (it.probing && len % 2 == 0)
+			watcher_probe_data(it.watcher, data, len, it.now);
+		else if (it.getting)
 			watcher_data(it.watcher, data, len, it.now);
 		break;
 	case WATCH_END:

@@ -38,18 +38,59 @@ rig_random(void *arg, uint32_t bound)
 	return 0;
 }
 
+static char *
+probe_of(void *arg)
+{
+	return rig.probe[(char(*)[sizeof(rig.path[0])])arg - rig.path];
+}
+
+static void
+rig_probe(void *arg, const char *path, unsigned seconds)
+{
+	ATF_REQUIRE(*probe_of(arg) == '\0');
+	strlcpy(probe_of(arg), path, sizeof(rig.probe[0]));
+	rig.probes++;
+}
+
+static void
+rig_cancel_probe(void *arg)
+{
+	rig_cancel(probe_of(arg));
+}
+
+static void
+rig_promote_probe(void *arg)
+{
+	strlcpy(arg, probe_of(arg), sizeof(rig.path[0]));
+}
+
+static void
+answer_probes(void)
+{
+	for (size_t i = 0; i < rig.nwatchers; i++) {
+		if (rig.probe[i][0] == '\0' || rig.missed[i] == NULL)
+			continue;
+		watcher_probe_data(rig.watchers[i], rig.missed[i],
+		    strlen(rig.missed[i]), rig.now);
+		rig.probe[i][0] = '\0';
+		rig.missed[i] = "";
+		rig.cancelled = true;
+	}
+}
+
 struct watcher *
 rig_watch(void *arg, const struct watch_kind *kind, void *store,
     watch_listener *on_event, void *event_arg)
 {
-	static const struct watcher_ops ops = {rig_get, rig_cancel, rig_random};
+	static const struct watcher_ops ops = {rig_get, rig_cancel, rig_random,
+	    rig_probe, rig_cancel_probe, rig_promote_probe};
 	struct watcher *watcher =
 	    watcher_new(kind, store, &ops, rig.path[rig.nwatchers]);
 
 	ATF_REQUIRE(watcher != NULL);
 	watcher_listen(watcher, on_event, event_arg);
 	rig.watchers[rig.nwatchers++] = watcher;
-	if (!kind->optional)
+	if (!kind->optional && !kind->on_demand)
 		watcher_tick(watcher, rig.now);
 	return watcher;
 }
@@ -130,6 +171,7 @@ rig_tick(void)
 			next = rig.now;
 		}
 	rig.cancelled = false;
+	answer_probes();
 	due = enforcer_tick(rig.enforcer, rig.now);
 	if (rig.cancelled || rig.nwatchers > before)
 		return rig.now;

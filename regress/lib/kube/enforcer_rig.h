@@ -17,15 +17,21 @@
 #define EVENT(type, object) "{\"type\":\"" type "\",\"object\":" object "}\n"
 
 #define TIERS ENFORCER_LISTS
+#define LOOKUP (TIERS + 1)
+#define RIG_WATCHERS (LOOKUP + 1)
 
 struct rig {
 	struct enforcer *enforcer;
-	struct watcher *watchers[ENFORCER_LISTS + 1]; /* the last: TIERS */
+	struct watcher *watchers[RIG_WATCHERS];
 	bool has_tiers; /* otherwise the server lacks their kind */
 	size_t nwatchers;
 	struct fake_netcfg *applied;
 	uint64_t now;
-	char path[ENFORCER_LISTS + 1][512]; /* of the request, or empty */
+	char path[RIG_WATCHERS][512]; /* of the request, or empty */
+	char probe[RIG_WATCHERS][512]; /* the same for an unanswered probe */
+	unsigned probes; /* number of probes so far */
+	/* The events that a probe gets, or NULL if it gets no answer. */
+	const char *missed[RIG_WATCHERS];
 	bool cancelled; /* a watcher needs another tick */
 	size_t messages;
 	uint32_t serial; /* serial of a change that netcfg must answer, or 0 */

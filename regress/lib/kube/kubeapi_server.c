@@ -11,6 +11,7 @@
 
 #include <atf-c.h>
 
+#include "common/clock.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/kube/kubeapi_internal.h"
 
@@ -31,6 +32,7 @@ struct talk {
 	size_t len;
 	char *body;
 	unsigned expiries; /* as when the request was let in */
+	uint64_t until; /* when the watch ends, ms */
 };
 
 static void *accept_main(void *);
@@ -132,10 +134,17 @@ talk_stale(struct talk *talk)
 	return stale;
 }
 
-/* Otherwise each client of the past would keep its threads. */
+/*
+ * Ends a watch at its time limit, and when its client has gone. Otherwise each
+ * client of the past would keep its threads.
+ */
 static bool
 talk_watches(struct talk *talk)
 {
+	if (clock_ms(CLOCK_MONOTONIC) >= talk->until) {
+		talk_send(talk, "0\r\n\r\n", 5);
+		return false;
+	}
 	return !talk_stale(talk) &&
 	    poll(&(struct pollfd){talk->fd, POLLRDHUP}, 1, 0) == 0;
 }
@@ -271,6 +280,8 @@ talk_serve(struct talk *talk)
 	api->counts[KUBEAPI_DENIED] += denied;
 	talk->expiries = api->expiries;
 	pthread_mutex_unlock(&api->lock);
+	talk->until = clock_ms(CLOCK_MONOTONIC) +
+	    1000 * query_number(path, "timeoutSeconds=", 3600);
 	if (denied)
 		talk_answer(talk, 401,
 		    "{\"kind\":\"Status\",\"message\":\"Unauthorized\"}");

@@ -134,7 +134,7 @@ TEST(bad_server_answers_are_survived)
 		const char *said;
 		const char *newer; /* the wording of a newer libcurl */
 	} faults[] = {
-	    {KUBEAPI_GONE, "the API server answered 410: too old"},
+	    {KUBEAPI_GONE, "the API server has discarded changes"},
 	    {KUBEAPI_GONE_EVENT, "the API server has discarded changes"},
 	    {KUBEAPI_GARBAGE, "nodes: the API server's answer is not a"},
 	    {KUBEAPI_DEEP, "nodes: the API server's answer is not a"},
@@ -151,10 +151,13 @@ TEST(bad_server_answers_are_survived)
 	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 	ATF_REQUIRE((pid = host_process(host, "kube")) > 0);
 	for (unsigned i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+		const unsigned lists = kubeapi_get(it.api, KUBEAPI_LISTS);
+
 		kubeapi_set_fault(it.api, faults[i].fault);
 		/* The first two are routine, and so are only logged. */
 		NET_WAIT_LONG(90,
-		    i < 2 ? host_log_has(host, faults[i].said)
+		    i < 2 ? host_log_has(host, faults[i].said) &&
+			    kubeapi_get(it.api, KUBEAPI_LISTS) >= lists + 2
 			  : host_doctor_says(host, faults[i].said) ||
 			    (faults[i].newer != NULL &&
 				host_doctor_says(host, faults[i].newer)));

@@ -11,6 +11,8 @@
  *
  * api_cancel() ends a call early. It clears "ops", so that no callback follows.
  */
+#include <sys/param.h>
+#include <sys/queue.h>
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
@@ -40,6 +42,8 @@
  * retransmission backoff would delay what it sent meanwhile.
  */
 #define UNANSWERED_MS 30000
+#define IDLE_SECONDS 118 /* libcurl's default for reusing a connection */
+#define STALL_MS 1000 /* the server may hang if a call is unanswered so long */
 #define ERROR_BODY_MAX 4096 /* bytes kept of a reply whose status is not 2xx */
 #define RESOLVE_MAX 8 /* maximum number of the API server's addresses to try */
 #define URL_MAX 8192
@@ -63,10 +67,16 @@ struct api {
 	size_t ca_len;
 	char *auth_header; /* "Authorization: Bearer TOKEN" */
 	bool in_libcurl; /* libcurl is running, and may call us back */
+	SLIST_HEAD(, api_call) cancelled; /* while "in_libcurl" */
+	/* when the last call began that stalled and never got an answer, ms */
+	uint64_t stalled_at;
 };
 
 struct api_call {
+	SLIST_ENTRY(api_call) entry;
 	struct api *api;
+	uint64_t began; /* ms */
+	bool answered;
 	const struct api_ops *ops; /* NULL if the call was cancelled */
 	void *arg;
 	CURL *easy;
@@ -298,11 +308,16 @@ api_timeout(evutil_socket_t fd, short what, void *arg)
 static void
 api_action(struct api *api, curl_socket_t fd, int what)
 {
+	struct api_call *call;
 	int running;
 
 	api->in_libcurl = true;
 	api->curl.multi_socket_action(api->multi, fd, what, &running);
 	api->in_libcurl = false;
+	while ((call = SLIST_FIRST(&api->cancelled)) != NULL) {
+		SLIST_REMOVE_HEAD(&api->cancelled, entry);
+		call_free(call);
+	}
 	api_collect(api);
 }
 
@@ -325,9 +340,9 @@ api_collect(struct api *api)
 }
 
 /*
- * Frees the call and reports its end, unless it was cancelled. A failed
- * transfer has the status 0 and libcurl's message. A refusal has its HTTP
- * status, the server's message and its Retry-After.
+ * Frees the call and reports its end. A failed transfer has the status 0 and
+ * libcurl's message. A refusal has its HTTP status, the server's message and
+ * its Retry-After.
  */
 static void
 call_finish(struct api_call *call, CURLcode result)
@@ -358,14 +373,12 @@ call_finish(struct api_call *call, CURLcode result)
 		if (wait < 0 || wait > API_WAIT_MAX)
 			wait = wait < 0 ? 0 : API_WAIT_MAX;
 	}
-	if (ops != NULL)
-		outage_note((unsigned)status, error, clock_ms(CLOCK_MONOTONIC));
-	if (ops != NULL && (status == HTTP_UNAUTHORIZED || status == 0))
+	outage_note((unsigned)status, error, clock_ms(CLOCK_MONOTONIC));
+	if (status == HTTP_UNAUTHORIZED || status == 0)
 		call->api->stale();
 	call_free(call);
-	if (ops != NULL)
-		ops->done(arg, (unsigned)status, (unsigned)wait,
-		    error[0] == '\0' ? NULL : error);
+	ops->done(arg, (unsigned)status, (unsigned)wait,
+	    error[0] == '\0' ? NULL : error);
 }
 
 static void
@@ -373,6 +386,9 @@ call_free(struct api_call *call)
 {
 	const struct curl_library *curl = &call->api->curl;
 
+	if (!call->answered &&
+	    clock_ms(CLOCK_MONOTONIC) >= call->began + STALL_MS)
+		call->api->stalled_at = MAX(call->api->stalled_at, call->began);
 	if (call->easy != NULL) {
 		curl->multi_remove_handle(call->api->multi, call->easy);
 		curl->easy_cleanup(call->easy);
@@ -397,6 +413,7 @@ write_cb(char *data, size_t size, size_t n, void *arg)
 	size_t len = size * n;
 	long status = 0;
 
+	call->answered = true;
 	call->api->curl.easy_getinfo(
 	    call->easy, CURLINFO_RESPONSE_CODE, &status);
 	if (status < 200 || status > 299)
@@ -458,6 +475,18 @@ trust_cb(CURL *easy, void *context, void *arg)
 	    : CURLE_SSL_CACERT_BADFILE;
 }
 
+/*
+ * Returns for how many seconds a connection may have been idle to be reused.
+ * Any that has not worked since a call stalled may lead to the same server.
+ */
+static long
+idle_limit(const struct api_call *call)
+{
+	const uint64_t seconds = (call->began - call->api->stalled_at) / 1000;
+
+	return (long)MIN(MAX(seconds, 1), IDLE_SECONDS);
+}
+
 #define SET(option, value) \
 	good &= curl->easy_setopt(call->easy, (option), (value)) == CURLE_OK
 
@@ -495,6 +524,7 @@ call_set_options(struct api_call *call, const char *method, const char *path,
 	SET(CURLOPT_NOSIGNAL, 1L);
 	SET(CURLOPT_TIMEOUT, (long)seconds);
 	SET(CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
+	SET(CURLOPT_MAXAGE_CONN, idle_limit(call));
 	SET(CURLOPT_TCP_KEEPALIVE, 1L);
 	SET(CURLOPT_TCP_KEEPIDLE, (long)KEEPALIVE_IDLE);
 	SET(CURLOPT_TCP_KEEPINTVL, (long)KEEPALIVE_INTERVAL);
@@ -524,6 +554,7 @@ api_start(struct api *api, const char *method, const char *path,
 	if (call == NULL)
 		return NULL;
 	call->api = api;
+	call->began = clock_ms(CLOCK_MONOTONIC);
 	call->ops = ops;
 	call->arg = arg;
 	if ((body != NULL && (call->body = strdup(body)) == NULL) ||
@@ -541,13 +572,15 @@ api_start(struct api *api, const char *method, const char *path,
 
 /*
  * If one of our libcurl callbacks calls this function, libcurl still uses
- * *call. Then *call is only marked as cancelled, and call_finish() frees it
+ * *call. Then *call is only marked as cancelled, and api_action() frees it
  * later.
  */
 void
 api_cancel(struct api *api, struct api_call *call)
 {
 	call->ops = NULL;
-	if (!api->in_libcurl)
+	if (api->in_libcurl)
+		SLIST_INSERT_HEAD(&api->cancelled, call, entry);
+	else
 		call_free(call);
 }

@@ -1,6 +1,7 @@
 /*
- * A watcher (watch.h) has at most one request running. In WATCH_WAITING it has
- * none, and at "retry_at" watcher_get() starts the first of these that applies:
+ * A watcher (watch.h) has at most one request running, apart from a probe
+ * (watch_probe.c). In WATCH_WAITING it has none, and at "retry_at"
+ * watcher_get() starts the first of these that applies:
  *
  *   request  state           if
  *   page     WATCH_LISTING   "version" is empty, or "next_page" is set
@@ -26,14 +27,14 @@
  * object may fit later, the list is read again: at the end of the watch with
  * "refill_due", or immediately by clearing "version".
  */
+#include <sys/param.h>
+
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/log.h"
-#include "weaved/kube/api/json_filter.h"
 #include "weaved/kube/api/outage.h"
-#include "weaved/kube/api/watch.h"
+#include "weaved/kube/api/watch_internal.h"
 
 #define BACKOFF_MS 1000
 #define BACKOFF_MAX_MS 30000
@@ -44,99 +45,11 @@
 #define LIST_BACKOFF_RESET_MS 120000
 #define PAGE_RETRIES 10 /* failures of one page, until the list begins again */
 #define STEADY_MS 10000 /* a watch that lasts this long has worked */
-#define OBJECT_NAME_SIZE 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
-#define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
-/* size of the URL-escaped token that requests a list's next page, bytes */
-#define CONTINUE_MAX 4096
-#define SELECTOR_MAX 320 /* size of the part of a URL that names a node */
-#define PATH_SIZE (CONTINUE_MAX + 512)
 /* Time limit for a page, s. The server itself gives up after 60 s. */
 #define PAGE_SECONDS 65
 #define LATE_SECONDS 30 /* how long after its end a watch is given up */
 /* A list with this many times the objects that we can store may be endless. */
 #define ENDLESS_FACTOR 4
-#define HTTP_OK 200
-#define HTTP_FORBIDDEN 403
-#define HTTP_NOT_FOUND 404
-#define HTTP_GONE 410
-#define HTTP_TOO_MANY_REQUESTS 429
-#define HTTP_SERVER_ERROR 500
-
-enum watcher_state {
-	WATCH_WAITING, /* waits until the time in the field retry_at */
-	WATCH_LISTING,
-	WATCH_WATCHING
-};
-
-/* The objects of the server that this process has not stored. */
-struct omission {
-	char first[OBJECT_NAME_SIZE]; /* empty if there are none */
-	bool more; /* further objects were left out */
-};
-
-struct watcher {
-	const struct watch_kind *kind;
-	void *store;
-	const struct watcher_ops *ops;
-	void *arg;
-	watch_listener *on_event;
-	void *event_arg;
-	enum watcher_state state;
-	bool synced; /* a complete list has been read at least once */
-	struct omission omitted; /* objects missing from the caller's list */
-	struct omission omitting; /* the same for the list being read */
-	/* list again when the watch ends; omitted objects may fit now */
-	bool refill_due;
-	bool expired; /* the last failure was only an outdated version */
-	/*
-	 * The watch broke or was silent, so etcd may have been restored from a
-	 * backup. The server would accept a watch from a version in its future,
-	 * and send nothing. So first request a list of one item, to learn the
-	 * server's version.
-	 */
-	bool must_check_version;
-	/* when the server accepted the present watch, or 0 */
-	uint64_t watch_began;
-	/* HTTP status because of which the list counts as empty, or 0 */
-	unsigned absent_status;
-	/*
-	 * The kind is known to exist, because a request has succeeded or
-	 * watcher_expect() was called.
-	 */
-	bool kind_exists;
-	/* when the server first answered with such a status, or 0 */
-	uint64_t absent_since;
-	/* time of the next request; while watching, the idle timeout */
-	uint64_t retry_at;
-	/* see watcher_last_rx(), or 0 before the first tick */
-	uint64_t last_rx;
-	uint64_t not_before; /* the server allows no request before this time */
-	/* last delay after a failure, ms, or 0 after a success */
-	uint64_t backoff;
-	uint64_t rejected_at; /* time of the last watcher_reject() */
-	uint64_t list_backoff; /* "backoff" after that call */
-	unsigned page_failures; /* in a row, without those by throttling */
-	/* the list has expired between two pages, so request it in one piece */
-	bool unpaged;
-	/*
-	 * number of objects read so far from the current list, plus 1 for each
-	 * page, because even empty pages could follow each other for ever; if
-	 * this gets too high, we stop reading the list
-	 */
-	size_t objects_read;
-	/* resource version to watch from; if empty, the list must be read */
-	char version[VERSION_MAX];
-	/* token of the next page, or empty for the first one */
-	char next_page[CONTINUE_MAX];
-	char selector[SELECTOR_MAX]; /* empty if all objects are wanted */
-	/* the last complete list was read with a selector */
-	bool listed_one_node;
-	struct json_filter filter;
-	bool page_complete; /* the present page of the list is complete */
-	struct log_repeat failures;
-	struct log_problem problem; /* about objects that were left out */
-	char error[WATCH_ERROR_MAX];
-};
 
 static void watcher_get(struct watcher *, uint64_t);
 static bool watcher_handle_absent(struct watcher *, unsigned, uint64_t);
@@ -282,9 +195,36 @@ watcher_last_rx(const struct watcher *watcher)
 	return watcher->last_rx;
 }
 
+bool
+watcher_must_list(const struct watcher *watcher)
+{
+	const bool reads_page =
+	    watcher->state == WATCH_LISTING && !watcher->must_check_version;
+
+	return reads_page || watcher->version[0] == '\0' ||
+	    watcher->next_page[0] != '\0';
+}
+
+void
+watcher_list_again(struct watcher *watcher)
+{
+	watcher->refill_due = true;
+	/* With no request to end, this only asks for a tick. */
+	if (watcher->state == WATCH_WAITING)
+		watcher->ops->cancel(watcher->arg);
+}
+
 uint64_t
 watcher_tick(struct watcher *watcher, uint64_t now)
 {
+	uint64_t probe_at;
+
+	if (watcher->kind->on_demand && !watcher_must_list(watcher)) {
+		if (!watcher->refill_due)
+			return UINT64_MAX;
+		watcher_forget_position(watcher);
+		watcher->retry_at = watcher->last_rx + BACKOFF_MS;
+	}
 	if (watcher->last_rx == 0)
 		watcher->last_rx = now;
 	if (watcher->state != WATCH_LISTING && watcher->retry_at <= now) {
@@ -294,8 +234,11 @@ watcher_tick(struct watcher *watcher, uint64_t now)
 		}
 		watcher_get(watcher, now);
 	}
+	probe_at = watch_probe_tick(watcher, now);
 	/* watcher_get() may have failed at once and set a new time. */
-	return watcher->state != WATCH_LISTING ? watcher->retry_at : UINT64_MAX;
+	return watcher->state == WATCH_LISTING
+	    ? probe_at
+	    : MIN(watcher->retry_at, probe_at);
 }
 
 /*
@@ -305,8 +248,7 @@ watcher_tick(struct watcher *watcher, uint64_t now)
 static void
 watcher_get(struct watcher *watcher, uint64_t now)
 {
-	bool must_list =
-	    watcher->version[0] == '\0' || watcher->next_page[0] != '\0';
+	const bool must_list = watcher_must_list(watcher);
 
 	if (must_list)
 		watcher->must_check_version = false;
@@ -343,6 +285,7 @@ request_watch(struct watcher *watcher, uint64_t now)
 
 	watcher->state = WATCH_WATCHING;
 	watcher->retry_at = now + WATCH_QUIET_MS;
+	watch_probe_on_request(watcher, now);
 	seconds =
 	    WATCH_SECONDS + watcher->ops->random(watcher->arg, WATCH_SECONDS);
 	snprintf(path, sizeof(path),
@@ -358,6 +301,7 @@ request_page(struct watcher *watcher)
 	char path[PATH_SIZE];
 	const char *start = "";
 
+	watcher->ops->cancel_probe(watcher->arg);
 	watcher->state = WATCH_LISTING;
 	if (watcher->next_page[0] == '\0') {
 		watcher->kind->begin(watcher->store);
@@ -372,7 +316,8 @@ request_page(struct watcher *watcher)
 	 */
 	if (watcher->next_page[0] != '\0')
 		start = "&continue=";
-	else if (watcher->selector[0] != '\0' && !watcher->synced)
+	else if (watcher->selector[0] != '\0' &&
+	    (!watcher->synced || watcher->kind->on_demand))
 		start = "&resourceVersion=0";
 	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
 	    watcher->selector, watcher->unpaged ? 0 : watcher->kind->page_size,
@@ -390,6 +335,7 @@ watcher_fail(struct watcher *watcher, const char *error, uint64_t max_backoff,
 {
 	uint32_t half;
 
+	watch_probe_on_failure(watcher, now);
 	strlcpy(watcher->error, error, sizeof(watcher->error));
 	watcher->expired = error == err_discarded || error == err_version_back;
 	watcher->backoff =
@@ -430,6 +376,12 @@ watcher_reject(struct watcher *watcher, const char *error, uint64_t now)
 	watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
 	watcher->list_backoff = watcher->backoff;
 	watcher->rejected_at = now;
+}
+
+void
+watcher_expire(struct watcher *watcher, uint64_t now)
+{
+	watcher_reject(watcher, err_discarded, now);
 }
 
 /*
@@ -617,7 +569,9 @@ static void
 list_complete(struct watcher *watcher, uint64_t now)
 {
 	watcher->kind->end(watcher->store);
-	watcher->omitted = watcher->omitting;
+	/* Without a watch, nothing would end the warning about an omission. */
+	watcher->omitted =
+	    watcher->kind->on_demand ? (struct omission){0} : watcher->omitting;
 	watcher_note_rx(watcher, now);
 	watcher->unpaged = false;
 	watcher->synced = true;
@@ -726,6 +680,8 @@ watcher_data(
 
 	if (watcher->state == WATCH_WAITING)
 		return;
+	if (!listing)
+		watch_probe_on_data(watcher, now);
 	if (!listing && watcher->watch_began == 0) {
 		watcher->watch_began = now;
 		watcher_note_rx(watcher, now);
@@ -747,7 +703,7 @@ watcher_data(
 void
 watcher_hold(struct watcher *watcher, uint64_t until)
 {
-	watcher->not_before = until;
+	watcher->not_before = MAX(watcher->not_before, until);
 }
 
 /*
@@ -803,7 +759,7 @@ watch_done(struct watcher *watcher, bool steady, uint64_t now)
 		watcher->version[0] = '\0';
 	watcher_note_rx(watcher, now);
 	watcher->state = WATCH_WAITING;
-	if (steady)
+	if (steady || watcher->probe.promoted)
 		watcher->retry_at = now;
 	else
 		watcher->retry_at = now + BACKOFF_MS +
@@ -822,7 +778,7 @@ later_page_failed(
 	const bool temporary = status == 0 || status >= HTTP_SERVER_ERROR;
 
 	if (status == HTTP_GONE) {
-		watcher_reject(watcher, err_discarded, now);
+		watcher_expire(watcher, now);
 		watcher->unpaged = true;
 	} else if (temporary && watcher->page_failures++ < PAGE_RETRIES)
 		watcher_fail(watcher, error,
@@ -898,7 +854,7 @@ watcher_done(
 	else if (watcher->next_page[0] != '\0')
 		later_page_failed(watcher, status, error, now);
 	else if (status == HTTP_GONE && !listing)
-		watcher_reject(watcher, err_discarded, now);
+		watcher_expire(watcher, now);
 	else
 		request_failed(watcher, status, error, now);
 }

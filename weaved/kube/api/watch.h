@@ -23,6 +23,11 @@
  * still answers, ms. The server need not send bookmarks.
  */
 #define WATCH_QUIET_MS 120000
+/*
+ * A watch that is silent for this long is probed, ms. The server usually sends
+ * a bookmark each minute, so this causes one probe a minute.
+ */
+#define WATCH_PROBE_MS 35000
 #define WATCH_SECONDS 300 /* shortest watch that we request, s */
 /* How long a starting server may report a kind as missing or forbidden, ms. */
 #define WATCH_ABSENT_MS 5000
@@ -58,6 +63,8 @@ struct watch_kind {
 	 * kind is missing, except after a valid list or watcher_expect().
 	 */
 	bool optional;
+	/* Never watch; only list, and again after watcher_list_again(). */
+	bool on_demand;
 	size_t max; /* most objects that we support in the whole list */
 	unsigned page_size; /* number of objects to ask for at a time */
 	/*
@@ -83,6 +90,14 @@ struct watcher_ops {
 	/* Ends the GET, if there is one. watcher_tick() must follow soon. */
 	void (*cancel)(void *arg);
 	uint32_t (*random)(void *arg, uint32_t bound);
+	/*
+	 * Like get() and cancel(), for a second GET, whose answer goes to
+	 * watcher_probe_data() and watcher_probe_done().
+	 */
+	void (*probe)(void *arg, const char *path, unsigned seconds);
+	void (*cancel_probe)(void *arg);
+	/* Ends the first GET, and lets the second one take its place. */
+	void (*promote_probe)(void *arg);
 };
 
 enum watch_event {
@@ -133,6 +148,21 @@ void watcher_hold(struct watcher *watcher, uint64_t until);
  */
 void watcher_done(
     struct watcher *watcher, unsigned status, const char *error, uint64_t now);
+/* Like watcher_data() and watcher_done(), for ops->probe(). */
+void watcher_probe_data(
+    struct watcher *watcher, const void *data, size_t len, uint64_t now);
+void watcher_probe_done(struct watcher *watcher, unsigned status, uint64_t now);
+/* Makes sure that the list gets all changes that the server has by now. */
+void watcher_refresh(struct watcher *watcher);
+/*
+ * Returns when the last watcher_refresh() is complete, or UINT64_MAX while the
+ * server has not answered.
+ */
+uint64_t watcher_fresh_at(const struct watcher *watcher);
+/* For a kind with "on_demand": reads the list again, at most once a second. */
+void watcher_list_again(struct watcher *watcher);
+/* Returns true while the list is being read, or waits for that. */
+bool watcher_must_list(const struct watcher *watcher);
 /*
  * Reads only the pods of this node from now on, or all objects if it is NULL. A
  * change makes the watcher read the list again.

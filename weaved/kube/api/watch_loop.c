@@ -7,10 +7,16 @@
 #include "weaved/privsep/child.h"
 #include "weaved/kube/api/watch_loop.h"
 
+struct request {
+	struct loop *loop;
+	struct api_call *call; /* NULL unless it is in progress */
+};
+
 struct loop {
 	TAILQ_ENTRY(loop) entry;
 	struct watcher *watcher;
-	struct api_call *call; /* request in progress, or NULL */
+	struct request requests[2];
+	struct request *main, *probe; /* each is one of "requests" */
 	struct event *timer;
 	void (*reconcile)(void);
 };
@@ -20,6 +26,9 @@ static TAILQ_HEAD(, loop) loops = TAILQ_HEAD_INITIALIZER(loops);
 
 static void watch_loop_get(void *, const char *, unsigned);
 static void watch_loop_cancel(void *);
+static void watch_loop_probe(void *, const char *, unsigned);
+static void watch_loop_cancel_probe(void *);
+static void watch_loop_promote_probe(void *);
 static void watch_loop_data(void *, const void *, size_t);
 static void watch_loop_done(void *, unsigned, unsigned, const char *);
 static void watch_loop_timer(evutil_socket_t, short, void *);
@@ -34,8 +43,9 @@ struct watcher *
 watch_loop_new(const struct watch_kind *kind, void *store,
     watch_listener *on_event, void *arg, void (*reconcile)(void))
 {
-	static const struct watcher_ops ops = {
-	    watch_loop_get, watch_loop_cancel, watch_loop_random};
+	static const struct watcher_ops ops = {watch_loop_get,
+	    watch_loop_cancel, watch_loop_random, watch_loop_probe,
+	    watch_loop_cancel_probe, watch_loop_promote_probe};
 	struct loop *loop = calloc(1, sizeof(*loop));
 
 	if (loop == NULL ||
@@ -44,6 +54,9 @@ watch_loop_new(const struct watch_kind *kind, void *store,
 	watcher_listen(loop->watcher, on_event, arg);
 	loop->timer = timer_new(child_base(), watch_loop_timer, loop);
 	loop->reconcile = reconcile;
+	loop->main = &loop->requests[0];
+	loop->probe = &loop->requests[1];
+	loop->main->loop = loop->probe->loop = loop;
 	TAILQ_INSERT_TAIL(&loops, loop, entry);
 	event_active(loop->timer, EV_TIMEOUT, 0);
 	return loop->watcher;
@@ -74,16 +87,32 @@ watch_loop_random(void *arg, uint32_t bound)
 }
 
 static void
-watch_loop_get(void *arg, const char *path, unsigned seconds)
+request_start(struct request *request, const char *path, unsigned seconds)
 {
 	static const struct api_ops ops = {watch_loop_data, watch_loop_done};
 	char error[API_ERROR_MAX];
+
+	request->call = api_start(
+	    server, "GET", path, NULL, NULL, seconds, &ops, request, error);
+	if (request->call == NULL)
+		watch_loop_done(request, 0, 0, error);
+}
+
+static void
+request_cancel(struct request *request)
+{
+	if (request->call != NULL)
+		api_cancel(server, request->call);
+	request->call = NULL;
+	event_active(request->loop->timer, EV_TIMEOUT, 0);
+}
+
+static void
+watch_loop_get(void *arg, const char *path, unsigned seconds)
+{
 	struct loop *loop = arg;
 
-	loop->call = api_start(
-	    server, "GET", path, NULL, NULL, seconds, &ops, loop, error);
-	if (loop->call == NULL)
-		watcher_done(loop->watcher, 0, error, proc_now());
+	request_start(loop->main, path, seconds);
 }
 
 static void
@@ -91,10 +120,34 @@ watch_loop_cancel(void *arg)
 {
 	struct loop *loop = arg;
 
-	if (loop->call != NULL)
-		api_cancel(server, loop->call);
-	loop->call = NULL;
-	event_active(loop->timer, EV_TIMEOUT, 0);
+	request_cancel(loop->main);
+}
+
+static void
+watch_loop_probe(void *arg, const char *path, unsigned seconds)
+{
+	struct loop *loop = arg;
+
+	request_start(loop->probe, path, seconds);
+}
+
+static void
+watch_loop_cancel_probe(void *arg)
+{
+	struct loop *loop = arg;
+
+	request_cancel(loop->probe);
+}
+
+static void
+watch_loop_promote_probe(void *arg)
+{
+	struct loop *loop = arg;
+	struct request *old = loop->main;
+
+	request_cancel(old);
+	loop->main = loop->probe;
+	loop->probe = old;
 }
 
 /*
@@ -104,21 +157,29 @@ watch_loop_cancel(void *arg)
 static void
 watch_loop_data(void *arg, const void *data, size_t len)
 {
-	struct loop *loop = arg;
+	struct request *request = arg;
+	struct loop *loop = request->loop;
 
-	watcher_data(loop->watcher, data, len, proc_now());
+	if (request == loop->probe)
+		watcher_probe_data(loop->watcher, data, len, proc_now());
+	else
+		watcher_data(loop->watcher, data, len, proc_now());
 	event_active(loop->timer, EV_TIMEOUT, 0);
 }
 
 static void
 watch_loop_done(void *arg, unsigned status, unsigned wait, const char *error)
 {
-	struct loop *loop = arg;
+	struct request *request = arg;
+	struct loop *loop = request->loop;
 	uint64_t now = proc_now();
 
-	loop->call = NULL;
+	request->call = NULL;
 	watcher_hold(loop->watcher, now + wait * UINT64_C(1000));
-	watcher_done(loop->watcher, status, error, now);
+	if (request == loop->probe)
+		watcher_probe_done(loop->watcher, status, now);
+	else
+		watcher_done(loop->watcher, status, error, now);
 	event_active(loop->timer, EV_TIMEOUT, 0);
 }
 

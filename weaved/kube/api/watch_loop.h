@@ -1,6 +1,6 @@
 /*
  * Runs watchers (watch.h) on the event loop. Each struct loop owns one
- * watcher's timer and its request to the API server, and lasts until the
+ * watcher's timer and its requests to the API server, and lasts until the
  * process ends.
  */
 #ifndef KUBE_API_WATCH_LOOP_H

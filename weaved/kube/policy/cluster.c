@@ -19,6 +19,7 @@
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/ip_owner.h"
 #include "weaved/kube/policy/labels.h"
+#include "weaved/kube/policy/new_pods.h"
 #include "weaved/kube/policy/object.h"
 #include "weaved/kube/policy/tiers.h"
 
@@ -417,6 +418,7 @@ static bool
 pod_store(struct cluster *cluster, struct pod *pod, const struct pod *parsed)
 {
 	const bool replaced = pod_is_replaced(pod, parsed);
+	const bool is_new = replaced || pod->node != parsed->node;
 	const bool ended_unseen = pod_ended_unseen(cluster, pod, parsed);
 
 	if (replaced)
@@ -426,6 +428,8 @@ pod_store(struct cluster *cluster, struct pod *pod, const struct pod *parsed)
 	if (replaced || pod->addr != parsed->addr)
 		pod->announced = 0;
 	pod_take_fields(cluster, pod, parsed);
+	if (is_new)
+		new_pods_add(cluster, pod);
 	announced_catch_up(cluster, pod);
 	/* An ended pod claims nothing, so pod_unclaim() will not report it. */
 	if (ended_unseen && cluster->on_unclaim != NULL)

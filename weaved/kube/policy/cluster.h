@@ -100,6 +100,7 @@ struct pod {
 	uint32_t created; /* time of creation; larger for newer pods */
 	uint32_t round;
 	uint32_t held; /* number of its ports (pod_ports.h) */
+	uint32_t arrival; /* its number as a new pod (new_pods.h), or 0 */
 	/* the API server has deleted the pod, but ports still hold it */
 	bool deleted;
 	bool host_network;
@@ -206,6 +207,8 @@ struct cluster {
 	size_t npods;
 	bool only_ours; /* other nodes' pods are missing; see pod_watch.h */
 	bool wants_all; /* read those pods even without a policy */
+	bool delays_new_pods; /* see new_pods.h */
+	uint32_t arrived, released; /* numbers of the last such pods */
 	/* called when a pod loses its address, unless NULL */
 	void (*on_unclaim)(const struct pod *);
 	/* if not NULL, is called for each address of a node that has gone */
@@ -243,6 +246,9 @@ struct pod *cluster_pod_at(const struct cluster *cluster, uint32_t addr);
  */
 bool cluster_bind(struct cluster *cluster, const char *namespace,
     const char *name, uint32_t addr, bool gone);
+/* Returns true if the pod has an address on our node, but is not listed. */
+bool cluster_awaits_pod(
+    struct cluster *cluster, const char *namespace, const char *name);
 /*
  * Call this when the wait for a bound pod has timed out. If the API server has
  * not listed the pod, records that and returns its "NAMESPACE/NAME", otherwise

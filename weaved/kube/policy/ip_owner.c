@@ -20,6 +20,7 @@
 
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/ip_owner.h"
+#include "weaved/kube/policy/new_pods.h"
 
 static int address_compare(const struct address *, const struct address *);
 
@@ -139,6 +140,10 @@ cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
 	/* Ignore the loss of an address if the pod already has another one. */
 	if (gone && binding != NULL && !binding->gone && binding->addr != addr)
 		return true;
+	/* This may be a new pod with the same name, which our list lacks. */
+	if (!gone && binding != NULL && binding->gone && pod != NULL &&
+	    pod->addr != 0)
+		new_pods_add(cluster, pod);
 	if (binding != NULL)
 		binding_forget(cluster, binding);
 	if (cluster->nbindings == BINDINGS_MAX)
@@ -158,14 +163,23 @@ cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
 	return pod_claim(cluster, pod);
 }
 
+bool
+cluster_awaits_pod(
+    struct cluster *cluster, const char *namespace, const char *name)
+{
+	const struct binding *binding = binding_find(cluster, namespace, name);
+
+	return binding != NULL && !binding->gone &&
+	    cluster_pod(cluster, namespace, name) == NULL;
+}
+
 const char *
 cluster_mark_unlisted(
     struct cluster *cluster, const char *namespace, const char *name)
 {
 	struct binding *binding = binding_find(cluster, namespace, name);
 
-	if (binding == NULL || binding->gone ||
-	    cluster_pod(cluster, namespace, name) != NULL)
+	if (binding == NULL || !cluster_awaits_pod(cluster, namespace, name))
 		return NULL;
 	binding->unlisted = true;
 	return binding->pod;

@@ -71,7 +71,14 @@ it_random(void *arg, uint32_t bound)
 	return bound / 2;
 }
 
-static const struct watcher_ops ops = {it_get, it_cancel, it_random};
+/* Probes are the subject of new_pods_test.c. */
+static void
+it_cancel_probe(void *arg)
+{
+}
+
+static const struct watcher_ops ops = {
+    it_get, it_cancel, it_random, .cancel_probe = it_cancel_probe};
 
 static void
 begin(void)
@@ -106,8 +113,7 @@ wait_get(void)
 			it.now = next;
 		}
 	}
-	ATF_REQUIRE(
-	    watcher_tick(it.watcher, it.now) >= it.now + WATCH_QUIET_MS);
+	ATF_REQUIRE(watcher_tick(it.watcher, it.now) >= it.now + 10000);
 	return it.now - from;
 }
 

@@ -27,6 +27,7 @@
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/compile/compile_internal.h"
 #include "weaved/kube/policy/networks.h"
+#include "weaved/kube/policy/new_pods.h"
 #include "weaved/kube/policy/rule_expand.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
@@ -574,7 +575,7 @@ pod_update(struct compiler *compiler, struct address *key)
 	if (memcmp(chains, key->chains, sizeof(chains)) != 0)
 		pod_send(compiler, key, chains);
 	count_isolated(compiler, key, pod);
-	if (ours && pod != NULL)
+	if (ours && pod != NULL && !new_pods_has(compiler->cluster, pod))
 		unblock_key(compiler, key, pod);
 }
 

@@ -16,7 +16,7 @@
  *
  * A "wait" is the plugin's request to report when a pod's rules are in force
  * (enforcer_bind()). It succeeds with the first change that is compiled while
- * the pod is known or gone, and fails after ENFORCE_BIND_MS.
+ * the pod is released (new_pods.h) or gone, and fails after ENFORCE_BIND_MS.
  */
 #include <sys/param.h>
 #include <sys/queue.h>
@@ -29,6 +29,7 @@
 #include "weaved/kube/policy/announced.h"
 #include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/compile/enforce.h"
+#include "weaved/kube/policy/new_pods.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/pod_watch.h"
@@ -44,6 +45,7 @@
  * the roles.
  */
 #define FORBIDDEN_MS 5000
+#define LOOKUP_MS 1000 /* until we ask for an attached pod that is unknown */
 /* index of the watcher of cluster policies, which is started last */
 #define TIERS_WATCHER ENFORCER_LISTS
 
@@ -66,6 +68,7 @@ struct wait {
 	 */
 	uint32_t serial;
 	uint64_t until; /* when to stop waiting, ms */
+	uint64_t lookup_at; /* see LOOKUP_MS; UINT64_MAX once that is over */
 	bool announced; /* the other nodes have been told */
 };
 
@@ -77,6 +80,8 @@ struct enforcer {
 	/* one for each list, and a last one for cluster policies ("tiers") */
 	struct watcher *watchers[ENFORCER_LISTS + 1];
 	size_t nwatchers;
+	struct watcher *lookup; /* for new_pods_lookup; NULL until needed */
+	struct new_pods new_pods;
 	bool expects_tiers; /* see enforcer_expect_tiers() */
 	TAILQ_HEAD(, message) out; /* not sent to netcfg yet */
 	TAILQ_HEAD(, wait) waits; /* oldest first */
@@ -288,7 +293,7 @@ update_synced(struct enforcer *enforcer)
 	if (watches_tiers(enforcer) && lists_synced(enforcer) &&
 	    watcher_synced(enforcer->watchers[TIERS_WATCHER]) &&
 	    !tiers_await_nodes(enforcer->cluster))
-		enforcer->synced = true;
+		enforcer->synced = enforcer->cluster->delays_new_pods = true;
 }
 
 struct cluster *
@@ -516,6 +521,7 @@ enforcer_bind(struct enforcer *enforcer, uint32_t id, const struct ctl_pod *pod,
 	wait->id = id;
 	wait->pod = *pod;
 	wait->until = now + ENFORCE_BIND_MS;
+	wait->lookup_at = now + LOOKUP_MS;
 	TAILQ_INSERT_TAIL(&enforcer->waits, wait, entry);
 	enforcer_schedule_now(enforcer, now);
 }
@@ -553,10 +559,13 @@ enforcer_learned(
 static bool
 wait_ready(const struct enforcer *enforcer, const struct wait *wait)
 {
+	const struct cluster *cluster = enforcer->cluster;
+	const struct pod *pod =
+	    cluster_pod(cluster, wait->pod.namespace, wait->pod.name);
+
 	return wait->pod.gone ||
-	    (!pod_watch_is_incomplete(enforcer->cluster) &&
-		cluster_pod(enforcer->cluster, wait->pod.namespace,
-		    wait->pod.name) != NULL);
+	    (!pod_watch_is_incomplete(cluster) && pod != NULL &&
+		!new_pods_has(cluster, pod));
 }
 
 /*
@@ -573,6 +582,27 @@ wait_announce(const struct enforcer *enforcer, struct wait *wait)
 		return;
 	wait->announced = true;
 	enforcer->ops->announce(enforcer->arg, &pod);
+}
+
+/*
+ * The kubelet knows the pod. If we do not, our server may hang, or a long list
+ * may hold up the watcher of pods.
+ */
+static void
+wait_look_up(struct enforcer *enforcer, struct wait *wait, uint64_t now)
+{
+	struct cluster *cluster = enforcer->cluster;
+
+	wait->lookup_at = UINT64_MAX;
+	if (!enforcer->synced ||
+	    !cluster_awaits_pod(cluster, wait->pod.namespace, wait->pod.name))
+		return;
+	new_pods_want_round(&enforcer->new_pods, now);
+	if (enforcer->lookup == NULL)
+		enforcer->lookup = enforcer->ops->watch(enforcer->arg,
+		    &new_pods_lookup, cluster, enforcer_event, enforcer);
+	watcher_select(enforcer->lookup, intern_string(cluster->node));
+	watcher_list_again(enforcer->lookup);
 }
 
 /* Answers and frees a wait. "done" is true if the rules are in force. */
@@ -631,7 +661,7 @@ enforcer_update_outdated(struct enforcer *enforcer, uint64_t now)
 	return UINT64_MAX;
 }
 
-/* Expires and announces waits. Returns the next deadline, or UINT64_MAX. */
+/* Does what is due for waits. Returns the next deadline, or UINT64_MAX. */
 static uint64_t
 waits_tick(struct enforcer *enforcer, uint64_t now)
 {
@@ -642,9 +672,26 @@ waits_tick(struct enforcer *enforcer, uint64_t now)
 	    wait->until <= now)
 		wait_expire(enforcer, wait);
 	deadline = wait != NULL ? wait->until : UINT64_MAX;
-	TAILQ_FOREACH(wait, &enforcer->waits, entry)
+	TAILQ_FOREACH(wait, &enforcer->waits, entry) {
 		wait_announce(enforcer, wait);
+		if (wait->lookup_at <= now)
+			wait_look_up(enforcer, wait, now);
+		deadline = MIN(deadline, wait->lookup_at);
+	}
 	return deadline;
+}
+
+/* Returns when to call again, or UINT64_MAX. */
+static uint64_t
+release_new_pods(struct enforcer *enforcer, uint64_t now)
+{
+	const uint32_t before = enforcer->cluster->released;
+	const uint64_t next = new_pods_tick(&enforcer->new_pods,
+	    enforcer->cluster, enforcer->watchers, enforcer->nwatchers, now);
+
+	if (enforcer->cluster->released != before)
+		enforcer_schedule_now(enforcer, now);
+	return next;
 }
 
 /* Sends a change if one is due. Returns when to call again, or UINT64_MAX. */
@@ -678,15 +725,17 @@ changes_tick(struct enforcer *enforcer, uint64_t now)
 uint64_t
 enforcer_tick(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t pod_watch_at, waits_at, outdated_at, change_at;
+	uint64_t pod_watch_at, waits_at, release_at, outdated_at, change_at;
 
 	pod_watch_at = update_pod_watch(enforcer, now);
 	update_synced(enforcer);
 	waits_at = waits_tick(enforcer, now);
+	release_at = release_new_pods(enforcer, now);
 	enforcer_watch_tiers(enforcer);
 	outdated_at = enforcer_update_outdated(enforcer, now);
 	change_at = changes_tick(enforcer, now);
-	return MIN(MIN(pod_watch_at, waits_at), MIN(outdated_at, change_at));
+	return MIN(MIN(pod_watch_at, MIN(waits_at, release_at)),
+	    MIN(outdated_at, change_at));
 }
 
 void

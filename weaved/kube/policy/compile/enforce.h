@@ -53,7 +53,7 @@ struct enforcer_ops {
 	 * on_event(). The caller runs it, and calls enforcer_tick() after each
 	 * of its events. enforcer_new() asks in the order of enum
 	 * enforcer_list; the cluster policies follow when these lists have been
-	 * read.
+	 * read, and new_pods_lookup when it is first needed.
 	 */
 	struct watcher *(*watch)(void *arg, const struct watch_kind *kind,
 	    void *store, watch_listener *on_event, void *event_arg);

@@ -229,6 +229,10 @@ TEST(new_pod_is_confirmed_once_its_rules_are_in_force)
 	rig_event(ENFORCER_PODS, EVENT("ADDED", POD("new", "")));
 	rig_pass(100);
 	ATF_CHECK_EQ(3, fake_netcfg_pods(rig.applied));
+	rig_result(0);
+	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
+		rig_event(i, "");
+	rig_pass(200);
 	ATF_CHECK_EQ_MSG(0, rig.bound, "netcfg has not answered yet");
 	rig_result(0);
 	ATF_CHECK_EQ(7, rig.bound);
