@@ -50,6 +50,16 @@
 #define FRAMES_LASTING 3
 #define FRAMES_STALE 30000 /* ms without a report until the loss is forgotten */
 
+/*
+ * An RTT that stays more than RISE us above the lowest one is either a queue or
+ * a longer route. It counts as a route after QUEUE_MAX ms. A full queue drops
+ * packets, so ROUTE_PINGS pings suffice if at most ROUTE_LOST were lost.
+ */
+#define RISE (ESTIMATE_NEAR / 4)
+#define ROUTE_PINGS 150
+#define ROUTE_LOST 1
+#define QUEUE_MAX 900000
+
 /* "age" is 0 for the last ping, 1 for the ping before it, and so on. */
 static bool
 is_answered(const struct estimate *estimate, unsigned age)
@@ -69,6 +79,8 @@ estimate_ping(struct estimate *estimate, uint64_t now)
 {
 	estimate->history_len = (uint8_t)MIN(estimate->history_len + 1,
 	    now < estimate->sampled + STALE ? PINGS_MANY : ESTIMATE_PINGS);
+	if (estimate->rise.pings++ > 0 && !is_answered(estimate, 0))
+		estimate->rise.lost++;
 	estimate->answered <<= 1;
 	return estimate->pings++;
 }
@@ -95,6 +107,50 @@ estimate_answer(
 }
 
 void
+estimate_note_load(struct estimate *estimate)
+{
+	estimate->rise.loaded = true;
+}
+
+static bool
+rise_is_route(const struct estimate *estimate, uint64_t now)
+{
+	const struct rtt_rise *rise = &estimate->rise;
+
+	if (now >= rise->since + QUEUE_MAX)
+		return rise->pings >= ESTIMATE_PINGS + ESTIMATE_RECENT;
+	/*
+	 * TCP fills a deep queue almost without loss. That must not make an
+	 * equal path seem much faster; see estimate_better().
+	 */
+	if (rise->loaded && rise->lowest > 2 * estimate->lowest + ESTIMATE_NEAR)
+		return false;
+	return rise->pings >= ROUTE_PINGS && rise->lost <= ROUTE_LOST;
+}
+
+/* Lowers the lowest RTT immediately, and raises it after a change of route. */
+static void
+follow_route(struct estimate *estimate, uint32_t rtt, uint64_t now)
+{
+	struct rtt_rise *rise = &estimate->rise;
+
+	if (rtt <= estimate->lowest + RISE) {
+		estimate->lowest = MIN(estimate->lowest, rtt);
+		rise->lowest = 0;
+		return;
+	}
+	if (rise->lowest == 0)
+		*rise = (struct rtt_rise){.since = now};
+	/* The first samples may date from before the change was complete. */
+	if (rise->pings <= ESTIMATE_PINGS || rtt < rise->lowest)
+		rise->lowest = rtt;
+	if (rise_is_route(estimate, now)) {
+		estimate->lowest = rise->lowest;
+		rise->lowest = 0;
+	}
+}
+
+void
 estimate_sample(struct estimate *estimate, uint32_t rtt, uint64_t now)
 {
 	uint64_t error;
@@ -112,10 +168,10 @@ estimate_sample(struct estimate *estimate, uint32_t rtt, uint64_t now)
 		estimate->smoothed = now >= estimate->sampled + STALE
 		    ? rtt
 		    : (uint32_t)((estimate->smoothed * UINT64_C(7) + rtt) / 8);
-		estimate->lowest = MIN(estimate->lowest, rtt);
 	}
 	estimate->recent[estimate->samples++ % ESTIMATE_RECENT] = rtt;
 	estimate->sampled = now;
+	follow_route(estimate, rtt, now);
 }
 
 uint32_t
@@ -167,8 +223,8 @@ estimate_loss(const struct estimate *estimate)
 bool
 estimate_queues(const struct estimate *estimate)
 {
-	return estimate->smoothed - estimate->lowest >
-	    MAX(ESTIMATE_NEAR, estimate->lowest / 4);
+	return estimate->smoothed >
+	    estimate->lowest + MAX(ESTIMATE_NEAR, estimate->lowest / 4);
 }
 
 bool

@@ -18,10 +18,19 @@
 /* RTT differences below this are ignored, us. */
 #define ESTIMATE_NEAR 10000
 
+/* A run of samples that are all clearly above the lowest RTT. */
+struct rtt_rise {
+	uint64_t since;
+	uint32_t lowest; /* minimum of these samples; 0 if there is no run */
+	uint32_t pings, lost; /* during the run */
+	bool loaded; /* see estimate_note_load() */
+};
+
 struct estimate {
 	uint32_t smoothed;
 	uint32_t variation;
-	uint32_t lowest; /* minimum of all samples */
+	uint32_t lowest; /* minimum of the samples on the present route */
+	struct rtt_rise rise;
 	uint32_t recent[ESTIMATE_RECENT];
 	uint32_t samples; /* number of RTT samples so far */
 	uint16_t pings; /* number of the next ping */
@@ -61,6 +70,8 @@ uint16_t estimate_ping(struct estimate *estimate, uint64_t now);
 /* Call this for the answer to the ping with this number. */
 void estimate_answer(
     struct estimate *estimate, uint16_t number, uint32_t rtt, uint64_t now);
+/* Call this while our own frames may fill a queue. */
+void estimate_note_load(struct estimate *estimate);
 /* Adds the RTT of a ping that does not count towards the loss. */
 void estimate_sample(struct estimate *estimate, uint32_t rtt, uint64_t now);
 

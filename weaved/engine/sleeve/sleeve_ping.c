@@ -457,6 +457,8 @@ ping_regular(struct sleeve *sleeve, uint64_t now)
 	    MIN(sleeve->pmtu.mtu, PATH_SURE - sleeve->pmtu.overhead);
 
 	record_load(sleeve, now);
+	if (now < pings->loaded_until)
+		estimate_note_load(&pings->direct);
 	pings->unanswered_since = now;
 	if (pings->retries > MTU_RETRIES_NORMAL)
 		send_ping(

@@ -202,3 +202,56 @@ TEST(one_burst_of_loss_is_no_reason_for_a_relay)
 	ATF_REQUIRE(estimate_loss(&estimate) > 100);
 	ATF_CHECK(!estimate_better(&relay, OTHER_RELAY, &estimate, false));
 }
+
+/* Like measure(), with one ping a second. */
+static void
+run_for(unsigned seconds, uint32_t rtt, unsigned each)
+{
+	for (unsigned i = 1; i <= seconds; i++, now += 1000)
+		measure(&estimate, 1, rtt, each != 0 && i % each == 0);
+}
+
+static bool
+counts_as_full(void)
+{
+	ATF_CHECK_EQ(
+	    estimate_queues(&estimate), estimate_congested(&estimate, true));
+	return estimate_queues(&estimate);
+}
+
+TEST(loss_on_a_longer_route_is_no_congestion)
+{
+	run_for(60, 20, 0);
+	/* One direction changes first, and a ping is lost. */
+	run_for(4, 28, 3);
+	/* The new route has jitter. */
+	for (unsigned i = 0; i < 18; i++)
+		run_for(10, 36 + i % 3 * 20, 0);
+	run_for(64, 36, 2);
+	ATF_CHECK(estimate_lossy(&estimate) && !counts_as_full());
+	/* The old route returns. */
+	run_for(1, 20, 0);
+	run_for(30, 36, 0);
+	ATF_CHECK(counts_as_full());
+}
+
+TEST(link_may_be_full_for_ten_minutes_but_not_for_ever)
+{
+	for (unsigned i = 0; i < 3; i++) {
+		run_for(5, 20, 0);
+		run_for(660, 120, 4);
+		ATF_CHECK(counts_as_full());
+	}
+	run_for(300, 120, 4);
+	ATF_CHECK(!counts_as_full());
+}
+
+TEST(queue_of_tcp_is_no_route_although_no_ping_is_lost)
+{
+	run_for(60, 20, 0);
+	for (unsigned i = 0; i < 600; i++) {
+		estimate_note_load(&estimate);
+		run_for(1, 100 + i % 20 * 2, 0);
+	}
+	ATF_CHECK_EQ(20000, estimate.lowest);
+}
