@@ -525,7 +525,9 @@ sample_conn_end(const struct cluster *cluster, const struct sample *sample,
 	const struct flow *flow = sample->flow;
 	struct stand_in *stand_in = flow->ends[side]->scratch;
 	const enum end_kind kind = flow->ends[side]->kind;
-	const bool on_our_node = kind == END_NODE || flow->is.own_node;
+	const bool is_node =
+	    kind == END_NODE || (kind == END_ADDRESSES && flow->is.own_node);
+	const bool on_our_node = is_node || flow->is.own_node;
 	const bool at_main_address =
 	    kind == END_WORKLOAD && !flow->is.further[side];
 	struct ipaddr addr = flow->last_addrs[side];
@@ -537,12 +539,12 @@ sample_conn_end(const struct cluster *cluster, const struct sample *sample,
 	else if (at_main_address && pod->address != NULL)
 		addr = main_addr(cluster, pod, ipaddr_is_ipv6(addr));
 	pod->namespace = &stand_in->namespaces[version];
-	pod->host_network = kind == END_NODE;
+	pod->host_network = is_node;
 	pod->node = on_our_node ? cluster->node : NULL;
 	pod->address = at_main_address ? &claimed : NULL;
 	pod->held = 1;
 	conn_end = explain_conn_end(cluster, addr);
-	conn_end.pod = kind != END_ADDRESSES ? pod : NULL;
+	conn_end.pod = kind == END_WORKLOAD || is_node ? pod : NULL;
 	/* An ipBlock with either address of a node admits the node's bridge. */
 	conn_end.bridge = stand_in->addr;
 	conn_end.node = node_addresses_find(cluster, stand_in->addr);
@@ -877,6 +879,35 @@ evaluator_lacks_namespace(const struct flow *flow)
 			return true;
 	}
 	return false;
+}
+
+/* Returns true if a cluster policy with "nodes" may select one of the pods. */
+static bool
+has_node_rules(const struct cluster *cluster, const struct stand_in *client)
+{
+	const struct tiered *policy;
+
+	TAILQ_FOREACH(policy, &cluster->tiers, entry)
+		for (size_t i = 0;
+		    policy->spec.needs_nodes && i < client->npods; i++)
+			if (peers_have(policy->spec.maybe, client->pods[i]))
+				return true;
+	return false;
+}
+
+bool
+evaluator_lacks_node(const struct evaluator *evaluator, const struct flow *flow)
+{
+	const struct cluster *cluster = evaluator->flows->cluster;
+	const struct stand_in *client = flow->ends[EGRESS]->scratch,
+			      *server = flow->ends[INGRESS]->scratch;
+
+	if (!flows_is_merged_nodes(server->shown) &&
+	    !flows_is_deleted_node(cluster, server->shown))
+		return false;
+	return has_node_rules(cluster, client) ||
+	    (evaluator->dry_run != NULL &&
+		has_node_rules(&evaluator->dry_run->cluster, client));
 }
 
 bool

@@ -83,6 +83,12 @@ bool evaluate_listeners(
     const struct evaluator *evaluator, const struct flow *flow);
 /* Returns true if an end's namespace is deleted, and its labels with it. */
 bool evaluator_lacks_namespace(const struct flow *flow);
+/*
+ * Returns true if the server is a deleted node, and a current or tried cluster
+ * policy of the client selects nodes. A selector knows only today's nodes.
+ */
+bool evaluator_lacks_node(
+    const struct evaluator *evaluator, const struct flow *flow);
 /* Returns true if rule_diff_may_restrict() holds for a pod of the flow. */
 bool evaluator_may_restrict(
     const struct evaluator *evaluator, const struct flow *flow);

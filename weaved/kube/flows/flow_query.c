@@ -103,12 +103,14 @@ is_other_zone_inside(const struct zones *zones, struct addr_range network,
  * flow.
  */
 static json_t *
-show_addresses(const struct query *query, const struct flow *flow)
+show_addresses(
+    const struct query *query, const struct flow *flow, bool of_nodes)
 {
 	const struct zones *zones = &query->flows->zones;
 	const bool single =
 	    ipaddr_equal(flow->addr_range.low, flow->addr_range.high);
 	const bool unlisted = flow->is.zone == ZONE_PODS;
+	const char *whose = unlisted ? "unknown pod " : "";
 	char text[IPNET_STRLEN], other[IPNET_STRLEN];
 	json_t *except = json_array();
 
@@ -126,7 +128,7 @@ show_addresses(const struct query *query, const struct flow *flow)
 		except = NULL;
 	}
 	return json_pack("{s:s+, s:s, s:o*, s:o*}", "Name",
-	    unlisted ? "unknown pod " : "", text,
+	    of_nodes ? "deleted nodes " : whose, text,
 	    single ? "Address" : "Network", text, "Except", except, "Unlisted",
 	    unlisted ? json_true() : NULL);
 }
@@ -139,7 +141,8 @@ show_end(const struct query *query, const struct flow *flow, int side)
 
 	if (flow->ends[side]->kind == END_ADDRESSES &&
 	    flow->is.zone != ZONE_ANY)
-		return show_addresses(query, flow);
+		return show_addresses(
+		    query, flow, flows_is_merged_nodes(stand_in->shown));
 	return json_incref(stand_in->shown);
 }
 
@@ -189,6 +192,8 @@ list_flow(struct query *query, const struct flow *flow)
 		json_object_set(line, "Group", json_true());
 	if (evaluator_lacks_namespace(flow))
 		unknown = "its namespace was deleted";
+	else if (evaluator_lacks_node(&query->evaluator, flow))
+		unknown = "its node was deleted";
 	else if (outcome == OUTCOME_PASSES &&
 	    evaluate_listeners(&query->evaluator, flow))
 		unknown =
@@ -210,6 +215,21 @@ count_passing(struct query *query, const char *namespace)
 	json_integer_set(count, json_integer_value(count) + 1);
 }
 
+/* Returns true if what was lost with a deleted object may alter the outcome. */
+static bool
+depends_on_deleted(const struct evaluator *evaluator, const struct flow *flow,
+    enum outcome outcome)
+{
+	const struct stand_in *client = flow->ends[EGRESS]->scratch;
+
+	if (evaluator_lacks_node(evaluator, flow))
+		return true;
+	/* A namespace's labels or a node's bridge might have been admitted. */
+	return outcome != OUTCOME_PASSES &&
+	    (evaluator_lacks_namespace(flow) ||
+		flows_is_merged_nodes(client->shown));
+}
+
 /*
  * Returns what the dry run does to a flow. In namespaces that the dry run does
  * not affect, a flow passes unless the current policies refuse it, or it may
@@ -225,9 +245,7 @@ dry_run_outcome(
 	if (affects_namespace(query, flow->ends[EGRESS]->namespace) ||
 	    affects_namespace(query, flow->ends[INGRESS]->namespace)) {
 		outcome = evaluate_dry_run(evaluator, flow, reasons);
-		/* The lost labels might have admitted the flow. */
-		if (outcome != OUTCOME_PASSES &&
-		    evaluator_lacks_namespace(flow) &&
+		if (depends_on_deleted(evaluator, flow, outcome) &&
 		    evaluator_may_restrict(evaluator, flow))
 			return OUTCOME_UNCERTAIN;
 	} else if (evaluate_present(evaluator, flow, NULL) ==

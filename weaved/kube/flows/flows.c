@@ -26,7 +26,6 @@
 
 static int end_compare(const struct end *, const struct end *);
 static int flow_compare(const struct flow *, const struct flow *);
-static void flow_free(struct flows *, struct flow *);
 
 RB_GENERATE(end_tree, end, entry, end_compare)
 RB_GENERATE(flow_tree, flow, entry, flow_compare)
@@ -84,7 +83,7 @@ flows_free(struct flows *flows)
 	if (flows == NULL)
 		return;
 	while (!RB_EMPTY(&flows->all))
-		flow_free(flows, RB_ROOT(&flows->all));
+		flows_remove(flows, RB_ROOT(&flows->all));
 	for (size_t i = 0; i < FLOWS_ENDED_MAX; i++)
 		flows_unref_end(flows, flows->ended[i].end);
 	for (size_t i = 0; i < MIN(flows->next_deleted, FLOWS_DELETED_MAX); i++)
@@ -373,8 +372,8 @@ group_first(struct flows *flows, const struct flow *like)
 	return in_group(RB_NFIND(flow_tree, &flows->all, &key), like);
 }
 
-static void
-flow_free(struct flows *flows, struct flow *flow)
+void
+flows_remove(struct flows *flows, struct flow *flow)
 {
 	RB_REMOVE(flow_tree, &flows->all, flow);
 	flows->n--;
@@ -428,7 +427,7 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 		    addr_range_join(other->addr_range, widened.addr_range);
 		renew(other, &widened);
 		other->delta = FLOW_CHANGED;
-		flow_free(flows, flow);
+		flows_remove(flows, flow);
 	} else {
 		RB_REMOVE(flow_tree, &flows->all, flow);
 		*flow = widened;
@@ -516,7 +515,7 @@ merge_opposite_verdict(struct flows *flows, struct flow *like)
 		return true;
 	}
 	renew(like, opposite);
-	flow_free(flows, opposite);
+	flows_remove(flows, opposite);
 	return false;
 }
 
@@ -571,7 +570,7 @@ fold_group(struct flows *flows, const struct flow *like)
 	while ((flow = fold_candidate(flows, like)) != NULL &&
 	    (next = GROUP_NEXT(flow)) != NULL) {
 		gone = *next;
-		flow_free(flows, next);
+		flows_remove(flows, next);
 		widen(flows, flow, &gone);
 	}
 }
@@ -623,7 +622,7 @@ flows_expire(struct flows *flows, int64_t now)
 
 	RB_FOREACH_SAFE(flow, flow_tree, &flows->all, next)
 		if (flow->last < oldest)
-			flow_free(flows, flow);
+			flows_remove(flows, flow);
 	flows->since = MAX(flows->since, oldest);
 	json_object_foreach_safe(flows->losses, after, key, loss)
 	{

@@ -26,13 +26,14 @@
 #define FLOWS_KEEP_SECONDS (8 * 86400) /* long enough for weekly jobs */
 #define FLOWS_ENDED_MAX 1024 /* deleted pods whose addresses are remembered */
 #define FLOWS_DELETED_MAX 128 /* the same for nodes */
+#define FLOWS_NAMED_DELETED_MAX 32 /* deleted nodes with ends of their own */
 /* how long a connection waits for the API server to list a pod at its ends */
 #define FLOWS_WAIT_SECONDS 60
 
 enum end_kind {
 	END_WORKLOAD,
 	END_NODE,
-	/* one end for all other addresses; the flow has their range */
+	/* other addresses, or merged nodes; the flow has their range */
 	END_ADDRESSES
 };
 
@@ -66,7 +67,7 @@ struct flow {
 		 * selectors admit only the primary one
 		 */
 		bool further[DIRECTIONS];
-		bool own_node; /* the END_NODE is the node of the pod */
+		bool own_node; /* the other end is the node of the pod */
 		uint8_t zone; /* zone of the END_ADDRESSES */
 		bool passed; /* false if its packets have only been refused */
 	} is;
@@ -150,6 +151,7 @@ void flows_unref_end(struct flows *flows, struct end *end);
  * of its group that exceed the limits. Counts a loss if the record is full.
  */
 void flows_put(struct flows *flows, const struct flow *flow, bool fold);
+void flows_remove(struct flows *flows, struct flow *flow);
 /*
  * Counts n lost packets or connections. The namespaces and the culprit may be
  * empty.
@@ -187,6 +189,15 @@ void flows_pod_unclaimed(
 /* Call this when a node has gone. */
 void flows_node_ends(
     struct flows *flows, const struct node_addresses *node, int64_t now);
+
+/*
+ * deleted_nodes.c: merges the ends of deleted nodes if there are too many.
+ * Returns true if it has.
+ */
+bool flows_merge_deleted_nodes(struct flows *flows);
+/* These take an end as users see it. The first is false for the merged end. */
+bool flows_is_deleted_node(const struct cluster *cluster, const json_t *shown);
+bool flows_is_merged_nodes(const json_t *shown);
 
 /*
  * flows_file.c: writes the flows that have at least this delta as a record, in

@@ -500,6 +500,9 @@ update_ours(struct replicas *replicas, int64_t now)
 	if (refresh) {
 		flows_expire(replicas->flows, now);
 		replicas->refreshed_at = now;
+		/* An increment cannot say that flows have moved. */
+		if (flows_merge_deleted_nodes(replicas->flows))
+			compact_ours(replicas, now);
 	}
 	if (ours->bytes != NULL &&
 	    (refresh || replicas->ours_changes != replicas->flows->changes))
