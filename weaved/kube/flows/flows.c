@@ -630,3 +630,39 @@ flows_expire(struct flows *flows, int64_t now)
 			json_object_del(flows->losses, key);
 	}
 }
+
+/*
+ * A time in the future was saved before a boot with a wrong clock, so it needs
+ * no correction. The file allows only positive times.
+ */
+int64_t
+flows_shift_time(int64_t at, struct clock_step step)
+{
+	return MAX(
+	    at > step.from ? MIN(at, step.to) : at + step.to - step.from, 1);
+}
+
+void
+flows_shift(struct flows *flows, struct clock_step step)
+{
+	struct flow *flow;
+	const char *key;
+	json_t *loss, *at;
+
+	flows->since = flows_shift_time(flows->since, step);
+	RB_FOREACH(flow, flow_tree, &flows->all) {
+		flow->first = flows_shift_time(flow->first, step);
+		flow->last = flows_shift_time(flow->last, step);
+	}
+	json_object_foreach(flows->losses, key, loss) {
+		at = json_object_get(loss, "At");
+		json_integer_set(
+		    at, flows_shift_time(json_integer_value(at), step));
+	}
+	for (size_t i = 0; i < FLOWS_ENDED_MAX; i++)
+		flows->ended[i].at += step.to - step.from;
+	for (size_t i = 0; i < FLOWS_DELETED_MAX; i++)
+		flows->deleted[i].at += step.to - step.from;
+	for (size_t i = 0; i < flows->nwaiting; i++)
+		flows->waiting[i].at += step.to - step.from;
+}

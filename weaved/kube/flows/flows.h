@@ -159,6 +159,16 @@ void flows_remove(struct flows *flows, struct flow *flow);
 void flows_lose(struct flows *flows, uint64_t n, const char *client_namespace,
     const char *server_namespace, const char *culprit, int64_t now);
 void flows_expire(struct flows *flows, int64_t now);
+
+/* A step of the wall clock: the present time before and after it. */
+struct clock_step {
+	int64_t from, to;
+};
+
+/* Returns the time that has the same age after the step. */
+int64_t flows_shift_time(int64_t at, struct clock_step step);
+/* Does that with all times of the record. */
+void flows_shift(struct flows *flows, struct clock_step step);
 /* Returns the side that has END_ADDRESSES, or DIRECTIONS. */
 enum direction flow_outside(const struct flow *flow);
 

@@ -23,6 +23,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/clock.h"
 #include "common/log.h"
 #include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/flows/flow_query.h"
@@ -38,6 +39,7 @@
  * the kernel remembers each connection for a minute.
  */
 #define SAVE_SECONDS 30
+#define STEP_SECONDS 10 /* smaller changes of the wall clock are ignored */
 #define QUERIES_MAX 4
 /* Backlog of the pipe to control above which we send no bulk data. */
 #define CONTROL_BUSY (IMSG_QUEUE_MAX / 4)
@@ -65,6 +67,7 @@ static struct {
 	bool stop_sent; /* this netcfg has been sent POLICY_FLOW_LOG_STOP */
 	bool saving; /* the parent has not confirmed the last write yet */
 	int64_t saved_at;
+	int64_t booted; /* time of the boot by the wall clock */
 	bool may_append; /* the file has all that we have sent */
 	struct log_problem unsaved;
 	struct query queries[QUERIES_MAX];
@@ -99,6 +102,24 @@ recorder_start(struct enforcer *enforcer, const struct nodes *nodes)
 	recorder.nodes = nodes;
 	recorder.enforcer = enforcer;
 	enforcer_cluster(enforcer)->wants_all = child_settings()->flows;
+}
+
+/*
+ * Returns the time of day. After a step of the clock, first shifts the record,
+ * whose flows would otherwise expire early or never.
+ */
+static int64_t
+record_time(void)
+{
+	const int64_t uptime = (int64_t)clock_ms(CLOCK_BOOTTIME) / 1000;
+	const struct clock_step step = {recorder.booted + uptime, time(NULL)};
+
+	if (llabs(step.to - step.from) < STEP_SECONDS)
+		return step.from;
+	recorder.booted = step.to - uptime;
+	if (recorder.replicas != NULL)
+		replicas_shift(recorder.replicas, step);
+	return step.to;
 }
 
 static void
@@ -150,13 +171,13 @@ save(int64_t now)
 static void
 pod_unclaimed(const struct pod *pod)
 {
-	flows_pod_unclaimed(recorder.flows, pod, time(NULL));
+	flows_pod_unclaimed(recorder.flows, pod, record_time());
 }
 
 static void
 node_ends(const struct node_addresses *node)
 {
-	flows_node_ends(recorder.flows, node, time(NULL));
+	flows_node_ends(recorder.flows, node, record_time());
 }
 
 _Static_assert(
@@ -184,7 +205,7 @@ recorder_handle_copy(void *arg, struct imsg *imsg)
 	message->node[sizeof(message->node) - 1] = '\0';
 	if (recorder.replicas != NULL && message->len <= sizeof(message->data))
 		replicas_recv(recorder.replicas, message->node, message->data,
-		    message->len, time(NULL));
+		    message->len, record_time());
 }
 
 /* Makes the record, from the saved one if there is any. */
@@ -194,13 +215,13 @@ start_record(struct cluster *cluster)
 	const struct subnet range = child_settings()->ipalloc_range;
 	const size_t len = evbuffer_get_length(recorder.loaded);
 	const char *text = (const char *)evbuffer_pullup(recorder.loaded, -1);
-	struct flows *flows = flows_new(cluster, range, time(NULL));
+	struct flows *flows = flows_new(cluster, range, record_time());
 
 	if (flows != NULL && len > 0 && !flows_load(flows, text, len)) {
 		log_warn(
 		    "the saved record of flows is damaged, so a new one begins");
 		flows_free(flows);
-		flows = flows_new(cluster, range, time(NULL));
+		flows = flows_new(cluster, range, record_time());
 	}
 	if ((recorder.flows = flows) == NULL ||
 	    (recorder.replicas = replicas_new(
@@ -225,7 +246,7 @@ apply_setting(void)
 		flows_free(recorder.flows);
 		recorder.replicas = NULL;
 		recorder.flows = NULL;
-		save(time(NULL));
+		save(record_time());
 	}
 	if (on && recorder.flows == NULL)
 		start_record(cluster);
@@ -272,7 +293,7 @@ poll_netcfg(void)
 static void
 tick(evutil_socket_t fd, short what, void *arg)
 {
-	const int64_t now = time(NULL);
+	const int64_t now = record_time();
 
 	if (recorder.enforcer == NULL || recorder.loaded == NULL)
 		return;
@@ -339,9 +360,9 @@ void
 recorder_recv(uint32_t type, const void *data)
 {
 	if (type == POLICY_FLOW_LOG)
-		take_log(data, time(NULL));
+		take_log(data, record_time());
 	else
-		take_log_end(data, time(NULL));
+		take_log_end(data, record_time());
 }
 
 /* Answers the queries that the last poll covers, and polls for the others. */
@@ -393,8 +414,8 @@ answer(struct query *query, const char *error)
 	if (good && error != NULL)
 		flow_query_fail(error, out);
 	else if (good)
-		flow_query_run(
-		    recorder.flows, query->file, query->len, time(NULL), out);
+		flow_query_run(recorder.flows, query->file, query->len,
+		    record_time(), out);
 	good = good && fclose(out) == 0;
 	if (good)
 		send_text(control, query->id, text, len);

@@ -566,6 +566,16 @@ replicas_tick(struct replicas *replicas, int64_t now)
 		replica_node_tick(replicas, &replicas->replica_nodes[i], now);
 }
 
+void
+replicas_shift(struct replicas *replicas, struct clock_step step)
+{
+	flows_shift(replicas->flows, step);
+	for (size_t i = 0; i < replicas->n; i++)
+		replicas->list[i].last_rx =
+		    flows_shift_time(replicas->list[i].last_rx, step);
+	compact_ours(replicas, step.to);
+}
+
 /*
  * Returns true if a KIND_HAVE answers the present transfer. Duplicates do not,
  * because answering them would double the traffic.

@@ -34,6 +34,8 @@ void replicas_free(struct replicas *replicas);
 void replicas_adopt(struct replicas *replicas, int64_t now);
 /* Brings our replica nodes up to date. Call this every few seconds. */
 void replicas_tick(struct replicas *replicas, int64_t now);
+/* Keeps the ages of the record and the replicas over a step of the clock. */
+void replicas_shift(struct replicas *replicas, struct clock_step step);
 void replicas_recv(struct replicas *replicas, const char *node,
     const uint8_t *data, size_t len, int64_t now);
 /*

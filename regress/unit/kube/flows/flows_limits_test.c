@@ -179,3 +179,15 @@ TEST(policy_selects_neither_nodes_nor_workloads_of_other_namespaces)
 	ATF_CHECK_EQ(1, count(DENY, "'Selects':{'x/p':['x/db','x/web']}"));
 	end();
 }
+
+TEST(flows_of_a_wrong_and_a_right_clock_keep_their_ages)
+{
+	begin();
+	remember(ADDR(1), ADDR(2), 80, true, NOW - 700);
+	remember(ADDR(1), ADDR(2), 81, true, 1000);
+	flows_shift(flows, (struct clock_step){1030, NOW});
+	flows_expire(flows, NOW);
+	ATF_CHECK_EQ(1, count(NULL, "'SecondsAgo':700,"));
+	ATF_CHECK_EQ(1, count(NULL, "'SecondsAgo':30,"));
+	end();
+}

@@ -8,9 +8,11 @@
 #define SAVE_MS 30000
 #define PART 1000
 
+static time_t booted;
+
 FAKE(time_t, time, time_t *unused)
 {
-	return (time_t)(now / 1000);
+	return booted + (time_t)(now / 1000);
 }
 
 static void
@@ -110,6 +112,19 @@ TEST(query_is_answered_by_a_poll_that_began_after_it)
 	ATF_CHECK_EQ(1, take(&service.got[IMSG_END]));
 	end_poll();
 	ATF_CHECK_EQ(3, take(&service.got[IMSG_END]));
+}
+
+TEST(record_keeps_its_age_when_the_clock_is_stepped)
+{
+	static const time_t boots[] = {1800000000, 1900000000, 1700000000};
+
+	begin();
+	for (size_t i = 0; i < NROWS(boots); i++) {
+		booted = boots[i];
+		list(1);
+		end_poll();
+		CHECK_HAS(answer(), "\"RecordedSeconds\":1,");
+	}
 }
 
 TEST(busy_control_process_gets_no_bulk_data)
