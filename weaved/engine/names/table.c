@@ -523,10 +523,16 @@ outranks(const struct name_entry *a, const struct name_entry *b)
 	return a->tombstone > b->tombstone;
 }
 
+/*
+ * A tombstone from the future was made by a wrong clock, and peers refuse it.
+ * Once it is gone, merge_own() deletes their copy with the right time.
+ */
 static bool
 tombstone_expired(const struct name_entry *entry, int64_t wall)
 {
-	return entry->tombstone != 0 && entry->tombstone < wall - TOMBSTONE_S;
+	return entry->tombstone != 0 &&
+	    (entry->tombstone < wall - TOMBSTONE_S ||
+		entry->tombstone > wall + NAMES_CLOCK_S);
 }
 
 /* Merges a received entry for another host's name. */

@@ -229,6 +229,26 @@ TEST(host_that_returns_after_one_sweep_keeps_its_names)
 }
 
 /* Otherwise the hosts would hand a swept entry back to each other for ever. */
+TEST(deletion_by_a_wrong_clock_reaches_the_peers_later)
+{
+	for (int64_t error = -86400; error <= 86400; error += 2 * 86400) {
+		struct names *names = names_new(SELF, is_known);
+		struct name_entry theirs;
+
+		names_add(
+		    names, &(struct ctl_name){"id", NAME, .addr = 7}, WALL);
+		names_send_dirty(names, record_message, NULL, WALL);
+		theirs = sent;
+		names_remove(names, &(struct ctl_name){"id"}, WALL + error);
+		names_send_dirty(names, record_message, NULL, WALL + error);
+		names_sweep(names, WALL);
+		receive(names, &theirs, WALL);
+		ATF_CHECK(
+		    sent.version > theirs.version && sent.tombstone == WALL);
+		names_free(names);
+	}
+}
+
 TEST(entry_deleted_long_ago_is_not_passed_on)
 {
 	struct names *names = names_new(SELF, is_known);
