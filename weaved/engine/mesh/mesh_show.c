@@ -258,6 +258,44 @@ failure_is_listed(
 	    now <= failure->at + MESH_FAILURE_AGE && !stopped;
 }
 
+struct refusal_search {
+	const struct mesh *mesh;
+	bool found;
+};
+
+static void
+find_refusal(void *arg, const struct dialer_row *row)
+{
+	struct refusal_search *search = arg;
+
+	if (cause_topic(row->reason->cause) == TOPIC_PASSWORD &&
+	    !failure_is_harmless(search->mesh, row))
+		search->found = true;
+}
+
+struct password_verdicts
+mesh_password_verdicts(const struct mesh *mesh, uint64_t now)
+{
+	struct neighbour_tree tree = mesh->neighbours;
+	struct password_verdicts verdicts = {0};
+	struct refusal_search search = {mesh};
+	struct connection *conn;
+
+	RB_FOREACH(conn, neighbour_tree, &tree)
+		if (state_of(conn, now) == CTL_ESTABLISHED)
+			verdicts.accepted = true;
+	dialer_show(mesh->dialer, find_refusal, &search, now);
+	verdicts.refused_outbound = search.found;
+	for (size_t i = 0; i < MESH_FAILURES_MAX; i++) {
+		const struct conn_failure *failure = &mesh->failures[i];
+
+		if (cause_topic(failure->reason.cause) == TOPIC_PASSWORD &&
+		    failure_is_listed(mesh, failure, now))
+			verdicts.refused_inbound = true;
+	}
+	return verdicts;
+}
+
 static void
 show_inbound_failures(const struct show *show)
 {
