@@ -74,13 +74,16 @@ finding_add(void *slot, const struct reason *why)
 static void
 log_beginning(struct entry *entry)
 {
-	static uint64_t ratelimit[CAUSE_MAX];
+	static uint64_t ratelimit[2][CAUSE_MAX];
+	/* A detail, such as a count, may change all the time. */
+	const bool is_update = entry->needs_end;
+	const uint64_t every = is_update ? LOG_REPEAT_MS : LOG_EVERY_MS;
 	enum cause cause = entry->why.cause;
 	char text[CAUSE_TEXT_MAX];
 
 	if (muted || entry->logged ||
-	    !ratelimit_take(&ratelimit[cause], LOG_EVERY_MS,
-		(LOG_BURST - 1) * LOG_EVERY_MS, clock_ms(CLOCK_MONOTONIC)))
+	    !ratelimit_take(&ratelimit[is_update][cause], every,
+		(LOG_BURST - 1) * every, clock_ms(CLOCK_MONOTONIC)))
 		return;
 	log_line(cause_is_note(cause) || entry->slot->expected
 		? LOGLEVEL_INFO

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/clock.h"
 #include "common/log.h"
 
 static void log_stderr(void *, enum log_level, const char *);
@@ -153,22 +154,53 @@ log_solved(struct log_problem *problem)
 	problem->text[0] = '\0';
 }
 
-bool
-log_repeat_pass(struct log_repeat *repeat, const char *text, uint64_t now)
+/* Two lines for each peer that a host can dial. More replace the oldest. */
+#define LOGGED_MAX 2048
+
+static struct logged {
+	uint64_t hash;
+	uint64_t until; /* ms; 0 if this entry and all later ones are unused */
+} logged[LOGGED_MAX];
+
+static bool
+text_is_due(const char *text, uint64_t now)
 {
-	struct logged_text *oldest = &repeat->texts[0];
+	struct logged *oldest = &logged[0];
 	uint64_t hash = 0;
 
 	for (; *text != '\0'; text++)
-		hash = hash * 131 + (unsigned char)*text;
-	for (unsigned i = 0; i < LOG_REPEAT_TEXTS; i++) {
-		struct logged_text *logged = &repeat->texts[i];
-
-		if (logged->hash == hash && now < logged->until)
+		hash = hash * 257 + (unsigned char)*text;
+	for (size_t i = 0; i < LOGGED_MAX && oldest->until != 0; i++) {
+		if (logged[i].hash == hash && now < logged[i].until)
 			return false;
-		if (logged->until < oldest->until)
-			oldest = logged;
+		if (logged[i].until < oldest->until)
+			oldest = &logged[i];
 	}
-	*oldest = (struct logged_text){hash, now + LOG_REPEAT_MS};
+	*oldest = (struct logged){hash, now + LOG_REPEAT_MS};
 	return true;
+}
+
+void
+log_rarely(enum log_level level, const char *fmt, ...)
+{
+	char text[LOG_LINE_MAX];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	if (log_is_due(clock_ms(CLOCK_MONOTONIC), "%s", text))
+		log_line(level, false, "%s", text);
+}
+
+bool
+log_is_due(uint64_t now, const char *fmt, ...)
+{
+	char text[LOG_LINE_MAX];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	return text_is_due(text, now) || log_get_level() == LOGLEVEL_DEBUG;
 }

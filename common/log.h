@@ -87,21 +87,19 @@ void log_solved(struct log_problem *problem);
 
 /*
  * Keeps the log short while an operation is retried and keeps failing: each
- * failure is logged when it is new, and then once in LOG_REPEAT_MS.
+ * failure is logged when it is new, and then once in LOG_REPEAT_MS. The log
+ * level debug shows all. Only a process's main thread may call these functions.
  */
 #define LOG_REPEAT_MS 600000
-/* One state can have several failures in turn, such as no route and timeout. */
-#define LOG_REPEAT_TEXTS 4
 
-/* The failures that were logged last. All zeros forget them. */
-struct log_repeat {
-	struct logged_text {
-		uint64_t hash;
-		uint64_t until; /* ms */
-	} texts[LOG_REPEAT_TEXTS];
-};
-
-/* Returns true if the failure with this text is to be logged now. */
-bool log_repeat_pass(struct log_repeat *repeat, const char *text, uint64_t now);
+/* Logs the line, unless it was logged lately. */
+void log_rarely(enum log_level level, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+/*
+ * For a line with parts that vary, such as a count: the formatted text only
+ * identifies the failure. Returns true if the caller shall log it now.
+ */
+bool log_is_due(uint64_t now, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -109,7 +109,8 @@ channel_receive(uint64_t source, uint64_t neighbour, const uint8_t *data,
 
 	if (verdict != NAMES_MERGED &&
 	    log_limit_pass(&state.limit, now, &suppressed))
-		log_warn("ignored names that came from %s: %s",
+		log_rarely(LOGLEVEL_WARNING,
+		    "ignored names that came from %s: %s",
 		    peername_format(neighbour, name), problems[verdict]);
 	return verdict != NAMES_CLOCK;
 }
@@ -206,7 +207,8 @@ engine_names_save_done(const char *error)
 	state.is_saving = false;
 	if (error != NULL) {
 		reason_set(&why, CAUSE_NAMES_UNSAVED, error);
-		log_warn("cannot save the names: %s", why.detail);
+		log_rarely(
+		    LOGLEVEL_WARNING, "cannot save the names: %s", why.detail);
 		evbuffer_free(state.being_saved);
 		/*
 		 * The waiting requests fail, so undo their changes. load()

@@ -220,7 +220,7 @@ own_node_write(uint64_t now)
 	    &patch_ops, NULL, error);
 	own_node.write_at = now + WRITE_MS;
 	if (own_node.call == NULL)
-		log_warn(
+		log_rarely(LOGLEVEL_WARNING,
 		    "node %s: cannot set the condition NetworkUnavailable: %s",
 		    own_node.name, error);
 }
@@ -243,7 +243,7 @@ patch_done(void *arg, unsigned status, unsigned wait, const char *error)
 		    "node %s: the condition NetworkUnavailable is now False",
 		    own_node.name);
 	} else if (!outage_is_on())
-		log_warn(
+		log_rarely(LOGLEVEL_WARNING,
 		    "node %s: cannot set the condition NetworkUnavailable: %s",
 		    own_node.name, error);
 	own_node.reconcile();

@@ -108,7 +108,6 @@ struct peer_sync {
 	uint64_t not_ready_delay; /* last delay of wait_not_ready(), or 0 */
 	bool node_may_be_gone; /* a node has gone during this pass */
 	size_t peer_index; /* index in "peers" of the next peer to check */
-	struct log_limit limit;
 };
 
 static void read_map(struct peer_sync *);
@@ -152,7 +151,7 @@ wait_until(struct peer_sync *peer_sync, uint64_t due)
 static void
 retry_later(struct peer_sync *peer_sync, const char *error, uint64_t now)
 {
-	uint32_t half, suppressed;
+	uint32_t half;
 	uint64_t from;
 
 	peer_sync->backoff =
@@ -163,8 +162,7 @@ retry_later(struct peer_sync *peer_sync, const char *error, uint64_t now)
 	from = MAX(now + half, peer_sync->not_before);
 	wait_until(
 	    peer_sync, from + peer_sync->ops->random(peer_sync->arg, half));
-	if (log_limit_pass(&peer_sync->limit, now, &suppressed) &&
-	    !outage_is_on())
+	if (!outage_is_on() && log_is_due(now, "list of peers: %s", error))
 		log_warn("cannot update the cluster's list of peers: %s; "
 			 "trying again in %u s",
 		    error, (unsigned)(howmany(peer_sync->due - now, 1000)));

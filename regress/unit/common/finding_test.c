@@ -1,12 +1,19 @@
 /* Tests what the list of findings keeps and logs. */
 #include <string.h>
 
+#include "common/clock.h"
 #include "common/finding.h"
 #include "common/log.h"
 #include "regress/lib/test.h"
 
 static struct finding_slot slot, other;
 static unsigned begun, resolved;
+static uint64_t now;
+
+FAKE(uint64_t, clock_ms, clockid_t id)
+{
+	return now;
+}
 
 static void
 count_line(void *arg, enum log_level level, const char *line)
@@ -57,4 +64,14 @@ TEST(findings_and_log_lines_are_bounded)
 	finding_each(count, &n);
 	finding_commit(&slot);
 	ATF_CHECK(n == FINDINGS_MAX && begun < 20 && resolved == begun);
+}
+
+TEST(finding_whose_details_keep_changing_is_logged_rarely)
+{
+	log_init(count_line, NULL);
+	for (; now < 86400000; now += 10000) {
+		add((unsigned)now);
+		finding_commit(&slot);
+	}
+	ATF_CHECK_MSG(begun > 100 && begun < 160, "%u lines", begun);
 }

@@ -17,6 +17,7 @@
 #include <endian.h>
 #include <string.h>
 
+#include "common/log.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*
@@ -179,7 +180,7 @@ set_collision(struct mesh *mesh, struct ipaddr winner, struct ipaddr loser,
 	if (now < mesh->collision_log_due)
 		return;
 	mesh->collision_log_due = now + LOG_PAUSE;
-	log_warn("%s; %s", reason_text(reason, text),
+	log_rarely(LOGLEVEL_WARNING, "%s; %s", reason_text(reason, text),
 	    cause_format_advice(CAUSE_NAME_TWICE, "", advice));
 }
 

@@ -12,6 +12,7 @@
  */
 #include <string.h>
 
+#include "common/log.h"
 #include "common/ratelimit.h"
 #include "weaved/engine/mesh/gossip_internal.h"
 
@@ -77,14 +78,11 @@ void
 gossip_learnt(
     struct mesh *mesh, const struct topology_update *update, uint64_t now)
 {
-	uint32_t suppressed;
-
 	if (update->nfresh > 0 || update->left_out > 0)
 		mesh_collect_later(mesh, now);
 	mesh->left_out += update->left_out;
 	mesh->hostile += update->hostile;
-	if (update->left_out > 0 &&
-	    log_limit_pass(&mesh->log_caps, now, &suppressed))
+	if (update->left_out > 0 && log_is_due(now, "too many peers"))
 		log_warn("the mesh has too many peers; this host ignores %zu "
 			 "of them",
 		    update->left_out);

@@ -8,6 +8,7 @@
 
 #include <sodium.h>
 
+#include "common/log.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 static void on_watch(void *, struct connection *, bool, bool);
@@ -365,7 +366,8 @@ on_reauthenticated(
 	if (failure == NULL)
 		log_info("%s: authenticated again", buf);
 	else
-		log_warn("%s: cannot authenticate again, so the previous keys "
-			 "remain in use: %s",
+		log_rarely(LOGLEVEL_WARNING,
+		    "%s: cannot authenticate again, so the previous keys "
+		    "remain in use: %s",
 		    buf, failure);
 }

@@ -2,12 +2,17 @@
 #include "common/log.h"
 #include "weaved/kube/api/outage.h"
 
-#define REPEAT_MS 600000
+/*
+ * While one of several servers is dead, failures and answers alternate. So an
+ * outage soon after another one is logged only if it lasts this long, ms.
+ */
+#define LASTING_MS 30000
 
 static struct {
 	bool on;
+	bool logged; /* the log has the beginning of this outage */
 	uint64_t since;
-	uint64_t logged_at;
+	uint64_t quiet_until;
 } outage;
 
 /* A load balancer in front of an absent server answers 502, 503 or 504. */
@@ -21,18 +26,20 @@ void
 outage_note(unsigned status, const char *error, uint64_t now)
 {
 	if (!means_away(status)) {
-		if (outage.on)
+		if (outage.logged)
 			log_info("the API server answers again, after %llu s",
 			    (unsigned long long)((now - outage.since) / 1000));
-		outage.on = false;
+		outage.on = outage.logged = false;
 		return;
 	}
-	if (outage.on && now - outage.logged_at < REPEAT_MS)
-		return;
 	if (!outage.on)
 		outage.since = now;
 	outage.on = true;
-	outage.logged_at = now;
+	if (now < outage.quiet_until &&
+	    (outage.logged || now - outage.since < LASTING_MS))
+		return;
+	outage.logged = true;
+	outage.quiet_until = now + LOG_REPEAT_MS;
 	log_warn("cannot read the nodes and other objects, because the API "
 		 "server is away: %s; weaved keeps trying",
 	    error);

@@ -33,6 +33,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/log.h"
 #include "weaved/kube/api/outage.h"
 #include "weaved/kube/api/watch_internal.h"
 
@@ -349,7 +350,7 @@ watcher_fail(struct watcher *watcher, const char *error, uint64_t max_backoff,
 	watcher->retry_at += watcher->ops->random(watcher->arg, half);
 	watcher->state = WATCH_WAITING;
 	if (error[0] == '\0' || outage_is_on() ||
-	    !log_repeat_pass(&watcher->failures, error, now))
+	    !log_is_due(now, "%s: %s", watcher->kind->plural, error))
 		return;
 	/* This is routine after a restart of the server, or a fail-over. */
 	if (error == err_discarded)

@@ -99,7 +99,6 @@ struct watcher {
 	struct json_filter filter;
 	bool page_complete; /* the present page of the list is complete */
 	struct watch_probe probe;
-	struct log_repeat failures;
 	struct log_problem problem; /* about objects that were left out */
 	char error[WATCH_ERROR_MAX];
 };

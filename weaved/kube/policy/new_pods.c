@@ -62,7 +62,6 @@ uint64_t
 new_pods_tick(struct new_pods *new_pods, struct cluster *cluster,
     struct watcher *const *watchers, size_t nwatchers, uint64_t now)
 {
-	static struct log_repeat late;
 	const uint64_t fresh_at = all_fresh_at(watchers, nwatchers);
 
 	if (cluster->arrived != new_pods->last)
@@ -70,9 +69,8 @@ new_pods_tick(struct new_pods *new_pods, struct cluster *cluster,
 	if (new_pods->deadline != 0) {
 		if (now < MIN(fresh_at, new_pods->deadline))
 			return MIN(fresh_at, new_pods->deadline);
-		if (now < fresh_at && cluster->released != new_pods->last &&
-		    log_repeat_pass(&late, "", now))
-			log_warn(
+		if (now < fresh_at && cluster->released != new_pods->last)
+			log_rarely(LOGLEVEL_WARNING,
 			    "new pods get the last known network policies, "
 			    "because the API server has not confirmed them in %d s",
 			    NEW_PODS_WAIT_MS / 1000);

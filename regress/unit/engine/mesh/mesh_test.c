@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "common/log.h"
 #include "regress/lib/fakes/meshes.h"
 #include "regress/lib/test.h"
 #include "weaved/engine/connection/connection.h"
@@ -625,5 +626,57 @@ TEST(unknown_channel_is_passed_on)
 	node_stop(&net, 3);
 	meshes_run(&net, 60000);
 	ATF_CHECK_EQ(1, locals[2].gone);
+	meshes_free(&net);
+}
+
+static unsigned attempts, failures;
+
+static void
+count_dial_lines(void *arg, enum log_level level, const char *line)
+{
+	attempts += strstr(line, "attempting connection") != NULL;
+	failures += strstr(line, "error during") != NULL;
+}
+
+static void
+count_lines_for(uint64_t ms)
+{
+	attempts = failures = 0;
+	log_init(count_dial_lines, NULL);
+	log_set_level(LOGLEVEL_INFO);
+	meshes_run(&net, ms);
+}
+
+TEST(dead_peer_is_logged_each_time_it_dies_and_then_rarely)
+{
+	meshes_start(&net, 2, "s3cr3t");
+	node_target(&net, 0, 1);
+	for (unsigned i = 0; i < 2; i++) {
+		meshes_run(&net, 10000);
+		ATF_REQUIRE(meshes_full(&net, 2));
+		node_stop(&net, 1);
+		count_lines_for(60000);
+		ATF_CHECK(attempts == 1 && failures == 1);
+		count_lines_for(3600000);
+		ATF_CHECK_MSG(attempts == 0 && failures == 6, "%u", failures);
+		node_start(&net, 1);
+	}
+	meshes_free(&net);
+}
+
+TEST(wrong_password_is_logged_once_on_each_side)
+{
+	meshes_init(&net);
+	net.nodes[0].password = "one";
+	net.nodes[1].password = "two";
+	node_start(&net, 0);
+	node_start(&net, 1);
+	node_target(&net, 0, 1);
+	count_lines_for(500000);
+	ATF_CHECK_MSG(failures == 2, "%u", failures);
+	ATF_CHECK(mesh_password_verdicts(net.nodes[0].mesh, net.now)
+		.refused_outbound);
+	ATF_CHECK(!mesh_password_verdicts(net.nodes[1].mesh, net.now)
+		.refused_outbound);
 	meshes_free(&net);
 }

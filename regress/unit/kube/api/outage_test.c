@@ -36,3 +36,14 @@ TEST(refusal_is_no_outage)
 	ATF_CHECK_EQ(0, lines_in_an_hour(403, 0));
 	ATF_CHECK(!outage_is_on());
 }
+
+TEST(one_dead_server_of_two_is_logged_rarely_but_hides_no_outage)
+{
+	log_init(log_keep, NULL);
+	for (uint64_t now = 0; now < 300000; now += 1000)
+		outage_note(now % 2000 == 0 ? 0 : 200, "the error", now);
+	ATF_CHECK_EQ(2, log_lines());
+	outage_note(0, "the error", 300000);
+	outage_note(0, "the error", 330000);
+	ATF_CHECK_EQ(3, log_lines());
+}

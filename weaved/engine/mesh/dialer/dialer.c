@@ -143,6 +143,7 @@ void
 attempt_clear_failure(struct attempt *attempt, uint64_t now)
 {
 	attempt->since = now;
+	attempt->retrying = false;
 	reason_set(&attempt->reason, CAUSE_NONE);
 }
 
@@ -409,6 +410,7 @@ attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 		attempt->interval = DIALER_BACKOFF_FIRST;
 	if (attempt->state == ATTEMPT_CONNECTED)
 		attempt->since = now;
+	attempt->retrying = attempt->state != ATTEMPT_CONNECTED;
 	attempt->reason = *reason;
 	attempt_schedule_retry(attempt, now);
 	if (reason->cause == CAUSE_OVERLAY)
@@ -668,6 +670,22 @@ dialer_is_target(const struct dialer *dialer, struct endpoint at)
 	const struct attempt *attempt = dialer_attempt_at(dialer, at);
 
 	return attempt != NULL && attempt->targeted;
+}
+
+bool
+dialer_is_retrying(const struct dialer *dialer, struct endpoint at)
+{
+	const struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	return attempt != NULL && attempt->retrying;
+}
+
+uint64_t
+dialer_since(const struct dialer *dialer, struct endpoint at)
+{
+	const struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	return attempt != NULL ? attempt->since : 0;
 }
 
 bool

@@ -324,6 +324,10 @@ bool dialer_is_target(const struct dialer *dialer, struct endpoint at);
  * answered, or an unset address.
  */
 struct ipaddr dialer_local_address(struct dialer *dialer, uint64_t peer);
+/* Returns true if a dial has failed since dialer_since(). */
+bool dialer_is_retrying(const struct dialer *dialer, struct endpoint at);
+/* Returns when the address was added or last connected, or 0 if unknown. */
+uint64_t dialer_since(const struct dialer *dialer, struct endpoint at);
 void dialer_show(
     const struct dialer *dialer, dialer_emit emit, void *arg, uint64_t now);
 

@@ -117,6 +117,7 @@ struct attempt {
 	uint64_t since;
 	/* the last failure, or CAUSE_NONE if the peer was connected after it */
 	struct reason reason;
+	bool retrying; /* a dial has failed after "since" */
 };
 
 TAILQ_HEAD(target_list, dialer_target);
