@@ -64,6 +64,7 @@ struct known {
 	bool left;
 	/* like "left", but only the peer's return resets it */
 	bool left_until_return;
+	time_t left_at; /* when that was set */
 	/*
 	 * its last session was a shortcut, whose end does not show that the
 	 * peer is gone
@@ -126,7 +127,9 @@ known_matters_less(const struct known *a, const struct known *b)
 		return b->up;
 	if (a->listed != b->listed)
 		return b->listed;
-	return a->last_peer_time < b->last_peer_time;
+	if (a->last_peer_time != b->last_peer_time)
+		return a->last_peer_time < b->last_peer_time;
+	return a->left_at < b->left_at;
 }
 
 /* Finds or adds a peer. In a full list, replaces the least important one. */
@@ -297,6 +300,7 @@ members_left(uint64_t name)
 	    is_remembered(known, time(NULL)) && !known->left_until_return;
 
 	known->left = known->left_until_return = true;
+	known->left_at = time(NULL);
 	known->listed = false;
 	if (is_in_file)
 		save_known(false);
@@ -364,6 +368,30 @@ merge_missing(const struct missing_entry *entry)
 	save_soon();
 }
 
+/* Returns true if the peer is no member, and no host still reports it. */
+static bool
+is_obsolete(const struct known *known, time_t now)
+{
+	if (known->up || known->listed || known->is_weave_net || known->left ||
+	    known->in_new_list)
+		return false;
+	return !is_remembered(known, now) &&
+	    now - known->left_at >= REMEMBER_SECONDS;
+}
+
+/* Returns false if the list is full, and none of its entries is obsolete. */
+static bool
+make_room(void)
+{
+	const time_t now = time(NULL);
+
+	for (size_t i = 0;
+	    i < members.nknown && members.nknown == ROTATION_PEERS_MAX; i++)
+		if (is_obsolete(&members.known[i], now))
+			members.known[i] = members.known[--members.nknown];
+	return members.nknown < ROTATION_PEERS_MAX;
+}
+
 /* Stops when our list is full, so that a peer displaces none of our entries. */
 void
 members_recv(const struct session_body *missing)
@@ -371,7 +399,7 @@ members_recv(const struct session_body *missing)
 	const struct missing_entry *entries = (const void *)missing->payload;
 	const size_t n = missing->len / sizeof(*entries);
 
-	for (size_t i = 0; i < n && members.nknown < ROTATION_PEERS_MAX; i++)
+	for (size_t i = 0; i < n && make_room(); i++)
 		merge_missing(&entries[i]);
 }
 

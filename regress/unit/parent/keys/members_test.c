@@ -98,6 +98,27 @@ TEST(absent_host_is_awaited_for_one_day)
 	ATF_CHECK(!members_has(NAME(2)) && members_has(NAME(3)));
 }
 
+TEST(hosts_that_are_long_gone_make_room_for_missing_ones)
+{
+	static struct state_member saved[ROTATION_PEERS_MAX];
+	struct session *peer;
+
+	setup();
+	for (uint64_t i = 0; i < ROTATION_PEERS_MAX; i++)
+		saved[i] =
+		    (struct state_member){NAME(100 + i), time(NULL) - 86400};
+	ATF_REQUIRE_EQ(
+	    0, state_save_members(parent.state, saved, ROTATION_PEERS_MAX));
+	members_free();
+	members_start();
+	peer = join(2, 2);
+	members_left(NAME(4));
+	members_end_list();
+	say(peer, misses(3, 1));
+	say(peer, misses(4, 1));
+	ATF_CHECK(members_has(NAME(3)) && !members_has(NAME(4)));
+}
+
 TEST(routers_of_weave_net_are_listed_as_such)
 {
 	static struct imsg_peers list = {
