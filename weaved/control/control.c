@@ -347,8 +347,9 @@ control_accept(evutil_socket_t listener, short what, void *arg)
 	if (fd == -1) {
 		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
 		    errno == ENOMEM) {
-			log_warn_errno(
-			    "cannot accept clients; trying again in a second");
+			log_rarely(LOGLEVEL_WARNING,
+			    "cannot accept clients; trying again in a second: %s",
+			    strerror(errno));
 			control.paused_until = proc_now() + ACCEPT_PAUSE_MS;
 		}
 	} else if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &len) == -1)

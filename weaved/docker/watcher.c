@@ -81,7 +81,8 @@ log_failure(const char *what, const char *why)
 	uint32_t suppressed;
 
 	if (log_limit_pass(&watcher.limit, proc_now(), &suppressed))
-		log_warn("containers may lack names: cannot %s: %s", what, why);
+		log_rarely(LOGLEVEL_WARNING,
+		    "containers may lack names: cannot %s: %s", what, why);
 }
 
 /* Does nothing if a question of this kind is pending. */

@@ -28,6 +28,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/log.h"
 #include "common/vis.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 #include "common/array.h"
@@ -575,7 +576,7 @@ propose(struct ipam *ipam, uint64_t now)
 {
 	if (ipam->conf.init != IPAM_INIT_OBSERVER) {
 		if (paxos_propose(&ipam->paxos) == -1) {
-			log_error(
+			log_rarely(LOGLEVEL_ERROR,
 			    "IPAM: cannot divide the addresses: too many peers "
 			    "take part");
 			return;

@@ -16,6 +16,7 @@
  *      the save fails, donor_unsaved() denies that range.
  */
 
+#include "common/log.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
 #define SHARED_SUBNET_LEN 16 /* see take_donation() */
@@ -94,7 +95,8 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 	if (!take_donation(ipam, range, &given))
 		return false;
 	if ((error = ring_grant(&ipam->ring, given, to)) != NULL) {
-		log_warn("IPAM: cannot give addresses to a peer: %s", error);
+		log_rarely(LOGLEVEL_WARNING,
+		    "IPAM: cannot give addresses to a peer: %s", error);
 		ipam_sync_space(ipam);
 		return false;
 	}

@@ -235,7 +235,7 @@ add_accept_rules(const struct foreign_needs *needs, uint8_t family)
 		log_info("iptables drops forwarded packets; added rules to its "
 			 "chain FORWARD that accept those of pods");
 	else
-		log_warn("%s", reason_text(&why, text));
+		log_rarely(LOGLEVEL_WARNING, "%s", reason_text(&why, text));
 }
 
 void

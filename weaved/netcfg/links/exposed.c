@@ -354,7 +354,7 @@ restore_address(const struct ctl_expose *address, size_t present)
 			    links.conf.bridge);
 		return;
 	}
-	log_error("%s", reason_text(&why, text));
+	log_rarely(LOGLEVEL_ERROR, "%s", reason_text(&why, text));
 	/* IPv4 can work although IPv6 has been switched off. */
 	if (present == 0 && nets[0].family == AF_INET)
 		netlink_add_address(links.netlink, links.bridge, &nets[0]);

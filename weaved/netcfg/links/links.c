@@ -736,7 +736,7 @@ links_repair(void)
 	if (ensure_bridge(error) && attach_tap(error))
 		exposed_restore();
 	else
-		log_error("%s", error);
+		log_rarely(LOGLEVEL_ERROR, "%s", error);
 }
 
 const char *
