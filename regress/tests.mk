@@ -24,8 +24,7 @@ DEPS_ENGINES = iproute2 mmdebstrap procps util-linux
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
 TOOLS_CHECK = helm:kubernetes-helm kubectl:kubernetes-client=1.34
 TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
-	  kube-apiserver:kubernetes-server=1.34 kubelet:kubernetes-node=1.34 \
-	  kubectl:kubernetes-client=1.34
+	  kube-apiserver:kubernetes-server=1.34 kubelet:kubernetes-node=1.34
 DEPS_LINT = $(DEPS) binutils clang-format-19 clang-tidy flake8 golang-go jq \
 	  libatf-dev libssl-dev libclang-rt-dev mandoc python3-yaml shellcheck
 DEPS_PROVE = gcc libc6-dev spin
@@ -160,6 +159,7 @@ generated: manual
 	$Qcp $(OUT)/values.schema.json etc/helm/weaved/
 	$Q$(WITH_TOOLS) etc/helm/manifest.sh >$(OUT)/weaved.yaml
 	$Qcp $(OUT)/weaved.yaml etc/kubernetes/
+	$Q$(WITH_TOOLS) etc/helm/overlay.sh etc/kustomize
 	$Qetc/kubernetes/kubectl-weave/build.sh >etc/kubernetes/kubectl-weave.sh
 
 programs: all $(TESTS_C) $(OUT)/regress/manual/all_metrics
@@ -321,7 +321,7 @@ mutable: all $(TESTS) corpora
 # A long check NAME runs as NAME-now, unless it has passed with the same inputs.
 # Two of them test a clone, so what is committed counts, too.
 CLUSTER_GROUPS = use services starts updates habits stuck nodes encryption \
-	  passwords releases distributions
+	  passwords releases defaults distributions
 # These need the programs of other projects, in the folder NEIGHBOURS. They always
 # run, so that a skip is not remembered as a success.
 WITH_NEIGHBOURS = $(addprefix check-cluster-,k0s flux crio addons flannel)
@@ -336,6 +336,7 @@ check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,conf golden unit vectors)
 check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
 check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/guides/kubernetes-tasks.md \
+	  docs/guides/production.md docs/reference/helm.md \
 	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*/*.md)
 check-conformance: INPUTS = $(PRODUCT) regress/cluster regress/conformance
 check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
