@@ -1,7 +1,7 @@
 /*
  * The dns process gets queries by UDP and TCP, and the answers of the other
- * processes and of an upstream server, in any order (steps.h). A stranger must
- * get no answer, and afterwards the host must still get one.
+ * processes and of an upstream server, in any order (steps.h). An outsider
+ * must get no answer, and afterwards the host must still get one.
  */
 #include <arpa/inet.h>
 #include <net/if.h>
@@ -10,7 +10,7 @@
 #include "weaved/dns/message.h"
 
 #define LOOPBACK 0x7f000001
-#define STRANGER 0xc0000207
+#define OUTSIDER 0xc0000207
 #define FLAG_RESPONSE 0x80 /* in the third byte of a message */
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
@@ -33,13 +33,13 @@ static const struct sender {
 	uint32_t addr;
 	const char *link;
 } senders[] = {{LOOPBACK, "lo"}, {0xac110002, "docker0"}, {0x0a200002, "weave"},
-    {STRANGER, "eth0"}};
+    {OUTSIDER, "eth0"}};
 
 static const struct sender *sender;
 static struct played control, netcfg;
 /* our ends of the child's sockets */
 static int udp, listener, stream = -1, upstream = -1;
-static bool vouched; /* netcfg may have called the stranger a container */
+static bool vouched; /* netcfg may have called the outsider a container */
 static unsigned answers;
 
 static void
@@ -105,7 +105,7 @@ __wrap_sendto(int fd, const uint8_t *answer, size_t len, int flags,
     const struct sockaddr_in *to, socklen_t to_len)
 {
 	require(len >= DNS_HEADER_LEN && (answer[2] & FLAG_RESPONSE) != 0);
-	require(vouched || to->sin_addr.s_addr != htonl(STRANGER));
+	require(vouched || to->sin_addr.s_addr != htonl(OUTSIDER));
 	answers++;
 	return (ssize_t)len;
 }

@@ -28,8 +28,8 @@
 /*
  * Body of the engine's message 0x44, with offsets in bytes. "count" is the
  * number of the re-authentication that made the keys, and "counter" is the
- * number of the message under these keys. The payload is padded with zeros to 512
- * bytes.
+ * number of the message under these keys. The payload is padded with zeros to
+ * 512 bytes.
  *
  *	 0       4         12    28     29   45          53    54      56
  *	+-------+---------+-----+------+----+-----------+-----+-------+--------+

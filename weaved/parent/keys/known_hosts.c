@@ -845,7 +845,7 @@ known_hosts_left(const struct session *session)
 	save_soon();
 }
 
-/* Dates the entry like set_pin(), but keeps its key; see the top of this file. */
+/* Dates the entry like set_pin(), but keeps its key. */
 static void
 reserve(struct ctl_host *host)
 {

@@ -74,8 +74,8 @@ void known_hosts_remove(uint64_t name, bool verified,
 /*
  * Removes a peer's pin, and returns true if it had one. With "led_here", also
  * lists an unknown peer as evicted, so that the operator can repeat the
- * command. With strict-keys, only this host and rotation-leaders free the peer ID
- * for another key.
+ * command. With strict-keys, only this host and rotation-leaders free the peer
+ * ID for another key.
  */
 bool known_hosts_evict(uint64_t name, bool led_here);
 

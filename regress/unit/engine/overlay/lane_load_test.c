@@ -1,4 +1,4 @@
-/* What counts as a lane's load. Each period has 100 us, so times are per cent. */
+/* What counts as a lane's load. A period has 100 us, so times are in %. */
 #include "regress/lib/test.h"
 #include "weaved/engine/overlay/lane_load.h"
 
