@@ -217,9 +217,9 @@ doctor_host(
 			host.json, "Defaults", defaults_json(report)),
 		    stdout);
 	else {
+		defaults_print(report, stdout);
 		if (host.problems == 0)
 			doctor_line("", &all_ok, stdout);
-		defaults_print(report, stdout);
 	}
 	return host.problems > 0;
 }
