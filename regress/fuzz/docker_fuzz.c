@@ -20,6 +20,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/control/permissions.h"
 #include "weaved/docker/driver.h"
+#include "weaved/docker/orphans.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"
 #include "weaved/privsep/ctlpipe.h"
@@ -236,6 +237,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		log_init(quiet, NULL);
 		queue_init();
 		watcher_init();
+		orphans_remove();
 		ctlpipe_connect(-1);
 		reply(CTL_HELLO, &(struct ctl_hello){CTL_VERSION},
 		    sizeof(struct ctl_hello));
