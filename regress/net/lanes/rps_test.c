@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/output/findings.h"
+#include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/hosts/lanes.h"
-#include "regress/lib/hosts/quota.h"
-#include "regress/lib/hosts/weavectl.h"
 
 /* sysfs shows the devices of the network namespace that has mounted it. */
 #define WITH_SYSFS(command) \
@@ -25,27 +25,35 @@ start_stream(const struct pair *pair)
 	return pid;
 }
 
-/* A flood and a quota bring the only lane of host a to its limit. */
 static void
-provoke_advice(const struct pair *pair, char command[256])
+keep_command(void *command, const struct finding *finding)
 {
-	const pid_t flood = net_fork();
+	const char *quoted = strstr(finding->advice, "\"tee ");
 
-	if (flood == 0)
-		for (;;)
-			load_burst(pair->x, pair->y->address, 1000, 100);
-	quota_enter(host_process(pair->a, "engine"));
-	quota_set(5);
-	NET_WAIT(says(pair->a, "doctor", "\"tee "));
-	kill(flood, SIGKILL);
-	quota_set(0);
-	ATF_REQUIRE(
-	    sscanf(strstr(printed, "\"tee "), "\"%255[^\"]", command) == 1);
+	ATF_REQUIRE_MSG(quoted != NULL, "%s", finding->advice);
+	ATF_REQUIRE(sscanf(quoted, "\"%255[^\"]", (char *)command) == 1);
+}
+
+/*
+ * The advice is for a lane that has a whole core. Beside other tests a real
+ * lane gets none, so the rows are made up.
+ */
+static void
+get_advice(char command[256])
+{
+	const struct ctl_status status = {
+	    .tap = "weave-tap", .mtu = PAIR_MTU, .encryption = 1};
+	const struct ctl_lane lane = {.load = 100};
+	struct report report = {0};
+
+	sample_add(&report, CTL_STATUS, &status, sizeof(status));
+	sample_add(&report, CTL_LANE, &lane, sizeof(lane));
+	ATF_REQUIRE_EQ(1, findings_list(&report, keep_command, command));
+	report_free(&report);
 }
 
 /* Host a has one queue; host b has four, and writes to a detached fifth. */
-static void
-advised_rps_keeps_order_and_starves_no_flow(const atf_tc_t *tc)
+TEST(advised_rps_keeps_order_and_starves_no_flow)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct load *load;
@@ -55,7 +63,7 @@ advised_rps_keeps_order_and_starves_no_flow(const atf_tc_t *tc)
 	lanes_option(pair.a, 1);
 	lanes_option(pair.b, 4);
 	pair_start(&pair, PAIR_MTU);
-	provoke_advice(&pair, command);
+	get_advice(command);
 	for (struct host *host = pair.a; host <= pair.b; host++)
 		net_run(host->ns,
 		    WITH_SYSFS("%s && ! grep -x \"[0,]*\" "
@@ -71,16 +79,4 @@ advised_rps_keeps_order_and_starves_no_flow(const atf_tc_t *tc)
 	ATF_REQUIRE(waitpid(stream, NULL, WNOHANG) == 0);
 	kill(stream, SIGKILL);
 	lanes_finish(pair.net, load);
-}
-
-static void
-clean_up(const atf_tc_t *tc)
-{
-	quota_remove();
-}
-
-TEST_SETUP()
-{
-	test_add("advised_rps_keeps_order_and_starves_no_flow", NULL,
-	    advised_rps_keeps_order_and_starves_no_flow, clean_up);
 }
