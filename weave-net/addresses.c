@@ -107,7 +107,7 @@ static int
 weaved_add(struct call *call, struct result *result, struct cni_error *error)
 {
 	const struct netconf *conf = &call->conf;
-	char why[CTLCLIENT_ERROR_MAX], ignored[CTLCLIENT_ERROR_MAX];
+	char why[CTLCLIENT_ERROR_MAX];
 	const bool has_requested_ips = conf->nips > 0;
 	int status;
 
@@ -122,7 +122,6 @@ weaved_add(struct call *call, struct result *result, struct cni_error *error)
 		    ctlclient_refusal(call->daemon) == CAUSE_IPAM_SUBNET;
 		int code = request_is_wrong ? CNI_IPAM : CNI_AGAIN;
 
-		ctlip_release(call->daemon, call->id, 0, ignored);
 		return cni_fail(error, code, NULL,
 		    "unable to allocate IP address: %s", why);
 	}
@@ -183,6 +182,16 @@ addresses_add(struct call *call, struct result *result, json_t **held,
 	if (call->conf.dns != NULL)
 		result->dns = call->conf.dns;
 	return status;
+}
+
+void
+addresses_abandon(struct call *call)
+{
+	char ignored[CTLCLIENT_ERROR_MAX];
+
+	if (call->conf.ipam_type == NULL && call->daemon != NULL &&
+	    call->status.has_ipam)
+		ctlip_release(call->daemon, call->id, 0, ignored);
 }
 
 static int

@@ -14,6 +14,8 @@
  */
 int addresses_add(struct call *call, struct result *result, json_t **held,
     struct cni_error *error);
+/* Releases what a failed addresses_add() has left in weaved's IPAM. */
+void addresses_abandon(struct call *call);
 /* Releases the attachment's addresses. Having none is not an error. */
 int addresses_del(struct call *call, struct cni_error *error);
 /*

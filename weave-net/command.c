@@ -392,6 +392,27 @@ configure_pod(const struct call *call, struct pod *pod, struct pod_links *links,
 }
 
 /*
+ * Removes the interface, even one that an earlier ADD made, and the addresses,
+ * in the order of net_del(). weaved would record a released address again if it
+ * still found it at a port.
+ */
+static void
+undo_add(struct call *call, bool assigned)
+{
+	const bool delegated = call->conf.ipam_type != NULL;
+	struct cni_error ignored;
+	char why[POD_ERROR_MAX];
+
+	if (assigned && delegated)
+		addresses_del(call, &ignored);
+	pod_detach(call->id, -1, NULL, why);
+	if (!assigned)
+		addresses_abandon(call);
+	else if (!delegated)
+		addresses_del(call, &ignored);
+}
+
+/*
  * Adds the pod's interface and addresses. If a step fails, undoes the earlier
  * steps as far as possible. With weaved's IPAM, creates the interface as the
  * last step, so that it never has an address that was not assigned. With
@@ -403,26 +424,19 @@ static int
 add(struct call *call, int ns, struct result *result, json_t **held,
     struct cni_error *error)
 {
-	struct cni_error ignored;
 	struct pod_links links = {0};
-	char why[POD_ERROR_MAX];
 	struct pod pod;
+	bool assigned;
 
 	*held = NULL;
 	init_pod(&pod, call, ns);
 	if (call->conf.ipam_type != NULL && attach(&pod, &links, error) == -1)
 		return -1;
-	if (addresses_add(call, result, held, error) == 0) {
-		if (policy_prepare(call, result, error) == 0 &&
-		    configure_pod(call, &pod, &links, result, error) == 0)
-			return 0;
-		addresses_del(call, &ignored);
-	}
-	/*
-	 * This ADD has failed. Remove the interface, even one that an
-	 * earlier ADD made, because its addresses have been released.
-	 */
-	pod_detach(call->id, -1, NULL, why);
+	assigned = addresses_add(call, result, held, error) == 0;
+	if (assigned && policy_prepare(call, result, error) == 0 &&
+	    configure_pod(call, &pod, &links, result, error) == 0)
+		return 0;
+	undo_add(call, assigned);
 	return -1;
 }
 
@@ -655,6 +669,8 @@ ipam_add(struct call *call, json_t **output, struct cni_error *error)
 
 	if (status == 0)
 		status = ip6map_apply(call, &result, error);
+	else
+		addresses_abandon(call);
 	if (status == 0)
 		*output = result_build(&result, call->conf.version);
 	json_decref(held);
