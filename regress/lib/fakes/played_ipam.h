@@ -28,6 +28,7 @@ static struct played_ipam {
 	unsigned spared;
 	enum cause refusal;
 	bool hangs_up; /* instead of that refusal */
+	void (*before_release)(void); /* may be NULL */
 
 	struct ctl_address rows[16]; /* a free row has no id */
 	uint32_t exposed; /* the bridge's address, or 0 */
@@ -112,6 +113,8 @@ static void
 serve_ip(uint32_t type, struct ctl_ip ip, ctlclient_row row, void *arg)
 {
 	ATF_CHECK(!ipam.off);
+	if (type == CTL_IP_RELEASE && ipam.before_release != NULL)
+		ipam.before_release();
 	if (type == CTL_IP_ALLOCATE && ip.len == 0) {
 		ip.addr = POD(0);
 		ip.len = 12;

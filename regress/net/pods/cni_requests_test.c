@@ -168,6 +168,26 @@ TEST(add_that_the_daemon_refuses_is_undone)
 	}
 }
 
+static void
+check_detached(void)
+{
+	ATF_CHECK(!is_attached());
+}
+
+TEST(failed_add_removes_the_link_before_it_releases_the_address)
+{
+	static const uint32_t requests[] = {CTL_IP_ALLOCATE, CTL_EXPOSE};
+
+	for (size_t i = 0; i < NROWS(requests); i++) {
+		begin();
+		ATF_REQUIRE_EQ(0, run(COMMAND_ADD, ""));
+		ipam.before_release = check_detached;
+		refuse(requests[i], 0);
+		ATF_CHECK_EQ(CNI_AGAIN, run(COMMAND_ADD, ""));
+		ATF_CHECK(!is_assigned(POD(9)));
+	}
+}
+
 TEST(add_that_the_kernel_refuses_is_undone_and_reported)
 {
 	static const uint16_t requests[] = {
