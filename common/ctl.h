@@ -830,8 +830,8 @@ struct ctl_address {
 	uint32_t addr;
 	uint8_t len;
 	uint8_t kept; /* reserved by hand under the ID of a container */
-	uint8_t
-	    inherited; /* another container of Docker may have had it last */
+	/* another container of Docker may have had it last */
+	uint8_t inherited;
 	uint8_t pad;
 };
 

@@ -608,9 +608,8 @@ add_lane_busy(
 {
 	const size_t lanes = list->report->rows[CTL_LANE].count;
 	const bool starved = busiest->waiting >= busiest->load / 2;
-	char tally
-	    [64] = "",
-       advice[CAUSE_TEXT_MAX] =
+	char tally[64] = "";
+	char advice[CAUSE_TEXT_MAX] =
 	    "give weaved more CPU time: in Kubernetes raise the value "
 	    "resources.requests.cpu and any limit, under systemd CPUWeight= "
 	    "and any CPUQuota=";

@@ -559,10 +559,13 @@ make_endpoint_with_random_mac(struct call *call)
  * Derives the MAC address from the IP address, so that the neighbours' ARP
  * tables stay right when the container restarts.
  *
- * Tools that copy a container ask for the original's MAC address. So whoever
- * inherits the original's IP address gets a random one. If that IP address is
- * free, the copy holds it, too, so that no other host derives the same MAC
- * address. On this host, netcfg refuses a duplicate.
+ * A tool that recreates a container asks for the old container's MAC address.
+ * Three rules keep that MAC address unique:
+ *
+ *  - Another container that gets the old IP address has a random MAC address.
+ *  - If the old IP address is free, it is reserved for the recreated container,
+ *    so that no other host derives a MAC address from it.
+ *  - netcfg refuses a derived MAC address that is in use on this host.
  */
 static void
 prepare_endpoint(struct request *request, const char *error)

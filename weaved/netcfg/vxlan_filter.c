@@ -20,8 +20,8 @@
 #define TO_PORT "udp dport %u meta nfproto ipv4 "
 
 static struct {
-	char
-	    table[NFT_TABLE_MAXNAMELEN]; /* where the rules were last written */
+	/* where the rules were last written */
+	char table[NFT_TABLE_MAXNAMELEN];
 	/* by the connection's number; "remote" is 0 unless it is trusted */
 	struct imsg_esp_peer trusted[ESP_PEERS_MAX];
 } filter;

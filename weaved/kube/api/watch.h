@@ -152,7 +152,7 @@ void watcher_done(
 void watcher_probe_data(
     struct watcher *watcher, const void *data, size_t len, uint64_t now);
 void watcher_probe_done(struct watcher *watcher, unsigned status, uint64_t now);
-/* Makes sure that the list gets all changes that the server has by now. */
+/* Asks the server for any changes that the watch has missed until now. */
 void watcher_refresh(struct watcher *watcher);
 /*
  * Returns when the last watcher_refresh() is complete, or UINT64_MAX while the

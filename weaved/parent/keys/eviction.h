@@ -13,9 +13,8 @@
 #include "weaved/parent/rotation/rotation.h"
 
 /*
- * Offsets in EVICT's payload: the
- * signer's key, its signature, the marks of the stolen passwords, the evicted
- * peer IDs.
+ * Offsets in EVICT's payload: the signer's key, its signature, the marks of the
+ * stolen passwords, the evicted peer IDs.
  */
 #define EVICT_SIGNATURE 32
 #define EVICT_MARKS 96
