@@ -7,14 +7,15 @@ set -eu
 
 where=$(realpath -m "$1") programs='' packages=''
 shift
+# sudo and cron leave the usual places of micromamba out of PATH.
+micromamba=$(PATH=$PATH:~/.local/bin:/usr/local/bin; command -v micromamba) || :
 for tool; do
 	[ ! -x "$where/bin/${tool%%:*}" ] || continue
-	command -v micromamba >/dev/null || ! command -v "${tool%%:*}" >/dev/null ||
-	    continue
+	[ -n "$micromamba" ] || ! command -v "${tool%%:*}" >/dev/null || continue
 	programs="$programs ${tool%%:*}" packages="$packages ${tool#*:}"
 done
 [ -n "$packages" ] || exit 0
-command -v micromamba >/dev/null || {
+[ -n "$micromamba" ] || {
 	echo "missing programs:$programs" >&2
 	echo "put them in PATH, or install micromamba, which takes them from" \
 	    "conda-forge:$packages" >&2
@@ -24,4 +25,4 @@ echo "installing$packages"
 verb=create
 [ ! -d "$where/conda-meta" ] || verb=install
 # shellcheck disable=SC2086 # a list of words
-micromamba $verb -q -y -p "$where" --override-channels -c conda-forge $packages
+"$micromamba" $verb -q -y -p "$where" --override-channels -c conda-forge $packages

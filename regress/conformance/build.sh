@@ -71,9 +71,5 @@ build_images() {
 	echo "$inputs" >"$out/images.made"
 }
 
-if ! go list -m >/dev/null; then
-	echo "missing programs: $(grep '^go ' go.mod) or later; put it in PATH" >&2
-	exit 1
-fi
 build_programs
 build_images

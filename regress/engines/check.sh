@@ -365,7 +365,6 @@ step_lxc() {
 step_nomad() {
 	local address
 
-	regress/cluster/tools.sh "$tools" nomad:nomad
 	cp "$(command -v nomad)" "$HOSTS/share/nomad"
 	on 1 sh -c 'mkdir -p /etc/nomad.d && cat >/etc/nomad.d/test.hcl' <<-END
 	data_dir = "/var/lib/nomad"
@@ -560,6 +559,7 @@ step_move() {
 . regress/engines/truth.sh
 
 [ $# -gt 0 ] || set -- docker nginx restarts networks readme hosts libvirt lxc containers nomad attach remove reinstall first_host truth ${WEAVER:+move}
+[[ " $* " != *' nomad '* ]] || regress/cluster/tools.sh "$tools" nomad:nomad
 [ -n "${WEAVER:-}" ] || echo "WEAVER is not set, so the move from Weave Net is not tested"
 [ "${KEEP:-}" = yes ] || trap 'hosts down' EXIT
 for step; do
