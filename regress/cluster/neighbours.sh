@@ -1,18 +1,17 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
 # What the groups with other projects' programs share. README.md says what the
-# folder NEIGHBOURS must have. The files with_*.sh have the groups' own steps.
+# folder NEIGHBOURS must have.
 
 full_image=docker.io/library/$image
 [ -z "${NEIGHBOURS:-}" ] || PATH=$NEIGHBOURS/k0s/bin:$NEIGHBOURS/crio/bin:$PATH
 
-# Skips the group unless NEIGHBOURS has these files.
+# Ends the check unless NEIGHBOURS has these files.
 needs() {
 	local file
-	[ "$STACK" = 4 ] || { echo "skipped: this group runs only with IPv4"; exit; }
 	for file in cni/portmap "$@"; do
 		[ -z "${NEIGHBOURS:-}" ] || [ ! -e "$NEIGHBOURS/$file" ] || continue
-		echo "skipped: NEIGHBOURS names no folder with $file; see regress/cluster/README.md"
-		exit
+		echo "missing in the folder NEIGHBOURS: $file; see regress/cluster/README.md" >&2
+		exit 1
 	done
 }
 
@@ -26,9 +25,9 @@ cluster_with() {	# folder nodes
 	kubectl get nodes -o 'custom-columns=:.status.nodeInfo.kubeletVersion,:.status.nodeInfo.containerRuntimeVersion' --no-headers
 }
 
-# Prints the example of the Helm reference that has this kind.
-example() {
-	awk -v RS='```(yaml)?' "/\\nkind: $1\\n/" docs/reference/helm.md | sed "s|HOST/PATH/weaved:VERSION|$full_image|"
+# Prints the example of a page that has this kind.
+example() {		# page kind
+	awk -v RS='```(yaml)?' "/\\nkind: $2\\n/" "$1" | sed "s|HOST/PATH/weaved:VERSION|$full_image|"
 }
 
 upgrade() { helm upgrade --install weaved "$chart" --reset-then-reuse-values "$@" >/dev/null; }

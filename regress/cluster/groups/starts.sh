@@ -2,6 +2,10 @@
 # The steps of check.sh about pods that have just started, and about a DaemonSet
 # whose pods cannot.
 
+group_starts() {
+	echo start network first_packets bad_edit
+}
+
 JOBS=50
 
 blocked_connections() {

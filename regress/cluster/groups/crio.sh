@@ -1,6 +1,13 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
 # The steps of check.sh with CRI-O and Multus.
 
+group_crio() {
+	is_default_cluster || return 0
+	needs crio/bin/{crio,pinns,conmon,crun} crio/multus-daemonset.yml
+	echo crio policy multus works update runtime_restart crio_without_daemon node_reboot uninstall \
+	    containerd policy multus
+}
+
 step_crio() {
 	INSTALLER=crio cluster_with crio 2
 	image=$full_image add_dns

@@ -2,6 +2,13 @@
 # The steps of check.sh in which Flux's helm-controller has the manual's HelmRelease.
 # A web server and the status of a HelmChart stand in for source-controller.
 
+group_flux() {
+	is_default_cluster || return 0
+	needs flux/{helm-controller.{crds,deployment},source-controller.crds}.yaml
+	echo flux flux_adopts works policy flux_update flux_rollback flux_drift runtime_restart \
+	    node_reboot flux_uninstall
+}
+
 flux() { kubectl -n flux-system "$@"; }
 flux_says() { eventually 400 prints "$1" system get helmrelease weaved -o 'jsonpath={.status.conditions[*].message}'; }
 flux_spec() { system patch helmrelease weaved --type merge -p "{\"spec\": $1}" >/dev/null; }
@@ -43,10 +50,10 @@ step_flux() {
 step_flux_adopts() {
 	local before
 	before=$(password)
-	example HelmRelease | sed 's|range: .*|range: 10.77.0.0/16|' | flux_release
+	example docs/reference/helm.md HelmRelease | sed 's|range: .*|range: 10.77.0.0/16|' | flux_release
 	flux_says 'pre-upgrade hooks failed'
 	eventually 60 prints 'the check refused the last upgrade: .*overlaps' kubectl weave status
-	example HelmRelease | kubectl apply -f -
+	example docs/reference/helm.md HelmRelease | kubectl apply -f -
 	flux_is_done
 	rolled_out
 	[ "$(password)" = "$before" ] || fail "Flux has replaced the password"
@@ -89,7 +96,7 @@ step_flux_drift() {
 step_flux_uninstall() {
 	system delete helmrelease weaved --timeout 3m
 	eventually 90 is_uninstalled
-	example HelmRelease | flux_release
+	example docs/reference/helm.md HelmRelease | flux_release
 	flux_is_done
 	policy_holds
 }

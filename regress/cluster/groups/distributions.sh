@@ -1,5 +1,39 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
-# The steps of check.sh on a cluster that kubeadm has made; see kubeadm.sh.
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of check.sh
+# Clusters with other ranges, and one that kubeadm has made; see ../kubeadm.sh.
+
+group_distributions() {
+	is_default_cluster || return 0
+	echo k3s cluster_cidr kubeadm external_address chained_bandwidth start_closed
+}
+
+# Replaces the cluster by one of two nodes with these ranges.
+other_cluster() {	# pods services
+	nodes down
+	PODS=$1 SERVICES=$2 nodes up 2 "$build/weaved-image.tar"
+	eventually 60 prints / kubectl get node node1 -o 'jsonpath={.spec.podCIDR}'
+	dns=${2%.*}.10
+	prints "probably: --set range=$1" helm install weaved $chart ||
+	    fail "Helm does not name the cluster's range"
+}
+
+step_k3s() {
+	other_cluster 10.42.0.0/16 10.43.0.0/16
+	install_chart
+	complains '10\.43\.0\.1' status
+	install_chart --set range=10.42.0.0/16
+	restart_all
+	start_dns
+	kubectl weave test
+}
+
+step_cluster_cidr() {
+	other_cluster 10.244.0.0/16 10.96.0.0/16
+	install_chart
+	rolled_out
+	prints 'cannot use the Service .*--cluster-cidr' kubectl weave test ||
+	    fail "the test missed that kube-proxy hides clients"
+	prints '10\.244\.' kubectl weave doctor || fail "doctor does not name the cluster's range"
+}
 
 step_kubeadm() {
 	nodes down
@@ -47,7 +81,7 @@ step_chained_bandwidth() {
 # shellcheck disable=SC2016
 step_start_closed() {
 	sed '/^---/,$d' regress/cluster/tiers.yaml | kubectl apply -f - >/dev/null
-	cat docs/*/*.md | awk -v RS='```(yaml)?' '/name: start-closed/' >"$work/closed.yaml"
+	awk -v RS='```(yaml)?' '/name: start-closed/' docs/guides/policies.md >"$work/closed.yaml"
 	eventually 60 kubectl apply -f "$work/closed.yaml"
 	system create secret docker-registry login --docker-server registry.test \
 	    --docker-username reader --docker-password none >/dev/null

@@ -1,10 +1,17 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
 # The steps of check.sh in which k0s installs the chart, with the manual's configuration.
 
+group_k0s() {
+	is_default_cluster || return 0
+	needs k0s/bin/k0s
+	echo k0s works policy k0s_suggest k0s_tunnel k0s_update runtime_restart node_reboot \
+	    k0s_uninstall
+}
+
 step_k0s() {
 	k0s version
 	mkdir -p "$work/k0s"
-	example ClusterConfig >"$work/k0s/k0s.yaml"
+	example docs/reference/helm.md ClusterConfig >"$work/k0s/k0s.yaml"
 	tar -C "${chart%/*}" -chzf "$work/k0s/weaved.tgz" weaved
 	INSTALLER=k0s K0S_FILES=$work/k0s cluster_with k0s 2
 	eventually 300 prints 'STATUS: deployed' helm status weaved

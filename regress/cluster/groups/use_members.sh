@@ -1,12 +1,9 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
-# The steps of check.sh about the nodes themselves: their ports, their coming and
-# going, and what their kubelets may claim.
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of check.sh
+# The nodes themselves: their ports, their coming and going, and what their
+# kubelets may claim.
 
 url_of() { if [[ $1 == *:* ]]; then echo "http://[$1]:$2/file"; else echo "http://$1:$2/file"; fi; }
 fetch_on() { nodes on "$1" curl -fsgm 3 --noproxy '*' "$(url_of "$2" "$3")"; }
-node_addresses() {
-	kubectl get node "node$1" -o 'jsonpath={.status.addresses[?(@.type=="InternalIP")].address}'
-}
 
 # The control plane is the client outside the cluster.
 step_node_port() {

@@ -1,6 +1,13 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
 # The steps of check.sh with MetalLB in layer 2, and NodeLocal DNSCache.
 
+group_addons() {
+	[ "$STACK" = 4 ] || return 0
+	needs addons/{metallb-native,nodelocaldns}.yaml
+	echo addons dns_cache metallb policy addons_serve addons_suggest addons_scopes works \
+	    addons_speakers runtime_restart node_reboot dns_cache addons_serve uninstall
+}
+
 metallb() { kubectl -n metallb-system "$@"; }
 visit() { nodes on 0 curl -fsm 3 --noproxy '*' "http://$1/cgi-bin/who" "${@:2}"; }
 

@@ -1,6 +1,10 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of check.sh
 # The steps of check.sh that run Kubernetes' own suites; see ../conformance/README.md.
 
+group_conformance() {
+	echo suites_cluster suites_network suites
+}
+
 suites=$build/conformance results=$work/conformance
 
 suites_images() {

@@ -1,6 +1,12 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
 # The steps of check.sh that follow docs/guides/migrate-flannel.md, with the real Flannel.
 
+group_flannel() {
+	is_default_cluster || return 0
+	needs flannel/kube-flannel.yml
+	echo flannel application move_begins move_and_back move_nodes move_finishes move_ends moved
+}
+
 # Prints a block of the guide's commands.
 guide_block() {		# heading number [node]
 	sed -n "/^## $1/,/^## /p" docs/guides/migrate-flannel.md | awk -v RS= -v n="$2" '/^    / && ++seen == n' |

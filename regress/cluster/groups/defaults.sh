@@ -1,6 +1,11 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
 # The steps of check.sh about the generations of defaults, and about Argo CD.
 
+group_defaults() {
+	is_default_cluster || return 0
+	echo start manifest_0_9 scope_pods doctor_patches overlay doctor_upgrades argo
+}
+
 has_newest_defaults() {
 	eventually 90 kubectl weave doctor
 	cat "$work/last"
