@@ -290,9 +290,10 @@ release-files:
 
 # All checks that a release needs, each with the variable that it cannot run without.
 check-all:
-	@regress/run/all.sh $(BUILD)/check-all check-oldest check-strict:WEAVER \
-	    check-bare check-arm64 check-guest check-engines \
-	    $(CLUSTER_GROUPS:%=check-cluster-%) $(WITH_NEIGHBOURS:=:NEIGHBOURS) \
+	@regress/run/all.sh $(BUILD)/check-all check-oldest $(STRICT:=:WEAVER) \
+	    check-bare-bookworm check-bare-trixie check-arm64 check-guest \
+	    check-engines $(CLUSTER_GROUPS:%=check-cluster-%) \
+	    $(NEIGHBOUR_GROUPS:%=check-cluster-%:NEIGHBOURS) \
 	    check-conformance check-release prove:PROVERIF
 
 # Uploads and signs it. COSIGNFLAGS are options of "cosign sign".

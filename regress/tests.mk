@@ -322,31 +322,44 @@ mutable: all $(TESTS) corpora
 # Two of them test a clone, so what is committed counts, too.
 CLUSTER_GROUPS = use services starts updates habits stuck nodes encryption \
 	  passwords releases defaults distributions
-# These need the programs of other projects, in the folder NEIGHBOURS. They always
-# run, so that a skip is not remembered as a success.
-WITH_NEIGHBOURS = $(addprefix check-cluster-,k0s flux crio addons flannel)
+# These need the programs of other projects, in the folder NEIGHBOURS.
+NEIGHBOUR_GROUPS = k0s flux crio addons flannel
+STRICT	= check-strict-lint check-strict-plain check-strict-sanitized
 ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-conformance \
-	  check-engines check-guest check-oldest check-release check-strict prove \
-	  $(CLUSTER_GROUPS:%=check-cluster-%)
+	  check-engines check-guest check-oldest check-release $(STRICT) prove \
+	  $(addprefix check-cluster-,$(CLUSTER_GROUPS) $(NEIGHBOUR_GROUPS))
 PRODUCT	= Makefile regress/tests.mk common etc weaved weavectl weave-net
 MANUAL	= $(wildcard *.md) docs $(MANUALS)
 HARNESS	= regress/lib regress/run
+SUITE_FILES = regress/cluster/tools.sh $(filter-out $(addprefix regress/,cluster \
+	  conformance engines machine models release),$(wildcard regress/*))
 COMMITTED = $(firstword $(shell git ls-tree HEAD $(INPUTS) | sha256sum))
+program_file = $(if $1,$(realpath $(shell command -v $1)))
+# The common scripts, the group's own files, the pages that these name, and its
+# neighbours.
+group_files = $(wildcard regress/cluster/*.sh regress/cluster/*.yaml \
+	  regress/cluster/groups/$1[._]*) \
+	  $(shell grep -oh 'docs/[a-z/-]*\.md' regress/cluster/groups/$1[._]*) \
+	  $(if $(NEIGHBOURS),$(if $(filter $1,$(NEIGHBOUR_GROUPS)), \
+	  $(realpath $(NEIGHBOURS)/cni $(NEIGHBOURS)/$1)))
 check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,conf golden unit vectors)
-check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
-check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/guides/kubernetes-tasks.md \
-	  docs/guides/production.md docs/reference/helm.md \
-	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*/*.md)
-check-conformance: INPUTS = $(PRODUCT) regress/cluster regress/conformance
-check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
-check-guest: INPUTS = $(PRODUCT) $(HARNESS) \
+check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) $(SUITE_FILES)
+check-cluster-%: INPUTS = $(PRODUCT) $(call group_files,$(@:check-cluster-%=%)) \
+	  $(call program_file,$(CONTAINERD))
+check-conformance: INPUTS = $(PRODUCT) $(call group_files,conformance) \
+	  regress/conformance $(call program_file,$(E2E_TEST))
+check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines \
+	  $(call program_file,$(WEAVER))
+check-guest: INPUTS = $(PRODUCT) $(HARNESS) $(call program_file,$(WEAVER)) \
 	  $(addprefix regress/,bench guest net/kube/scope_fixture.h)
 check-oldest: INPUTS = $(PRODUCT)
-check-release: INPUTS = $(PRODUCT) $(MANUAL) .github regress/cluster \
-	  regress/release
-check-strict: INPUTS = $(PRODUCT) $(MANUAL) regress $(wildcard .clang-*)
-prove: INPUTS = regress/models
+check-release: INPUTS = $(PRODUCT) $(MANUAL) .github regress/cluster/nodes.sh \
+	  regress/cluster/tools.sh regress/release
+check-strict-%: INPUTS = $(PRODUCT) $(MANUAL) $(SUITE_FILES) \
+	  $(call program_file,$(WEAVER))
+check-strict-lint: INPUTS = $(PRODUCT) $(MANUAL) regress $(wildcard .clang-*)
+prove: INPUTS = regress/models $(call program_file,$(PROVERIF))
 # With $(MAKE) in the recipe, "make -n" would run it, and record a success.
 REALLY	= $(MAKE) --no-print-directory
 $(ONCE):
@@ -384,9 +397,10 @@ check-oldest-now:
 # Tests image and chart on a real Kubernetes cluster in network namespaces.
 # PROXY=nftables and STACK=46, 64 or 6 choose other kinds of cluster.
 # STEPS="NAME..." runs these steps instead of the groups.
-check-cluster: $(if $(STEPS),check-cluster-steps,$(CLUSTER_GROUPS:%=check-cluster-%) \
-	  $(WITH_NEIGHBOURS))
-check-cluster-steps $(WITH_NEIGHBOURS):
+check-cluster: $(if $(STEPS),check-cluster-steps,$(addprefix check-cluster-, \
+	  $(CLUSTER_GROUPS) $(if $(NEIGHBOURS),$(notdir \
+	  $(wildcard $(NEIGHBOUR_GROUPS:%=$(NEIGHBOURS)/%))))))
+check-cluster-steps:
 	@regress/run/alone.sh $(REALLY) $@-now
 check-cluster-%-now:
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER)
@@ -496,16 +510,20 @@ deps-dev:
 	    $(DEPS_BENCH) $(DEPS_COVERAGE) $(DEPS_PROVE))
 
 # "make release" runs this for a commit with a tag.
-check-strict-now:
+check-strict: strict-needs $(STRICT)
+check-strict-lint-now:
+	@$(MAKE) --no-print-directory lint DEEP=yes
+check-strict-plain-now: strict-needs
+	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
+check-strict-sanitized-now: strict-needs
+	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes \
+	    SANITIZE=address,undefined
+strict-needs:
 	$(if $(WEAVER),,$(error name the router of Weave Net 2.8.1: WEAVER=PATH))
 	$(if $(wildcard $(PUBLIC_DATA)),,$(error name the folder with the public \
 	    test data: PUBLIC_DATA=PATH; see docs/internals/hacking.md))
-	@$(MAKE) --no-print-directory lint DEEP=yes
-	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
-	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes \
-	    SANITIZE=address,undefined
 
 .PHONY: $(ONCE) bench bench-counted bench-recovery check \
-	  check-bare check-cluster check-cluster-steps $(WITH_NEIGHBOURS) \
+	  check-bare check-cluster check-cluster-steps check-strict strict-needs \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
 	  generated manual mutable mutants package-root programs soak tests tests-slow tidy

@@ -127,11 +127,41 @@ one_program_runs_although_the_others_are_not_built_body() {
 	atf_check -o match:'^1 passed, 0 failed$' env PROGRAMS=a_test regress/run/check.sh . a_test:plain
 }
 
-all_checks_run_after_a_failure_and_are_listed_body() {
-	printf '%s\n' 'bad:; @false' 'good:; @true' 'lacks:; @echo "missing programs: x"; false' >Makefile
+all_checks_are_announced_and_run_after_a_failure_body() {
+	export CHECK_LOCK="$PWD/lock"
+	echo "bad good lacks:; @$WEAVED_SRCDIR/regress/run/once.sh passed/\$@ \$@.txt sh \$@.txt" >Makefile
+	echo false >bad.txt
+	echo 'echo ran >>runs' >good.txt
+	echo 'echo "missing programs: x"; false' >lacks.txt
 	all=$WEAVED_SRCDIR/regress/run/all.sh
-	atf_check -s exit:1 -o match:'^FAILED +bad' -o match:'^passed +good' -o match:'run +lacks: missing' \
-	    -o match:'run +other: set GIVEN' -o match:'^1 passed, 1 failed, 2 skipped$' \
-	    "$all" logs bad good lacks other:GIVEN
-	atf_check -o match:'^1 passed, 0 failed' env GIVEN=yes "$all" logs good:GIVEN
+	atf_check -s exit:1 -o save:out -o match:'^FAILED +[0-9:]{8}  bad' -o match:'^passed +[0-9:]{8}  good' \
+	    -o match:'not run .* lacks: missing' -o match:'not run .* other: set GIVEN' \
+	    -o match:'^1 passed, 1 failed, 2 skipped$' "$all" logs bad good lacks other:GIVEN
+	atf_check -o inline:'bad: will run\ngood: will run\n' head -n 2 out
+	atf_check -o match:'^passed +earlier  good' -o match:'^1 passed, 0 failed' env GIVEN=yes "$all" logs good:GIVEN
+	atf_check -o inline:'ran\n' cat runs
+}
+
+# Prints the checks of the file "commands" among whose inputs is this file.
+checks_that_read() {
+	awk -F '"' -v file="$1" '/once.sh/ {
+		for (i = split($2, paths, " "); i > 0; i--)
+			if (index(file "/", paths[i] "/") == 1) {
+				sub(".*/", "", $1)
+				print $1
+				next
+			}
+	}' commands | xargs
+}
+
+group_depends_on_its_own_steps_and_on_the_product_body() {
+	groups='check-cluster-use check-cluster-stuck check-cluster-k0s check-conformance'
+	others='check-bare-trixie check-strict-plain check-release'
+	# shellcheck disable=SC2086 # lists of targets
+	atf_check -o save:commands -e ignore make -n -C "$WEAVED_SRCDIR" $groups $others
+	atf_check_equal check-cluster-stuck "$(checks_that_read regress/cluster/groups/stuck.sh)"
+	atf_check_equal check-cluster-use "$(checks_that_read regress/cluster/groups/use_names.sh)"
+	atf_check_equal "check-cluster-use $others" "$(checks_that_read docs/guides/egress-names.md)"
+	atf_check_equal "$groups" "$(checks_that_read regress/cluster/common.sh)"
+	atf_check_equal "$groups $others" "$(checks_that_read weaved/main.c)"
 }

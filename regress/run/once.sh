@@ -1,7 +1,8 @@
 #!/bin/bash
 # Runs a long check, unless it has passed with the same inputs: the files below
 # the paths, committed or not, the command, and the variables that checks read.
-# FORCE=yes runs it anyway, and so does KEEP=yes.
+# FORCE=yes runs it anyway, and so does KEEP=yes. With PLAN=yes it runs nothing,
+# and only says whether it would.
 #
 #   once.sh RECORD "PATH..." COMMAND...
 set -uo pipefail
@@ -16,9 +17,6 @@ inputs() {
 	for name in ARCHITECTURES BARE_USER CC CFLAGS DOCKER HOST_RANGES LOSS_MS ONLY PROXY RELEASE SANITIZE STACK STEPS VALUES; do
 		echo "$name=${!name:-}"
 	done
-	for name in E2E_TEST PROVERIF WEAVER; do
-		[ -z "${!name:-}" ] || sha256sum "$(command -v "${!name}")" || return
-	done
 	find "${paths[@]}" ! -type d -printf '%m %p %l\n' | LC_ALL=C sort &&
 	    find "${paths[@]}" -type f -exec sha256sum {} + | LC_ALL=C sort
 }
@@ -27,6 +25,10 @@ hash=$(inputs "$@" | sha256sum) || exit
 passed=$record/${hash%% *}
 if [ -z "${FORCE:-}${KEEP:-}" ] && [ -s "$passed" ]; then
 	echo "${record##*/}: passed with the same inputs $(cat "$passed"); FORCE=yes runs it again"
+	exit
+fi
+if [ -n "${PLAN:-}" ]; then
+	echo "${record##*/}: will run"
 	exit
 fi
 rm -f "$passed"
