@@ -405,8 +405,12 @@ check-cluster-steps:
 check-cluster-%-now:
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER)
 	@etc/deps.sh $(DEPS_CLUSTER)
-	@$(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) image
+	@$(MAKE) --no-print-directory cluster-image
 	@regress/cluster/check.sh $(BUILD) $(or $(STEPS),$*)
+# Makes the image only if the product has changed, so that the groups share it.
+cluster-image:
+	@newer=$$(find $(PRODUCT) -newer $(BUILD)/weaved-image.tar 2>&1); \
+	[ -z "$$newer" ] || $(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) image
 
 # Runs Kubernetes' own suites on such a cluster; see regress/conformance/README.md.
 # Debian's Go is too old even to fetch the version that go.mod names.
@@ -524,6 +528,6 @@ strict-needs:
 	    test data: PUBLIC_DATA=PATH; see docs/internals/hacking.md))
 
 .PHONY: $(ONCE) bench bench-counted bench-recovery check \
-	  check-bare check-cluster check-cluster-steps check-strict strict-needs \
+	  check-bare check-cluster check-cluster-steps check-strict cluster-image strict-needs \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
 	  generated manual mutable mutants package-root programs soak tests tests-slow tidy
