@@ -338,7 +338,7 @@ program_file = $(if $1,$(realpath $(shell command -v $1)))
 # The common scripts, the group's own files, the pages that these name, and its
 # neighbours.
 group_files = $(wildcard regress/cluster/*.sh regress/cluster/*.yaml \
-	  regress/cluster/groups/$1[._]*) \
+	  regress/cluster/groups/$1 regress/cluster/groups/$1[._]*) \
 	  $(shell grep -oh 'docs/[a-z/-]*\.md' regress/cluster/groups/$1[._]*) \
 	  $(if $(NEIGHBOURS),$(if $(filter $1,$(NEIGHBOUR_GROUPS)), \
 	  $(realpath $(NEIGHBOURS)/cni $(NEIGHBOURS)/$1)))

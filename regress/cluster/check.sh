@@ -6,7 +6,8 @@
 #   check.sh BUILD STEP...
 #
 # Each group starts a cluster of its own. Its files are groups/NAME.sh, whose
-# function group_NAME prints its steps, and groups/NAME_*.
+# function group_NAME prints its steps, groups/NAME_*.sh with more steps, and the
+# folder groups/NAME with what they run.
 # PROXY and STACK choose the kind of cluster, as for nodes.sh. HOST_RANGES=yes
 # sets the chart's value hostRanges. With KEEP=yes the cluster stays at the end,
 # and a later call with steps uses it.

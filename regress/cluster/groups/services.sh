@@ -15,10 +15,10 @@ case $STACK in
 *) EXTERNAL=2001:db8::250 BALANCER=2001:db8::7 OUTSIDE=fd00:77::100 ;;
 esac
 
-# Prints a pod that runs services_probe.py with the node's Python.
+# Prints a pod that runs probe.py with the node's Python.
 probe_pod() {		# name node app [spec [container [port]]]
 	jq -nc --arg name "$1" --arg node "node$2" --arg app "$3" --arg image "$image" \
-	    --arg probe "$PWD/regress/cluster/groups/services_probe.py" --arg port "${6:-8080}" \
+	    --arg probe "$PWD/regress/cluster/groups/services/probe.py" --arg port "${6:-8080}" \
 	    --argjson spec "{${4:-}}" --argjson container "{${5:-}}" '{apiVersion: "v1", kind: "Pod",
 	    metadata: {name: $name, labels: {app: $app, name: $name}},
 	    spec: ({nodeName: $node, terminationGracePeriodSeconds: 1,
@@ -54,18 +54,18 @@ field() {		# kind name path
 node_ip() { field Node "node$1" '.status.addresses[] | select(.type == "InternalIP").address'; }
 pod_ip() { field Pod "$1" .status.podIP; }
 cluster_ip() { field Service "$1" .spec.clusterIP; }
-server_pid() { pgrep -f "$PWD/regress/cluster/groups/services_probe.py serve $1 "; }
+server_pid() { pgrep -f "$PWD/regress/cluster/groups/services/probe.py serve $1 "; }
 
 # Prints "SERVER CLIENT" for each distinct answer. A Service's name as the port
 # stands for its NodePort.
-probe() {		# client protocol address port [option of services_probe.py...]
+probe() {		# client protocol address port [option of probe.py...]
 	local pid port=$4
 	case $1 in
 	[0-9]) pid=$(pgrep -P "$(cat "$CLUSTER/$1/pid")") ;;
 	*) pid=$(server_pid "$1") ;;
 	esac
 	[[ $port == [0-9]* ]] || port=$(field Service "$4" ".spec.ports[] | select(.name == \"$2\").nodePort")
-	nsenter -t "$pid" -n /usr/bin/python3 -IS regress/cluster/groups/services_probe.py "$2" "$3" "$port" "${@:5}"
+	nsenter -t "$pid" -n /usr/bin/python3 -IS regress/cluster/groups/services/probe.py "$2" "$3" "$port" "${@:5}"
 }
 
 # Succeeds if the answers match the pattern: "SERVER,..." or "SERVER CLIENT".

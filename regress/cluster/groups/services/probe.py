@@ -1,7 +1,7 @@
 """Server and client for services.sh, by TCP and UDP in both families.
 
-services_probe.py serve NAME PORT
-services_probe.py tcp|udp ADDRESS PORT [n=COUNT] [size=BYTES] [src=ADDRESS] [sport=PORT]
+probe.py serve NAME PORT
+probe.py tcp|udp ADDRESS PORT [n=COUNT] [size=BYTES] [src=ADDRESS] [sport=PORT]
 
 The server answers "NAME CLIENT LENGTH", padded to the length of the request.
 The client prints each distinct "NAME CLIENT", or why it got no answer.
