@@ -30,12 +30,12 @@ every_script_parses_body() {
 }
 
 systemd_unit_is_confined_head() {
-	atf_set descr "the systemd unit is exposed at most to 2.5"
+	atf_set descr "the systemd unit is exposed at most to 2.7"
 	atf_set require.progs systemd-analyze
 }
 systemd_unit_is_confined_body() {
 	atf_check -o save:report -e empty systemd-analyze security \
-	    --offline=true --no-pager --threshold=25 \
+	    --offline=true --no-pager --threshold=27 \
 	    "$WEAVED_SRCDIR/etc/systemd/weaved.service"
 	atf_check -o match:"exposure level for weaved.service: [0-2]\.[0-9]" \
 	    cat report

@@ -82,6 +82,17 @@ TEST(seccomp_failure_in_parent_stops_start)
 	parent_unconfined("missing: seccomp");
 }
 
+/* The unit of 0.9.0 has such a filter. */
+TEST(daemon_starts_if_short_time_slices_are_refused)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *host = net_host(net);
+
+	fail_call(SCMP_SYS(sched_setattr), EPERM);
+	host_start(host);
+	ATF_CHECK(host_process(host, "engine") > 0);
+}
+
 TEST(strict_sandbox_needs_landlock)
 {
 	struct net *net = net_new(NET_ENCRYPTED);

@@ -19,6 +19,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/overlay/workers.h"
+#include "weaved/engine/time_slice.h"
 
 /* ms to wait before accepting again if there are too many connections. */
 #define ACCEPT_PAUSE_MS 50
@@ -51,6 +52,7 @@ engine_start_workers(const struct imsg_start *start)
 	if (start->lanes == 0 || start->lanes > CTL_LANES_MAX)
 		fatal_bug("the parent process sent an invalid number of lanes");
 	engine.lanes = start->lanes;
+	time_slice_shorten();
 	if ((fd = workers_start(
 		 engine.lanes, start->poll != 0, engine_watch_lane)) == -1)
 		fatalx("cannot start %u workers: %s; raise the limit on "

@@ -35,6 +35,8 @@ static const char *const calls[] = {
     "chroot", "chdir", "setgroups", "setresgid", "setresuid", "setuid",
     "capget", "capset", "prctl", "seccomp", "landlock_create_ruleset",
     "landlock_add_rule", "landlock_restrict_self",
+    /* for the engine to ask for short time slices */
+    "sched_getattr", "sched_setattr",
     /* for the state and the password files */
     "faccessat", "flock", "fsync", "renameat", "renameat2", "unlink",
     "unlinkat", "rmdir", "clock_nanosleep",
