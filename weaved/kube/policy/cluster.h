@@ -209,6 +209,7 @@ struct cluster {
 	bool wants_all; /* read those pods even without a policy */
 	bool delays_new_pods; /* see new_pods.h */
 	uint32_t arrived, released; /* numbers of the last such pods */
+	bool api_is_away; /* all watches have failed */
 	/* called when a pod loses its address, unless NULL */
 	void (*on_unclaim)(const struct pod *);
 	/* if not NULL, is called for each address of a node that has gone */

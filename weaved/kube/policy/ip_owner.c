@@ -140,9 +140,12 @@ cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
 	/* Ignore the loss of an address if the pod already has another one. */
 	if (gone && binding != NULL && !binding->gone && binding->addr != addr)
 		return true;
-	/* This may be a new pod with the same name, which our list lacks. */
+	/*
+	 * This may be a new pod with the same name, which our list lacks.
+	 * Without an API server, it is the old one in a new sandbox.
+	 */
 	if (!gone && binding != NULL && binding->gone && pod != NULL &&
-	    pod->addr != 0)
+	    pod->addr != 0 && !cluster->api_is_away)
 		new_pods_add(cluster, pod);
 	if (binding != NULL)
 		binding_forget(cluster, binding);

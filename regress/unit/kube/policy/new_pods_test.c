@@ -136,6 +136,23 @@ TEST(pod_with_the_name_of_an_old_one_waits_too)
 	rig_end();
 }
 
+TEST(new_sandbox_does_not_wait_while_the_api_server_is_away)
+{
+	begin();
+	rig_event(ENFORCER_PODS, EVENT("ADDED", POD("new", "10.32.0.9")));
+	pass(200);
+	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++) {
+		rig.missed[i] = NULL;
+		rig_answer(i, 0, "");
+	}
+	report(true);
+	known_before = fake_netcfg_known(rig.applied, ADDR);
+	report(false);
+	pass(100);
+	ATF_CHECK(has_network());
+	rig_end();
+}
+
 TEST(pod_does_not_wait_for_a_long_list_of_all_pods)
 {
 	begin();

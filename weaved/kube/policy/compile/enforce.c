@@ -496,12 +496,22 @@ enforcer_send_change(struct enforcer *enforcer, uint64_t now)
 	}
 }
 
+static bool
+all_lists_stuck(const struct enforcer *enforcer)
+{
+	for (size_t i = 0; i < ENFORCER_LISTS; i++)
+		if (!watcher_stuck(enforcer->watchers[i]))
+			return false;
+	return true;
+}
+
 void
 enforcer_bind(struct enforcer *enforcer, uint32_t id, const struct ctl_pod *pod,
     uint64_t now)
 {
 	struct wait *wait = calloc(1, sizeof(*wait));
 
+	enforcer->cluster->api_is_away = all_lists_stuck(enforcer);
 	if (wait == NULL ||
 	    !cluster_bind(enforcer->cluster, pod->namespace, pod->name,
 		pod->addr, pod->gone != 0)) {
