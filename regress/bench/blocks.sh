@@ -40,6 +40,11 @@ pinned() {		# heading metric unit
 	    "{#pinned-weaved-guard $2} |"
 }
 
+busy() {		# heading peer
+	echo "| $1 | {%busy-$2:busy-250-vxlan-nat download} |" \
+	    "{%busy-$2:busy-250-vxlan-nat keepalive} | {~busy-$2 beside_p99 1000} ms |"
+}
+
 overlay='{@ tcp8} | {@ both} | {@ udp64_rate 1000} | {@ rest_p50} |'
 overlay="$overlay {@ request_p50} | {@ load_p99 1000} | {@ load_loss 0.01}"
 paths='weaved-plain weaved-daemon weaved'
@@ -84,6 +89,15 @@ pinned 'round trip beside a stream, median' load_p50 µs
 pinned 'the same, 99th percentile' load_p99 µs)
 
 The processor was {machine processor} with {machine instructions}, and a stream with RPS got {rps-weaved-guard pinned} Mbit/s.
+== busy
+| overlay, and the daemon's request | downloads of 1 MB | HTTP on 32 open connections | 99 % of pings beside a download of 200 Mbit/s |
+|---|--:|--:|--:|
+| unencrypted VXLAN | {busy-250-vxlan-nat download} files/s | {busy-250-vxlan-nat keepalive} requests/s | {~busy-250-vxlan-nat beside_p99 1000} ms |
+$(busy 'weaved, 250m' 250-weaved-guard
+busy 'weaved, 50m' 50-weaved-guard
+busy 'Nebula {machine nebula}, 250m' 250-nebula-nat)
+
+With 250m, the downloads had **{~busy-250-weaved-guard download 125} Gbit/s**, in {#busy-250-weaved-guard download} rounds on {machine processor}.
 == overlays
 | overlay | TCP, Mbit/s | weaved, divided by that | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | daemons' CPU time, s/GB * |
 |---|---|---|---|---|---|---|---|---|---|---|

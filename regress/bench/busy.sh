@@ -39,7 +39,7 @@ start_busy_job() {
 # Round trips of 200 packets a second beside a download of 200 Mbit/s, us.
 test_beside() {
 	tcp $((2 * seconds + 1)) -R -b 200M >/dev/null &
-	sleep 0.5
+	sleep 0.5		# leaves out the download's start
 	within "$from" ping -i 0.005 -c $((400 * seconds)) "$over_b" >"$work/ping.log"
 	wait $! && sed -n 's/.* time=\([0-9.]*\) ms/\1/p' "$work/ping.log" | sort -n |
 	    awk '{ ms[NR] = $1 } END { print "beside_p99", ms[int(NR * 0.99)] * 1000; exit NR < 100 }'
