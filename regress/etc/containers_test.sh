@@ -5,6 +5,7 @@
 namespace() {		# name
 	ip netns add "$1"
 	echo "$1" >>namespaces
+	ip netns exec "$1" sysctl -qp "$WEAVED_SRCDIR/regress/lib/hosts/sysctl.conf"
 	ip -n "$1" link set lo up
 }
 

@@ -75,6 +75,7 @@ host() {		# name
 		mkdir -p /sys/class/dmi/id
 		cat /proc/sys/kernel/random/uuid >/sys/class/dmi/id/product_uuid
 		hostname $0
+		sysctl -qp "$WEAVED_SRCDIR/regress/lib/hosts/sysctl.conf"
 		ip link set lo up
 		echo $pid >../$0.pid
 		sleep 600 & wait' "$1") >"$1/log" 2>&1 &

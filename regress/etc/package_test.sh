@@ -51,6 +51,7 @@ start_host() {
 	for namespace in "$id-host" "$id-peer" "$id-pod"; do
 		echo "$namespace" >>namespaces
 		ip netns add "$namespace"
+		ip netns exec "$namespace" sysctl -qp "$WEAVED_SRCDIR/regress/lib/hosts/sysctl.conf"
 		ip -n "$namespace" link set lo up
 	done
 	ip -n "$id-peer" link add u0 type veth peer name u0 netns "$id-host"
@@ -67,6 +68,7 @@ start_host() {
 	systemd-nspawn --quiet --directory="$root" --volatile=overlay \
 	    --machine="$id" --register=no --keep-unit --console=pipe \
 	    --network-namespace-path="/run/netns/$id-host" \
+	    --drop-capability=CAP_SYS_NICE,CAP_SYS_RESOURCE \
 	    --capability=CAP_NET_ADMIN --bind=/dev/net/tun \
 	    --bind-ro="$PWD/debs:/debs" --boot >host.log 2>&1 </dev/null &
 	echo $! >host.pid

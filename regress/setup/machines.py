@@ -33,7 +33,7 @@ setsid weaved -d >>/var/lib/log 2>&1 </dev/null &
 echo $! >/run/main.pid
 until weavectl peer targets >/dev/null 2>&1; do runs || exit 1; sleep 0.1; done
 '''
-BOOT = '''
+BOOT = f'''
 mount -t overlay -o lowerdir=/etc,upperdir=$0/top,workdir=$0/work none /etc
 mount --bind $0/etc /etc/weaved
 mount --bind $0/var /var/lib
@@ -42,6 +42,7 @@ mount -t tmpfs -o mode=755 none /run
 mkdir -p /run/weaved /run/systemd/system
 hostname $1
 ip link set lo up
+sysctl -qp {SOURCE}/regress/lib/hosts/sysctl.conf
 echo 1 >/proc/sys/net/ipv4/ip_forward
 echo booted
 while :; do sleep 1000; done
