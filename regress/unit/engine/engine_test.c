@@ -430,7 +430,7 @@ TEST(packet_to_an_address_without_an_owner_is_reported_by_that_address)
 	CHECK_TEXT("10.32.9.9", finding_detail(CAUSE_RANGES_NO_OWNER));
 }
 
-TEST(host_with_more_ranges_than_the_rules_take_warns)
+TEST(host_with_many_unused_ranges_sends_those_that_fit)
 {
 	static char text[(OWNED_RANGES_MAX + 1) * (sizeof(OURS) + 2)];
 	char *at = text;
@@ -440,7 +440,7 @@ TEST(host_with_more_ranges_than_the_rules_take_warns)
 		at += sprintf(at, "10.%d.%d.0/25 02:00:00:00:00:01 " KEY "\n",
 		    32 + i / 256, i % 256);
 	give_file(STATE_FILE_RANGES, text);
-	ATF_CHECK(logged("separate ranges"));
+	ATF_CHECK(!logged("separate ranges"));
 	ATF_CHECK_EQ(OWNED_RANGES_MAX,
 	    LAST_GOT(parent, IMSG_IPAM_OWNED, imsg_owned_ranges)->n);
 }

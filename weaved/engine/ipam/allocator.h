@@ -333,13 +333,8 @@ void ipam_cancel_all(struct ipam *ipam, uint64_t now);
 
 /* Returns the peer that owns the address, or PEERNAME_UNKNOWN. */
 uint64_t ipam_owner(const struct ipam *ipam, uint32_t addr);
-/*
- * Returns the address ranges that we own. The result is valid until a function
- * is called that may change *ipam. *changes counts how often our ranges have
- * changed.
- */
-const struct ip_range *ipam_owned(
-    const struct ipam *ipam, size_t *n, uint32_t *changes);
+/* Returns the addresses that we own. */
+const struct space *ipam_space(const struct ipam *ipam);
 
 /* Finds two unused addresses of the default subnet; see space_find_spare(). */
 void ipam_find_spare(const struct ipam *ipam, uint32_t addrs[2], uint64_t now);

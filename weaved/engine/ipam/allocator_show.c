@@ -310,12 +310,10 @@ show_counters(const struct ipam *ipam, ipam_emit emit, void *arg)
 	}
 }
 
-const struct ip_range *
-ipam_owned(const struct ipam *ipam, size_t *n, uint32_t *changes)
+const struct space *
+ipam_space(const struct ipam *ipam)
 {
-	*n = ipam->space.owned.n;
-	*changes = ipam->space.changes;
-	return ipam->space.owned.items;
+	return &ipam->space;
 }
 
 /*

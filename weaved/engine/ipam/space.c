@@ -306,6 +306,7 @@ space_mark_fixed(struct space *space, uint32_t addr)
 bool
 space_claim(struct space *space, uint32_t addr)
 {
+	space->changes++;
 	return list_contains(&space->free, addr) &&
 	    list_remove(&space->free, (struct ip_range){addr, addr + 1});
 }
@@ -375,6 +376,33 @@ space_in_use(const struct space *space, struct ip_range range)
 {
 	return list_count(&space->owned, range) !=
 	    list_count(&space->free, range);
+}
+
+size_t
+space_count_used_ranges(const struct space *space)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < space->owned.n; i++)
+		n += space_in_use(space, space->owned.items[i]);
+	return n;
+}
+
+size_t
+space_list_owned(const struct space *space, struct ip_range *ranges, size_t max)
+{
+	const size_t used = space_count_used_ranges(space);
+	size_t n = 0, room_for_unused = used < max ? max - used : 0;
+
+	for (size_t i = 0; i < space->owned.n && n < max; i++) {
+		if (!space_in_use(space, space->owned.items[i])) {
+			if (room_for_unused == 0)
+				continue;
+			room_for_unused--;
+		}
+		ranges[n++] = space->owned.items[i];
+	}
+	return n;
 }
 
 struct ip_range

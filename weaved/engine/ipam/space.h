@@ -45,7 +45,7 @@ struct space {
 	 * stopped container will want its address back.
 	 */
 	struct range_list fixed;
-	uint32_t changes; /* number of changes to the list "owned" */
+	uint32_t changes; /* counts claims, and changes to the list "owned" */
 	struct released released;
 };
 
@@ -100,6 +100,14 @@ void space_find_spare(
 uint32_t space_count_free(const struct space *space, struct ip_range range);
 /* Returns true if any of our addresses in this range is in use. */
 bool space_in_use(const struct space *space, struct ip_range range);
+/* Returns how many of our ranges have an address in use. */
+size_t space_count_used_ranges(const struct space *space);
+/*
+ * Writes at most "max" of our ranges in ascending order, and returns their
+ * number. If not all fit, the highest unused ones are left out first.
+ */
+size_t space_list_owned(
+    const struct space *space, struct ip_range *ranges, size_t max);
 
 /*
  * Chooses free addresses in "range" for a peer that asks for space

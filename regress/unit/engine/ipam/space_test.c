@@ -140,6 +140,29 @@ TEST(donation_matches_vectors)
 	json_decref(list);
 }
 
+TEST(inherited_ranges_displace_none_that_has_a_pod)
+{
+	static const struct ip_range owned[] = {
+	    {10, 12}, {20, 22}, {30, 32}, {40, 42}};
+	struct ip_range listed[2];
+	struct space space;
+	uint32_t before;
+
+	space_init(&space);
+	ATF_REQUIRE(space_set_owned(&space, owned, NROWS(owned)));
+	before = space.changes;
+	ATF_REQUIRE(space_claim(&space, 41));
+	ATF_CHECK(space.changes != before);
+	ATF_REQUIRE_EQ(2, space_list_owned(&space, listed, 2));
+	ATF_CHECK(listed[0].start == 10 && listed[1].start == 40);
+
+	ATF_REQUIRE(space_claim(&space, 20) && space_claim(&space, 30));
+	ATF_CHECK_EQ(3, space_count_used_ranges(&space));
+	ATF_REQUIRE_EQ(2, space_list_owned(&space, listed, 2));
+	ATF_CHECK(listed[0].start == 20 && listed[1].start == 30);
+	space_free(&space);
+}
+
 /*
  * Half of the free addresses are donated. Each chunk has half of them, so one
  * whole chunk is donated: the later one.
