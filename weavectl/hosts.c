@@ -336,14 +336,17 @@ host_json(const struct report *report, const struct ctl_host *host)
 	char name[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
 	char nickname[TEXT_CLEAN_MAX], since[TEXT_TIME_MAX];
 
-	return json_pack("{s:s, s:s, s:s?, s:s?, s:s, s:b}", "Name",
-	    peername_format(host->name, name), "NickName",
-	    text_clean(host->nickname, nickname), "Key", key_text(host, key),
+	/* clang-format off */
+	return json_pack("{s:s, s:s, s:s?, s:s?, s:s, s:b}",
+	    "Name", peername_format(host->name, name),
+	    "NickName", text_clean(host->nickname, nickname),
+	    "Key", key_text(host, key),
 	    "Pinned",
 	    hosts_has_pinned_key(host) ? text_time_utc(host->since, since)
 				       : NULL,
-	    "State", state_name(host), "InMesh",
-	    hosts_peer(report, host->name) != NULL);
+	    "State", state_name(host),
+	    "InMesh", hosts_peer(report, host->name) != NULL);
+	/* clang-format on */
 }
 
 static void

@@ -179,15 +179,20 @@ doctor_check_json(const char *peer, const struct doctor_check *check)
 		(check->verdict == DOCTOR_NOTE && peer != NULL &&
 		    *peer == '\0'));
 
+	/* clang-format off */
 	return json_pack("{s:s*, s:s, s:s, s:s++, s:s, s:o*, s:s*, s:s*}",
-	    "Peer", peer, "Check", check->name, "Result",
-	    verdicts[check->verdict], "Text", check->text, joined ? "; " : "",
-	    joined ? check->advice : "", "Advice", joined ? "" : check->advice,
+	    "Peer", peer,
+	    "Check", check->name,
+	    "Result", verdicts[check->verdict],
+	    "Text",
+	    check->text, joined ? "; " : "", joined ? check->advice : "",
+	    "Advice", joined ? "" : check->advice,
 	    "Number",
 	    check->number == CAUSE_NONE ? NULL : json_integer(check->number),
 	    "PeerAddress",
 	    check->address == NULL ? NULL : text_clean(check->address, address),
 	    "Suspect", is_failed_probe ? suspects[check->suspect] : NULL);
+	/* clang-format on */
 }
 
 void
