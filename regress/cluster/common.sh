@@ -68,11 +68,12 @@ rolled_out() {
 }
 
 # Installs or upgrades the chart, with these values besides the defaults.
+# shellcheck disable=SC2120 # the groups pass values
 install_chart() {
 	{ helm get values weaved -o json 2>/dev/null || echo null; } | jq '{settings: (.settings // {} |
 	    map_values(null)), guard: true, policies: true, encryption: true, hostRanges: false,
 	    password: {secret: ""}}' >"$work/defaults.json"
-	helm upgrade --install weaved $chart --reset-values -f "$work/defaults.json" --set "range=$range" \
+	helm upgrade --install weaved "$chart" --reset-values -f "$work/defaults.json" --set "range=$range" \
 	    ${HOST_RANGES:+--set hostRanges=true} "$@" >/dev/null
 }
 

@@ -12,7 +12,7 @@ other_cluster() {	# pods services
 	PODS=$1 SERVICES=$2 nodes up 2 "$build/weaved-image.tar"
 	eventually 60 prints / kubectl get node node1 -o 'jsonpath={.spec.podCIDR}'
 	dns=${2%.*}.10
-	prints "probably: --set range=$1" helm install weaved $chart ||
+	prints "probably: --set range=$1" helm install weaved "$chart" ||
 	    fail "Helm does not name the cluster's range"
 }
 

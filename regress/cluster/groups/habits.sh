@@ -12,7 +12,7 @@ step_habits() {
 	PODS=10.42.0.0/16 SERVICES=10.43.0.0/16 dns=10.43.0.10
 	nodes down
 	PODS=$PODS SERVICES=$SERVICES nodes up 2 "$build/weaved-image.tar"
-	helm install weaved $chart --set range=$PODS,resources.limits.memory=512Mi >/dev/null
+	helm install weaved "$chart" --set range=$PODS,resources.limits.memory=512Mi >/dev/null
 	rolled_out
 	start_dns
 	kubectl get nodes -o 'jsonpath={..containerRuntimeVersion}{"\n"}'
@@ -37,12 +37,12 @@ step_habits() {
 	helm test weaved --timeout 2m | grep 'Phase: *Succeeded'
 	# The status names a node whose last pod of weaved has gone. The node gets no
 	# taint, because a new pod might not tolerate it.
-	helm upgrade weaved $chart --reuse-values --no-hooks --set image=weaved:missing,imagePullPolicy=Never >/dev/null
+	helm upgrade weaved "$chart" --reuse-values --no-hooks --set image=weaved:missing,imagePullPolicy=Never >/dev/null
 	system delete "$(system get pods -l name=weave-net --field-selector spec.nodeName=node2,status.phase=Running -o name)" >/dev/null
 	eventually 60 prints 'node2: weaved is not running .ErrImageNeverPull' kubectl weave status
 	prints False kubectl get node node2 -o \
 	    'jsonpath={.status.conditions[?(@.type=="NetworkUnavailable")].status}'
-	! helm upgrade weaved $chart --reuse-values --timeout 10s || fail "the check has passed"
+	! helm upgrade weaved "$chart" --reuse-values --timeout 10s || fail "the check has passed"
 	helm uninstall weaved >/dev/null
 	eventually 60 prints NotFound system get pod weave-net-check
 }

@@ -66,7 +66,7 @@ step_rollback() {
 	local before
 	before=$(password)
 	start_traffic "$image"
-	prints 'password.value has no effect' helm upgrade weaved $chart --reuse-values >/dev/null ||
+	prints 'password.value has no effect' helm upgrade weaved "$chart" --reuse-values >/dev/null ||
 	    fail "Helm does not tell of the retired password"
 	# the revision before password.value
 	helm rollback weaved "$(helm history weaved -o json | jq '.[-3].revision')"

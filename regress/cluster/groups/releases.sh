@@ -40,12 +40,12 @@ step_upgrade_chart() {
 	rolled_out
 	before=$(password)
 	start_traffic "$tag"
-	helm upgrade weaved $chart --reset-then-reuse-values --set "image=$image" >/dev/null
+	helm upgrade weaved "$chart" --reset-then-reuse-values --set "image=$image" >/dev/null
 	rolled_out
 	[ "$(password)" = "$before" ] || fail "the upgrade replaced the password"
 	helm rollback weaved
 	rolled_out
-	helm upgrade weaved $chart --reuse-values --set "image=$image" >/dev/null
+	helm upgrade weaved "$chart" --reuse-values --set "image=$image" >/dev/null
 	rolled_out
 	kubectl weave rotate-key
 	# The release's revisions contain the Secret, which Helm 4 no longer owns.

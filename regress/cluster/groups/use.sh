@@ -13,10 +13,10 @@ group_use() {
 
 step_validation() {
 	local said
-	said=$(helm lint --strict $chart 2>&1) || fail "$said"
+	said=$(helm lint --strict "$chart" 2>&1) || fail "$said"
 	! grep -E 'INFO|WARN|ERROR' <<<"$said" || fail "helm lint has remarks"
 	said=$({
-		helm template weaved $chart --set metrics.dashboard=true --skip-tests |
+		helm template weaved "$chart" --set metrics.dashboard=true --skip-tests |
 		    kubectl apply --dry-run=server --validate=strict -f - &&
 		kubectl apply --dry-run=server --validate=strict -k etc/kubernetes
 	} 2>&1 >/dev/null) || fail "$said"
