@@ -358,6 +358,16 @@ refusal_beside_flannel_has_a_free_range_body() {
 	refuses 'only with Flannel' --set fromFlannel=true,policies=false,range=10.245.0.0/16
 }
 
+BEGIN_MOVE=fromFlannel=true,policies=false,range=10.244.128.0/17
+
+finish_has_no_token_and_gives_the_host_up_body() {
+	find_helm
+	render --set $BEGIN_MOVE,fromFlannel=finish -s templates/from-flannel.yaml
+	says false pod.automountServiceAccountToken
+	says '[["finish"]]' '[pod.initContainers[].args]'
+	says '[null,true,{"drop":["ALL"]}]' '[pod.containers[] | .volumeMounts, (.securityContext | .runAsNonRoot, .capabilities)]'
+}
+
 steps_of_the_move_cannot_be_skipped_body() {
 	find_helm
 	set -- --set range=10.244.128.0/17,policies=false --set

@@ -504,21 +504,96 @@ label_chooses_the_network_of_a_node_body() {
 	new_pods_get flannel
 }
 
-finish_waits_while_flannel_is_in_use_body() {
+# containerd reads its folder again after a write, a rename or a removal.
+runtime_notices() {
+	atf_check python3 -c 'import ctypes, os, select, sys
+MODIFY, MOVED_FROM, DELETE = 0x2, 0x40, 0x200
+libc = ctypes.CDLL(None)
+events = libc.inotify_init()
+libc.inotify_add_watch(events, b"cni", MODIFY | MOVED_FROM | DELETE)
+os.system(sys.argv[1])
+assert select.select([events], [], [], 0)[0]' "$move follow a"
+}
+
+runtime_notices_a_new_link_and_an_older_one_body() {
+	flannel_node
+	echo weave >cni/10-weave.conflist
+	echo '{"labels":{"weaved/network":"weave"}}' >node
+	runtime_notices
+	runtime_notices
+}
+
+# A moved node without firewall tools, whose interfaces are in the file "links".
+moved_node() {
 	flannel_node
 	rm host/run/flannel/subnet.env
+	echo weave >cni/10-weave.conflist
+	ln -s 10-weave.conflist cni/05-weave.conflist
 	printf '#!/bin/sh\ncat links\n' >bin/ip
 	chmod +x bin/ip
-	: >links
-	waits() { atf_check -o match:'may still run' -x "NODE=a $move finish; test -e cni/10-flannel.conflist"; }
-	waits
-	echo '{"items":[{"metadata":{"generateName":"kube-flannel-ds-"}}]}' >node
-	waits
-	echo '{"items":[]}' >node
+	touch links no-tools
+}
+
+finish_stops() {	# status pattern
+	atf_check -s "exit:$1" -o match:"$2" -x "$move finish"
+	atf_check -x 'test -e cni/10-flannel.conflist && test -e cni/05-weave.conflist && test ! -e done'
+}
+
+finish_waits_while_flannel_is_in_use_body() {
+	moved_node
+	mkdir -p host/proc/7 host/var/lib/kubelet/pods/1/containers/kube-flannel
+	finish_stops 1 'may still run'
+	rm -r host/var
+	echo flanneld >host/proc/7/comm
+	finish_stops 1 'may still run'
+	echo k3s-agent | tee host/proc/7/comm >host/run/flannel/subnet.env
+	finish_stops 3 'inside k3s'
+	rm host/run/flannel/subnet.env
 	echo '7: veth1@if2: <UP> mtu 1450 master cni0 state UP' >links
-	waits
+	finish_stops 1 'may still run'
 	: >links
-	atf_check -x "NODE=a $move finish; test -e done"
+	echo '{"clusterNetwork": "10-flannel.conflist"}' >cni/00-multus.conf
+	finish_stops 1 '00-multus.conf, which still refers'
+	rm cni/00-multus.conf
+	atf_check -x "$move finish && test -e done"
+}
+
+finish_keeps_the_link_for_those_who_need_it_body() {
+	moved_node
+	for file in 00-multus.conf 10-calico.conflist; do
+		touch cni/$file
+		atf_check -x "$move finish && test -L cni/05-weave.conflist"
+		rm cni/$file
+	done
+	rm cni/05-weave.conflist
+	echo 'weave, istio' >cni/05-weave.conflist
+	echo '{"labels":{"weaved/network":"weave"}}' >node
+	atf_check -x "$move finish"
+	new_pods_get 'weave, istio'
+}
+
+finish_leaves_forward_open_head() {
+	atf_set require.progs "iptables-legacy iptables-nft unshare"
+	atf_set require.user root
+}
+finish_leaves_forward_open_body() {
+	flannel_node
+	while read -r tool closing; do
+		unshare -n "$tool" -S >/dev/null || atf_skip "the kernel lacks $tool"
+		touch host/run/flannel/subnet.env
+		atf_check -o match:'-i weave -j ACCEPT' -o not-match:FLANNEL unshare -n sh -ec "
+		    $tool -N FLANNEL-FWD
+		    $tool -A FORWARD -m comment --comment 'flanneld forward' -j FLANNEL-FWD
+		    $tool $closing
+		    $move finish >advice && exit 1
+		    $tool -S FLANNEL-FWD >/dev/null
+		    sed 's/.*: //' advice | sh
+		    $move finish
+		    $tool -S | sed /REJECT/q"
+	done <<-END
+	iptables-nft -A FORWARD -j REJECT
+	iptables-legacy -P FORWARD DROP
+	END
 }
 
 finish_removes_all_of_flannel_and_nothing_else_head() {
@@ -540,7 +615,7 @@ finish_removes_all_of_flannel_and_nothing_else_body() {
 	    iptables -t nat -A FLANNEL-POSTRTG -s 10.244.0.0/16 -j MASQUERADE
 	    iptables -N FLANNEL-FWD
 	    iptables -A FORWARD -j FLANNEL-FWD
-	    touch no-tools; $move finish; test ! -e done
+	    touch no-tools; $move finish || test \$? = 3; test ! -e done
 	    rm no-tools; $move finish; test -e done
 	    state >after"
 	atf_check -o file:before cat after

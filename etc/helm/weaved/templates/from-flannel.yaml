@@ -36,7 +36,32 @@ spec:
       enableServiceLinks: false
       {{- pick .Values "nodeSelector" "affinity" "tolerations" | toYaml | nindent 6 }}
       {{- with include "weaved.pull" . }}{{ trim . | nindent 6 }}{{ end }}
+      {{- if $finish }}
+      automountServiceAccountToken: false
       containers:
+        # Only shows that the node is done. "kubectl weave" knows it by its argument.
+        - name: done
+          image: {{ include "weaved.image" . }}
+          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          command: [/bin/sh, -c, 'trap exit TERM; sleep 2147483647 & wait']
+          args: [finish]
+          resources:
+            {{- include "weaved.smallResources" . | nindent 12 }}
+          securityContext:
+            runAsUser: 65534
+            runAsGroup: 65534
+            runAsNonRoot: true
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            seccompProfile:
+              type: RuntimeDefault
+            capabilities:
+              drop: [ALL]
+      # The access to the node ends with this container.
+      initContainers:
+      {{- else }}
+      containers:
+      {{- end }}
         - name: move
           image: {{ include "weaved.image" . }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
@@ -55,16 +80,12 @@ spec:
             - name: PATH
               value: /usr/sbin:/usr/bin:/sbin:/bin:/usr/lib/weaved
             - name: DONE
-              value: /dev/shm/done
+              value: /dev/termination-log
             {{- with get .Values.settings "kubernetes-api" }}
             - name: KUBERNETES_API
               value: {{ quote . }}
             {{- end }}
-          {{- if $finish }}
-          readinessProbe:
-            exec:
-              command: [test, -e, /dev/shm/done]
-          {{- end }}
+          terminationMessagePolicy: FallbackToLogsOnError
           resources:
             {{- include "weaved.smallResources" . | nindent 12 }}
           securityContext:
