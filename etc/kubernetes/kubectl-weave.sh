@@ -146,6 +146,55 @@ def exit($status): "" | halt_error($status);
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];
 '
 
+jq_move_steps='# Functions that choose the next step of the move from Flannel. $move has "step",
+# which is the chart'\''s value fromFlannel, and "flannel", which is null once Flannel
+# is gone. The facts of a node are:
+#
+#   ready      the node and its networks run, and it has answered
+#   cordoned   it takes no new pods
+#   drained    a drain would take no pod away
+#   labelled   its label asks for weaved
+#   linked     weave-net-move has followed that label
+#   chosen     the network of its first CNI configuration: flannel, weave or other
+#   given      the network that new pods get; Multus keeps the one from its start
+#   old_pods   what moves the pods that are on Flannel: none, delete or reboot
+#   cleanup    how far the step "finish" is: pending, done, or it needs a reboot
+
+def has_moved: .chosen == "weave" and .given == "weave" and .old_pods == "none";
+
+# Takes the facts of a node, and returns what it needs next, or null.
+def node_action($move):
+	($move.step == "finish") as $finishing |
+	($finishing and $move.flannel == null) as $cleaning |
+	(.old_pods == "reboot" or ($cleaning and .cleanup == "reboot")) as $needs_reboot |
+	if .ready | not then "await_node"
+	elif .given == "other" or .chosen == "other" or (.linked and .chosen != "weave") then "clear_file"
+	# During "finish", nothing follows the label.
+	elif $finishing and .chosen != "weave" then "resume"
+	elif ($finishing | not) and .labelled != .linked then "await_link"
+	elif .given != .chosen then "restart_multus"
+	elif has_moved and ($needs_reboot | not) then
+		if .cordoned then "uncordon" elif $cleaning and .cleanup != "done" then "await_cleanup" else null end
+	elif .cordoned and .drained | not then "drain"
+	elif .chosen != "weave" then "label"
+	elif $needs_reboot then "reboot"
+	else "delete_pods" end;
+
+# Takes {node, cordoned, action} of each node, and returns the next {node, action}.
+# What brings a node back comes first, so that a reboot waits for all others to be
+# ready, and a drain for all others to take pods.
+def next_step($move):
+	def first_of(actions): first(actions as $action | .[] | select(.action == $action));
+	map(select(.cordoned)) as $cordoned |
+	first_of("uncordon", "resume", "clear_file", "restart_multus", "await_link", "label", "delete_pods",
+	    "await_node", "reboot") //
+	# Each node that is still cordoned now waits for its drain.
+	($cordoned[1] | values | .action = "uncordon") //
+	$cordoned[0] //
+	first_of("drain", "await_cleanup") //
+	{action: (if $move.flannel then "delete_flannel" elif $move.step != "finish" then "finish" else "end" end)};
+'
+
 jq_objects='# Functions for objects of Kubernetes.
 
 # Takes an array of objects and lists, and returns their objects.
@@ -944,29 +993,74 @@ jq_flows_gaps='# Prints what the records lack. The exit status is 1 if they lack
 (gaps[] | "incomplete: " + .), exit(if gaps == [] then 0 else 1 end)
 '
 
-jq_move='# Adds to cluster.json how far the move from Flannel is; see move_advice.jq. The
-# input is that file, the nodes, and a list with all pods and NetworkPolicies.
+jq_move='# Adds to cluster.json the facts of the move from Flannel; see lib/move_steps.jq.
+# The input is that file, the nodes, a list with all pods and NetworkPolicies, and
+# an object for each line that pod/move.sh has printed.
 
 def number: split(".") | reduce .[] as $byte (0; . * 256 + ($byte | tonumber));
 def within($cidr): ($cidr | split("/")) as [$base, $length] | ("\(.)\($base)" | test("^[0-9.]+$")) and
 	((number - ($base | number)) | . >= 0 and . < pow(2; 32 - ($length | tonumber)));
-def is_ready: any(.status.conditions[]?; .type == "Ready" and .status == "True");
-def is_flannel: any(.metadata.ownerReferences[]?; .name | startswith("kube-flannel"));
+def by(key): map(select(key)) | group_by(key) | INDEX(.[0] | key);
+def full_name: .metadata | "\(.namespace)/\(.name)";
+def condition($type; $status): any(.status.conditions[]?; .type == $type and .status == $status);
+def is_ready: condition("Ready"; "True");
+
+# These take a pod. The owner of a static pod is its Node.
+def owner: .metadata.ownerReferences[0];
+def is_flannel: owner.name // "" | startswith("kube-flannel");
+def is_multus: owner.kind == "DaemonSet" and (owner.name | test("multus(-ds.*)?$"));
+# After a reboot, a pod shows its old address until it has a new sandbox.
+def has_address_in($cidr): (.spec.hostNetwork or condition("PodReadyToStartContainers"; "False") | not) and
+	any(.status.podIP | values; within($cidr));
+# The runtime deletes a pod with today'\''s configuration, so the old rule for a
+# hostPort would stay, and hide that of the next pod.
+def has_host_port: any(.spec | (.containers, .initContainers)[]?.ports[]?; .hostPort);
+def is_replaced: owner.kind | IN(null, "Node") | not;
+# A pod that has come despite the cordon would come again after another drain.
+def awaits_drain($cordoned_at): is_replaced and owner.kind != "DaemonSet" and
+	($cordoned_at == null or .metadata.creationTimestamp <= $cordoned_at);
+
+def runs_flannel_in_k3s: .metadata.annotations["k3s.io/node-args"] // "" |
+	startswith("[\"server\"") and (contains("\"--flannel-backend\",\"none\"") | not);
+
+# Takes the pods of a node. The exit status 3 is NEEDS_REBOOT of from-flannel.sh.
+def cleanup_facts:
+	map(select(.metadata.labels.name == "weave-net-move" and .spec.containers[0].args == ["finish"]))[0] |
+	(.status.initContainerStatuses[0] | .state.terminated // .lastState.terminated) as $last | {
+	    cleanup: (if is_ready then "done" elif $last.exitCode == 3 then "reboot" else "pending" end),
+	    obstacle: [$last | select(.exitCode == 1).message | values | split("\n")[] | select(. != "")][-1]};
+
+def node_facts($pods; $files):
+	(.spec.podCIDR // "none") as $cidr |
+	[.spec.taints[]? | select(.key == "node.kubernetes.io/unschedulable")][0].timeAdded as $cordoned_at |
+	($pods | map(select(has_address_in($cidr)))) as $old | {
+	    node: .metadata.name,
+	    ready: (is_ready and $files.chosen != null and all($pods[] | select(is_flannel or is_multus); is_ready)),
+	    cordoned: (.spec.unschedulable == true),
+	    drained: (any($pods[]; awaits_drain($cordoned_at)) | not),
+	    labelled: (.metadata.labels["weaved/network"] == "weave"),
+	    linked: ($files.linked != null),
+	    chosen: $files.chosen.network,
+	    given: $files.given.network,
+	    old_pods: (if $old == [] then "none"
+		elif all($old[]; is_replaced and (has_host_port | not)) then "delete" else "reboot" end),
+	    # The others are only for the wording.
+	    file: ($files | if .given.network == "other" then .given else .chosen end).file,
+	    old_names: ($old | map(full_name)),
+	    old_host_port: any($old[]; has_host_port and awaits_drain($cordoned_at)),
+	    unowned: ($pods | map(select(owner == null) | full_name)),
+	    multus: ($pods | map(select(is_multus) | full_name)),
+	    encrypted: (.metadata.annotations["flannel.alpha.coreos.com/backend-type"] | IN("wireguard", "ipsec"))
+	} + ($pods | cleanup_facts);
+
 .[1].items as $nodes | .[2].items as $items |
-([$items[] | select(.spec.nodeName)] | group_by(.spec.nodeName) | INDEX(.[0].spec.nodeName)) as $pods |
-.[0] | [.nodes[].node] as $names | .move += {
-    flannel: any($items[]; is_flannel),
-    policies: [$items[] | select(.kind == "NetworkPolicy").metadata | "\(.namespace)/\(.name)"],
-    nodes: [$nodes[] | select(.metadata.name | IN($names[])) | (.spec.podCIDR // "none") as $cidr |
-	($pods[.metadata.name] // []) as $own | {
-	node: .metadata.name,
-	cordoned: (.spec.unschedulable == true),
-	labelled: (.metadata.labels["weaved/network"] == "weave"),
-	old_pods: any($own[] | select(.status.phase == "Running" and (.spec.hostNetwork | not)).status.podIP | values;
-	    within($cidr)),
-	ready: (is_ready and all($own[] | select(is_flannel); is_ready)),
-	clean: any($own[] | select(.metadata.labels.name == "weave-net-move");
-	    is_ready and .spec.containers[0].args == ["finish"])}] | INDEX(.node)}
+($items | map(select(.status.phase | IN("Succeeded", "Failed") | not)) | by(.spec.nodeName)) as $pods |
+(.[3:] | by(.node)) as $files |
+.[0] | .move += {
+    flannel: (if any($pods[][]; is_flannel) then "pods" elif any($nodes[]; runs_flannel_in_k3s) then "k3s" else null end),
+    policies: [$items[] | select(.kind == "NetworkPolicy") | full_name],
+    nodes: [$nodes[] | node_facts($pods[.metadata.name] // []; $files[.metadata.name] // [] | INDEX(.role))] |
+	INDEX(.node)}
 '
 
 jq_move_advice='# During the move from Flannel, prints each node'\''s answer with "move_warning" and
@@ -974,40 +1068,61 @@ jq_move_advice='# During the move from Flannel, prints each node'\''s answer wit
 # (508) and its rule for masquerading (661), which the move still needs.
 # Variables: cluster
 
+'"$jq_move_steps"'
+
 $cluster[0].move as $move |
-def facts: $move.nodes[.node];
-def stage: if .foreign == null then "unknown"
-	elif .foreign | contains("flannel") then (if facts.labelled then "switching" else "flannel" end)
-	elif .foreign != "" then "unknown"
-	elif facts.old_pods then "reboot" else "moved" end;
-def first_with(condition; text): first(.[] | select(condition) | {node, text: text});
+def facts: (.ready and .status != null) as $serves | $move.nodes[.node] | .ready = (.ready and $serves);
 def without($number): del((.status.Findings, .doctor.Checks)[]? | select(.Number == $number));
-def see_mover: "see the log of its pod of weave-net-move";
-# One node at a time, so a node whose move has begun comes first.
-def next_step:
-	first_with(stage == "unknown" or (facts.ready and .ready | not); "wait until this node and its networks are ready") //
-	first_with(stage == "switching"; "wait until this node follows its label; after a minute, " + see_mover) //
-	first_with(stage == "reboot"; if facts.cordoned then "reboot this node" else "drain and reboot this node" end) //
-	first_with(stage == "flannel" and facts.cordoned; "kubectl label node \(.node) weaved/network=weave; " +
-	    "or, to take it back, reboot and uncordon it") //
-	first_with(facts.cordoned; "kubectl uncordon \(.node)") //
-	first_with(stage == "flannel"; "kubectl drain \(.node) --ignore-daemonsets --delete-emptydir-data") //
-	first_with($move.step == "finish" and (facts.clean | not);
-	    "wait until Flannel'\''s rules are removed from this node; after a minute, " + see_mover) //
-	{text: (.[0] | if $move.flannel then "delete Flannel, after which no node can go back"
-	    elif $move.step != "finish" then helm_upgrade("fromFlannel=finish")
-	    else helm_upgrade("fromFlannel=false,policies=true") end)};
-next_step as $next |
-"move from Flannel: \(map(select(stage == "moved")) | length) of \(length) nodes have moved, and network policies are off; see docs/guides/migrate-flannel.md" as $progress |
+def guide: "docs/guides/migrate-flannel.md";
+def see_mover: "after a minute, see the log of the container move in its pod of weave-net-move";
+def when(condition; text): if condition then text else "" end;
+def delete_pods: map(split("/")) | group_by(.[0]) |
+	map("kubectl -n \(.[0][0]) delete pod \(map(.[1]) | join(" "))") | join(" && ");
+
+# Takes a node'\''s answer, and returns the words for each action.
+def wording: {
+	resume: helm_upgrade("fromFlannel=true"),
+	finish: helm_upgrade("fromFlannel=finish"),
+	"end": helm_upgrade("fromFlannel=false,policies=true"),
+	delete_flannel: (if $move.flannel == "k3s" then "turn off the Flannel of k3s, in the order of \(guide)#k3s"
+	    else "delete Flannel, after which no node can go back" end)
+} + (facts | {
+	await_node: "wait until this node and its networks are ready",
+	await_link: "wait until this node follows its label; \(see_mover)",
+	await_cleanup: (if .obstacle then "\(.obstacle); the node tries again within five minutes"
+	    else "wait until Flannel'\''s rules are removed from this node; \(see_mover)" end),
+	clear_file: "make the CNI configuration \(.file) lead to that of weaved, or give it a later name",
+	restart_multus: ((if .multus == [] then "restart Multus on this node" else .multus | delete_pods end) +
+	    "; Multus chooses its network when it starts; if this step comes again, see \(guide)#multus"),
+	drain: ("kubectl drain \(.node) --ignore-daemonsets --delete-emptydir-data" +
+	    when(.unowned != []; "; first delete these pods, which no controller would replace: \(.unowned | names)") +
+	    when(.old_host_port and .given == "weave"; "; then reboot this node, or Flannel'\''s rules for hostPorts stay")),
+	"label": ("kubectl label node \(.node) weaved/network=weave --overwrite" +
+	    when($move.flannel; "; or, to take it back, reboot and uncordon it")),
+	delete_pods: (.old_names | delete_pods),
+	reboot: "reboot this node",
+	uncordon: "kubectl uncordon \(.node)"});
+
+def warning: facts | (if .encrypted then "encrypted only by Flannel" else "in clear" end) as $exposure |
+	if .given == "flannel" then "still on Flannel, so the pods'\'' traffic is \($exposure)"
+	elif .old_pods != "none" then "some pods are on Flannel, so their traffic is \($exposure)"
+	else null end;
+
+def cluster_notes:
+	"move from Flannel: \(map(select(facts | has_moved)) | length) of \(length) nodes have moved, " +
+	    "and weaved'\''s network policies are off; see \(guide)",
+	($move.policies | select(. != []) |
+	    "weaved enforces these NetworkPolicies from the last step on; try them first, as that guide says: \(names)"),
+	(select($move.flannel == null and any(warning)) | "Flannel has no pods; if you have deleted it, " +
+	    "install it again, because a node that reboots without it cannot reach the pods on Flannel");
+
+(map(facts | {node, cordoned, action: node_action($move)}) | next_step($move)) as $next |
+[cluster_notes] as $notes |
 .[] | . + {
-    move_warning: (if stage == "reboot" then "some pods are on Flannel, so their traffic is in clear"
-	elif stage | IN("flannel", "switching") then "still on Flannel, so the pods'\'' traffic is in clear" else null end),
-    move_notes: [$progress,
-	($move.policies | select(. != []) | "the last step turns on NetworkPolicies that Flannel has ignored; " +
-	    "try them first, as that guide says: " + names),
-	(select(($next.node // .node) == .node) | "next step: " + $next.text)]} |
+    move_warning: warning,
+    move_notes: [$notes[], (select(($next.node // .node) == .node) | "next step: " + wording[$next.action])]} |
 if .move_warning then without(508) else . end | without(661) |
-if .foreign // "" | contains("flannel") then .foreign = "" else . end
+if facts.given == "flannel" or (.foreign // "" | contains("flannel")) then .foreign = "" else . end
 '
 
 jq_nearest='# Prints the word of the input that $typed is a typo of, if there is one.
@@ -1720,6 +1835,27 @@ cd /tmp && head -c 262144 /dev/urandom >large && : >heard &&
 httpd -p 6786 && exec httpd -f -p 6785
 '
 
+pod_move='# Prints which network the CNI configurations in this directory give to new pods:
+#
+#   given NETWORK FILE     the file that the runtime takes
+#   chosen NETWORK FILE    the file that Multus would take at its next start
+#   linked                 if weave-net-move has put weaved'\''s file ahead
+#
+# Without Multus, the two files are the same.
+
+describe() {		# role file
+	network=other
+	! grep -qs flannel "$2" || network=flannel
+	! grep -qs weave "$2" || network=weave
+	echo "$1 $network $2"
+}
+
+files=$(printf '\''%s\n'\'' * | grep -E '\''\.(conf|conflist|json)$'\'') || exit
+describe given "$(echo "$files" | head -n 1)"
+describe chosen "$(echo "$files" | grep -v multus | head -n 1)"
+[ ! -e 05-weave.conflist ] || echo linked
+'
+
 pod_plugins='# Prints the plugins of weaved'\''s CNI configuration that the node lacks, or that
 # lack its version of CNI. A plugin that does not run in this container is trusted.
 
@@ -1923,12 +2059,20 @@ merge_answers() {	# the field that each good answer has
 
 # The move from Flannel, which "status" and "doctor" show.
 
+ask_network() {		# node pod
+	in_installer "$2" "$pod_move" 2>/dev/null |
+	    jq -R --arg node "$1" 'split(" ") | {$node, role: .[0], network: .[1], file: .[2:] | join(" ")}' \
+	    >"$work/answer/$1.network"
+}
+
 # Adds to answers.json how far the move is. A user who may not read all pods gets
 # the usual findings about another network.
 follow_move() {
 	holds '.move != null' "$work/cluster.json" || return 0
+	for_each "$work/daemons" ask_network
 	kube get pods,networkpolicies -A -o json >"$work/everything.json" || return 0
-	jq -s "$jq_move" "$work/cluster.json" "$work/nodes.json" "$work/everything.json" >"$work/moved.json"
+	find "$work/answer" -name '*.network' -exec cat {} + |
+	    jq -s "$jq_move" "$work/cluster.json" "$work/nodes.json" "$work/everything.json" - >"$work/moved.json"
 	mv "$work/moved.json" "$work/cluster.json"
 	query "$jq_move_advice" >"$work/moved.json"
 	mv "$work/moved.json" "$work/answers.json"

@@ -3,37 +3,58 @@
 # (508) and its rule for masquerading (661), which the move still needs.
 # Variables: cluster
 
+include "move_steps";
+
 $cluster[0].move as $move |
-def facts: $move.nodes[.node];
-def stage: if .foreign == null then "unknown"
-	elif .foreign | contains("flannel") then (if facts.labelled then "switching" else "flannel" end)
-	elif .foreign != "" then "unknown"
-	elif facts.old_pods then "reboot" else "moved" end;
-def first_with(condition; text): first(.[] | select(condition) | {node, text: text});
+def facts: (.ready and .status != null) as $serves | $move.nodes[.node] | .ready = (.ready and $serves);
 def without($number): del((.status.Findings, .doctor.Checks)[]? | select(.Number == $number));
-def see_mover: "see the log of its pod of weave-net-move";
-# One node at a time, so a node whose move has begun comes first.
-def next_step:
-	first_with(stage == "unknown" or (facts.ready and .ready | not); "wait until this node and its networks are ready") //
-	first_with(stage == "switching"; "wait until this node follows its label; after a minute, " + see_mover) //
-	first_with(stage == "reboot"; if facts.cordoned then "reboot this node" else "drain and reboot this node" end) //
-	first_with(stage == "flannel" and facts.cordoned; "kubectl label node \(.node) weaved/network=weave; " +
-	    "or, to take it back, reboot and uncordon it") //
-	first_with(facts.cordoned; "kubectl uncordon \(.node)") //
-	first_with(stage == "flannel"; "kubectl drain \(.node) --ignore-daemonsets --delete-emptydir-data") //
-	first_with($move.step == "finish" and (facts.clean | not);
-	    "wait until Flannel's rules are removed from this node; after a minute, " + see_mover) //
-	{text: (.[0] | if $move.flannel then "delete Flannel, after which no node can go back"
-	    elif $move.step != "finish" then helm_upgrade("fromFlannel=finish")
-	    else helm_upgrade("fromFlannel=false,policies=true") end)};
-next_step as $next |
-"move from Flannel: \(map(select(stage == "moved")) | length) of \(length) nodes have moved, and network policies are off; see docs/guides/migrate-flannel.md" as $progress |
+def guide: "docs/guides/migrate-flannel.md";
+def see_mover: "after a minute, see the log of the container move in its pod of weave-net-move";
+def when(condition; text): if condition then text else "" end;
+def delete_pods: map(split("/")) | group_by(.[0]) |
+	map("kubectl -n \(.[0][0]) delete pod \(map(.[1]) | join(" "))") | join(" && ");
+
+# Takes a node's answer, and returns the words for each action.
+def wording: {
+	resume: helm_upgrade("fromFlannel=true"),
+	finish: helm_upgrade("fromFlannel=finish"),
+	"end": helm_upgrade("fromFlannel=false,policies=true"),
+	delete_flannel: (if $move.flannel == "k3s" then "turn off the Flannel of k3s, in the order of \(guide)#k3s"
+	    else "delete Flannel, after which no node can go back" end)
+} + (facts | {
+	await_node: "wait until this node and its networks are ready",
+	await_link: "wait until this node follows its label; \(see_mover)",
+	await_cleanup: (if .obstacle then "\(.obstacle); the node tries again within five minutes"
+	    else "wait until Flannel's rules are removed from this node; \(see_mover)" end),
+	clear_file: "make the CNI configuration \(.file) lead to that of weaved, or give it a later name",
+	restart_multus: ((if .multus == [] then "restart Multus on this node" else .multus | delete_pods end) +
+	    "; Multus chooses its network when it starts; if this step comes again, see \(guide)#multus"),
+	drain: ("kubectl drain \(.node) --ignore-daemonsets --delete-emptydir-data" +
+	    when(.unowned != []; "; first delete these pods, which no controller would replace: \(.unowned | names)") +
+	    when(.old_host_port and .given == "weave"; "; then reboot this node, or Flannel's rules for hostPorts stay")),
+	"label": ("kubectl label node \(.node) weaved/network=weave --overwrite" +
+	    when($move.flannel; "; or, to take it back, reboot and uncordon it")),
+	delete_pods: (.old_names | delete_pods),
+	reboot: "reboot this node",
+	uncordon: "kubectl uncordon \(.node)"});
+
+def warning: facts | (if .encrypted then "encrypted only by Flannel" else "in clear" end) as $exposure |
+	if .given == "flannel" then "still on Flannel, so the pods' traffic is \($exposure)"
+	elif .old_pods != "none" then "some pods are on Flannel, so their traffic is \($exposure)"
+	else null end;
+
+def cluster_notes:
+	"move from Flannel: \(map(select(facts | has_moved)) | length) of \(length) nodes have moved, " +
+	    "and weaved's network policies are off; see \(guide)",
+	($move.policies | select(. != []) |
+	    "weaved enforces these NetworkPolicies from the last step on; try them first, as that guide says: \(names)"),
+	(select($move.flannel == null and any(warning)) | "Flannel has no pods; if you have deleted it, " +
+	    "install it again, because a node that reboots without it cannot reach the pods on Flannel");
+
+(map(facts | {node, cordoned, action: node_action($move)}) | next_step($move)) as $next |
+[cluster_notes] as $notes |
 .[] | . + {
-    move_warning: (if stage == "reboot" then "some pods are on Flannel, so their traffic is in clear"
-	elif stage | IN("flannel", "switching") then "still on Flannel, so the pods' traffic is in clear" else null end),
-    move_notes: [$progress,
-	($move.policies | select(. != []) | "the last step turns on NetworkPolicies that Flannel has ignored; " +
-	    "try them first, as that guide says: " + names),
-	(select(($next.node // .node) == .node) | "next step: " + $next.text)]} |
+    move_warning: warning,
+    move_notes: [$notes[], (select(($next.node // .node) == .node) | "next step: " + wording[$next.action])]} |
 if .move_warning then without(508) else . end | without(661) |
-if .foreign // "" | contains("flannel") then .foreign = "" else . end
+if facts.given == "flannel" or (.foreign // "" | contains("flannel")) then .foreign = "" else . end
