@@ -348,6 +348,8 @@ refusal_beside_flannel_has_a_free_range_body() {
 	END
 	beside_flannel 10.244.0.0/23 '10.244.0.0/24 10.244.1.0/24'
 	refuses 'no free part'
+	beside_flannel unknown 10.244.0.0/24
+	refuses "not found Flannel's IPv4 range"
 	beside_flannel 10.244.0.0/16 10.244.0.0/24 'del(.DaemonSet)'
 	refuses 'has or had Flannel'
 	render --set range=10.244.0.0/16
@@ -359,6 +361,73 @@ refusal_beside_flannel_has_a_free_range_body() {
 }
 
 BEGIN_MOVE=fromFlannel=true,policies=false,range=10.244.128.0/17
+FLANNEL_POD='.DaemonSet.items[0].spec.template.spec'
+
+helm_warns_of_policies_that_are_enforced_body() {
+	find_helm
+	policy='.NetworkPolicy.items = [{metadata: {namespace: "a", name: "shut"}}]'
+	sidecar="$FLANNEL_POD"'.containers = [{name: "kube-network-policies"}]'
+	router='.DaemonSet.items[1] = {metadata: {namespace: "a", name: "r"}} |
+	    .DaemonSet.items[1].spec.template.spec.containers[0] = {name: "kube-router"}'
+	for enforcer in "$sidecar" "$router"; do
+		beside_flannel 10.244.0.0/16 10.244.0.0/24 "$policy | $enforcer"
+		refuses 'enforced today by the container kube-'
+		render --set $BEGIN_MOVE
+		notes -o match:'WARNING: .* enforced today'
+	done
+	beside_flannel 10.244.0.0/16 10.244.0.0/24 "$policy | $router"' + {args: ["--run-firewall=false"]}'
+	render --set $BEGIN_MOVE
+	notes -o match:a/shut -o not-match:'today|ignore'
+}
+
+helm_says_what_the_move_changes_body() {
+	find_helm
+	tells() {	# pattern, program of jq
+		beside_flannel 10.244.0.0/16 10.244.0.0/24 "$2"
+		refuses "$1"
+		render --set $BEGIN_MOVE
+		notes -o match:"$1"
+	}
+	address='.Node.items[0].status.addresses = [{type: "InternalIP", address: "192.0.2.1"}] |
+	    .Node.items[0].metadata.annotations["flannel.alpha.coreos.com/public-ip"]'
+	tells 'interface: --iface=eth1$' "$FLANNEL_POD"'.containers = [{args: ["--iface=eth1", "--ip-masq"]}]'
+	tells 'interface: --iface-regex en.$' "$FLANNEL_POD"'.containers = [{command: ["flanneld", "--iface-regex", "en."]}]'
+	tells 'FLANNELD_IFACE=eth1' "$FLANNEL_POD"'.containers = [{env: [{name: "FLANNELD_IFACE", value: "eth1"}]}]'
+	tells 'a changes from 10.0.0.1 to 192.0.2.1' "$address"' = "10.0.0.1"'
+	tells 'only for IPv4' '.["ConfigMap/kube-flannel-cfg"].data[] |= (fromjson | .EnableIPv6 = true | tojson)'
+	beside_flannel 10.244.0.0/16 10.244.0.0/24 '.Node.items[0].metadata.annotations[] = "wireguard" | '"$address"' = "192.0.2.1"'
+	render --set $BEGIN_MOVE
+	notes -o not-match:'InternalIP|in clear|only for IPv4'
+}
+
+move_uses_the_folders_of_flannel_body() {
+	find_helm
+	beside_flannel 10.244.0.0/16 10.244.0.0/24 "$FLANNEL_POD"'.volumes =
+	    [{name: "cni", hostPath: {path: "/srv/cni"}}, {name: "cni-plugin", hostPath: {path: "/opt/cni/bin/"}}]'
+	refuses '/16,cni.confDir=/srv/cni$'
+	render --set $BEGIN_MOVE
+	notes -o match:'--set cni.confDir=/srv/cni,'
+	render --set $BEGIN_MOVE,cni.confDir=/srv/cni
+	notes -o not-match:cni.confDir
+}
+
+refusal_in_k3s_leads_to_the_guide_body() {
+	find_helm
+	in_k3s() {	# options
+		beside_flannel none 10.42.0.0/24 'del(.DaemonSet) |
+		    .Node.items[0].metadata.annotations["k3s.io/node-args"] = ("'"$1"'" | split(" ") | tojson)'
+	}
+	values=$(grep -o 'fromFlannel=true.*rancher.*' "$WEAVED_SRCDIR/docs/guides/migrate-flannel.md") || atf_fail "no command"
+	in_k3s server
+	atf_check -s exit:1 -e match:'flannel.md#k3s' -e match:"$values\$" -e match:'enforced today by k3s' helm template "$chart"
+	render --set "$values"
+	refuses 'Flannel still runs' --set "$values,fromFlannel=finish"
+	in_k3s 'server --cluster-cidr 10.40.0.0/14 --disable-network-policy true --flannel-iface eth1'
+	atf_check -s exit:1 -e match:range=10.40.0.0/15 -e match:'iface eth1' -e not-match:enforced helm template "$chart"
+	in_k3s 'server --flannel-backend none'
+	render --set "$values,fromFlannel=finish"
+	render --set range=10.42.0.0/16
+}
 
 finish_has_no_token_and_gives_the_host_up_body() {
 	find_helm
@@ -385,6 +454,8 @@ steps_of_the_move_cannot_be_skipped_body() {
 	render "$@" fromFlannel=finish
 	notes -o match:'policies are off' -o not-match:'in clear'
 	among "$step"' = "finish" | .["DaemonSet/weave-net-move"].status.numberUnavailable = 1'
+	refuses 'still have Flannel' "$@" fromFlannel=false
+	among "$step"' = "finish" | .["DaemonSet/weave-net-move"].status.desiredNumberScheduled = 1'
 	refuses 'still have Flannel' "$@" fromFlannel=false
 	among "$step"' = "finish"'
 	render "$@" fromFlannel=false,policies=true

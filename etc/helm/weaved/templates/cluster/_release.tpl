@@ -23,6 +23,7 @@ What is installed of weaved, as a JSON object.
   {{- end }}
   {{- $first := and (empty $running) (lookup "v1" "Service" "default" "kubernetes" | empty | not) }}
   {{- $metadata := pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid" }}
+  {{- $outdated := sub (dig "status" "desiredNumberScheduled" 0 $mover) (dig "status" "updatedNumberScheduled" 0 $mover) }}
   {{- dict
     "installed" ($daemonSet | empty | not)
     "daemonSet" (dict "metadata" $metadata "spec" (dig "spec" dict $daemonSet))
@@ -30,7 +31,7 @@ What is installed of weaved, as a JSON object.
     "first" $first
     "running" $running
     "move" (dig "metadata" "annotations" "weaved/from-flannel" "" $mover)
-    "moveWaits" (dig "status" "numberUnavailable" 0 $mover)
+    "moveWaits" (dig "status" "numberUnavailable" 0 $mover | max $outdated)
     | toJson }}
 {{- end }}
 

@@ -18,12 +18,38 @@ Of equal parts it takes the last, because new nodes get the first ones.
     {{- end }}
   {{- end }}
   {{- if and $free $networks.range -}}
-To move from it node by node, read docs/guides/migrate-flannel.md, and begin with:
+To move from it node by node, read docs/guides/migrate-flannel.md{{ if $networks.k3s }}#k3s{{ end }}, and begin with:
 
     helm upgrade --install {{ .Release.Name }} etc/helm/weaved -n {{ .Release.Namespace }} --reset-then-reuse-values
     {{- with .Values.image }} --set image={{ . }}{{ end }} --set fromFlannel=true,policies=false,range={{ $free }},settings.kubernetes-cluster-cidr={{ $whole }}
+    {{- range $key, $usual := dict "confDir" "/etc/cni/net.d" "binDir" "/opt/cni/bin" }}
+      {{- with get $networks $key }}{{ if ne . $usual }},cni.{{ $key }}={{ . }}{{ end }}{{ end }}
+    {{- end }}
+  {{- else if not $networks.range -}}
+Helm has not found Flannel's IPv4 range; see docs/guides/migrate-flannel.md.
   {{- else -}}
 Helm has found no free part of Flannel's range; see docs/guides/migrate-flannel.md.
+  {{- end }}
+{{- end }}
+
+{{/* Takes the networks. A paragraph for each thing that the move changes in this cluster. */}}
+{{- define "weaved.moveChanges" -}}
+  {{- with .enforcer }}
+
+WARNING: NetworkPolicies appear to be enforced today by {{ . }}.
+The move hides clients' addresses, so allowed clients would be refused. Turn that
+enforcement off before you move a node; no policy then protects a pod until the
+move ends. See docs/guides/migrate-flannel.md#policies-that-are-enforced-today.
+  {{- end }}
+  {{- if or .iface .address }}
+
+{{ with .iface }}Flannel was told to use an interface: {{ . }}
+{{ end }}weaved sends pods' traffic to each node's first InternalIP{{ with .address }}, so {{ . }}{{ end }}.
+See docs/guides/migrate-flannel.md#the-interface.
+  {{- end }}
+  {{- if .ipv6 }}
+
+Flannel gives pods IPv6 addresses. The move is only for IPv4, so moved pods have none.
   {{- end }}
 {{- end }}
 
@@ -33,8 +59,10 @@ Helm has found no free part of Flannel's range; see docs/guides/migrate-flannel.
     {{- if eq .name "Flannel" }}
 
 This cluster runs Flannel, whose pods weaved neither encrypts nor isolates.
+{{- include "weaved.moveChanges" . }}
+
 {{ include "weaved.moveCommand" $ }}
-    {{- else if or .name .traces }}
+    {{- else if or .name .backend }}
 
 This cluster {{ with .name }}runs {{ . }}{{ else }}has or had Flannel{{ end }}. Before weaved can be its pod network, that network
 must be removed, and each node rebooted; see docs/guides/migrate-flannel.md#other-networks.
