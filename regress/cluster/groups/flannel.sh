@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
-# The steps of check.sh that follow docs/guides/migrate-flannel.md, with the real Flannel.
+# The steps of check.sh that move a cluster from the real Flannel. They do what
+# "kubectl weave status" prints, and take the rest from docs/guides/migrate-flannel.md.
 
 group_flannel() {
 	is_default_cluster || return 0
@@ -33,7 +34,7 @@ without_loss() {	# "node..." command...
 	for n in $1; do
 		# shellcheck disable=SC2016 # for the pod's shell
 		in_edge "$n" sh -c 'rm -f /tmp/log; setsid sh -c "$0" visitor "$@" >/dev/null 2>&1 &' \
-		    "$(cat regress/cluster/visitor.sh)" "10.77.0.$other" "$(edge_on "$other" status.podIP)" "${patience:-4}"
+		    "$(cat regress/cluster/groups/flannel/visitor.sh)" "10.77.0.$other" "$(edge_on "$other" status.podIP)" "${patience:-4}"
 		eventually 30 in_edge "$n" grep -q ok /tmp/log
 		other=$n
 	done
@@ -61,7 +62,7 @@ step_application() {
 	    selector: {matchLabels: .metadata.labels}, template: {metadata: .metadata | {labels},
 	    spec: (.spec | del(.nodeName) | .containers[0] += {lifecycle: {preStop: {sleep: {seconds: 8}}},
 	    readinessProbe: {tcpSocket: {port: 53}, periodSeconds: 2}})}}} end' | system create -f -
-	sed "s|@IMAGE@|$image|" regress/cluster/application.yaml | kubectl create -f -
+	sed "s|@IMAGE@|$image|" regress/cluster/groups/flannel/application.yaml | kubectl create -f -
 	system create poddisruptionbudget coredns --selector app=coredns --min-available 1
 	kubectl create poddisruptionbudget web --selector app=web --min-available 1
 	system rollout status deployment coredns --timeout 3m
@@ -83,43 +84,75 @@ step_move_begins() {
 	cat "$work/last"
 }
 
-move_node() {
-	guide 'Move each' 1 "$1"
-	status_says "node$1: next step: reboot"
-	guide 'Move each' 2 "$1"
-	status_says "next step: kubectl uncordon node$1"
-	guide 'Move each' 3 "$1"
+# Prints "NODES: STEP", and fails while the status asks to wait.
+next_step() {
+	kubectl weave status >"$work/status" || true
+	sed -n 's/^note: \(.*\): next step: /\1: /p' "$work/status" | grep -v ': wait until' || { cat "$work/status"; false; }
+}
+
+# Does what the status prints, up to and including a step. The file "taken" lists them.
+follow_status() {	# pattern
+	local line advice
+	: >"$work/taken"
+	until grep -q "$1" "$work/taken"; do
+		eventually 300 next_step
+		line=$(cat "$work/last")
+		! grep -qxF "$line" "$work/taken" || fail "the status repeats $line"
+		echo "$line" | tee -a "$work/taken"
+		advice=${line#*: }
+		case $advice in
+		kubectl* | helm*) eval "${advice%%;*}" >/dev/null ;;
+		'reboot this node') reboot_node "${line:4:1}" ;;
+		'delete Flannel'*) guide 'Remove Flannel' 1 >/dev/null ;;
+		*) fail "unknown advice" ;;
+		esac
+		[ "$(kubectl get nodes | grep -c SchedulingDisabled)" -le 1 ] || fail "two nodes are cordoned"
+	done
+}
+
+move_node() {		# node reboots
+	follow_status "uncordon node$1"
+	[ "$(grep -c ': reboot' "$work/taken")" = "$2" ] || fail "node$1 needs $2 reboots"
 	eventually 120 prints '^10\.244\.[12][0-9][0-9]\.' edge_on "$1" status.podIP
 	eventually 60 edge_serves "$1"
 }
 
 take_back() {
 	guide 'Take a node back' 1 "$1"
-	status_says "node$1.*: still on Flannel"
-	guide 'Move each' 2 "$1"
-	guide 'Move each' 3 "$1"
+	status_says "node$1: next step: .*to take it back, reboot and uncordon it"
+	guide 'Take a node back' 2 "$1"
 	eventually 120 prints '^10\.244\.[0-9]\.' edge_on "$1" status.podIP
 	eventually 60 edge_serves "$1"
 }
 
 step_move_and_back() {
-	without_loss '2 3' move_node 1
+	without_loss '2 3' move_node 1 1
 	without_loss '2 3' take_back 1
 }
 
 step_move_nodes() {
-	without_loss '1 2' move_node 3
-	without_loss '1 3' move_node 2
-	without_loss '2 3' move_node 1
-	status_says 'next step: delete Flannel'
+	without_loss '2 3' move_node 1 1
+	without_loss '1 3' move_node 2 0
+	without_loss '1 2' move_node 3 0
+}
+
+remove_flannel() {
+	follow_status fromFlannel=finish
+	status_says 'next step: .*policies=true'
+	grep default/forgotten "$work/last"
 }
 
 step_move_finishes() {
-	without_loss '1 2 3' guide 'Remove Flannel' 1
-	status_says 'next step: .*policies=true'
-	grep default/forgotten "$work/last"
+	without_loss '1 2 3' remove_flannel
 	! nodes on 2 sh -c 'ip link; iptables-save; ls /etc/cni/net.d' | grep -iE 'flannel|cni0|05-weave' ||
 	    fail "something of Flannel is left"
+	system exec daemonset/weave-net-move -c 'done' -- sh -c '! grep -E " /host| /cni|serviceaccount" /proc/mounts' ||
+	    fail "a pod of weave-net-move keeps its access"
+}
+
+end_move() {
+	follow_status policies=true
+	guide 'Turn policies on' 3
 }
 
 step_move_ends() {
@@ -127,10 +160,10 @@ step_move_ends() {
 	guide 'Turn policies on' 1
 	! guide 'Turn policies on' 1 || fail "a repeated command overwrites the policies"
 	# As the guide says, the resolver may have to ask again, which it does after 5 s.
-	patience=9 without_loss '1 2 3' guide 'Turn policies on' 2
-	eventually 60 prints '^would refuse +default/edge to default/web:80' guide 'Turn policies on' 3
+	patience=9 without_loss '1 2 3' end_move
+	eventually 60 prints '^would refuse +default/edge.* to default/web:80' guide 'Turn policies on' 4
 	sed -i 's/^\( *\)policyTypes:/\1ingress: [{}]\n&/' "$work/policies.yaml"
-	guide 'Turn policies on' 3
+	guide 'Turn policies on' 4
 }
 
 step_moved() {
