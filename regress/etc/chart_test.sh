@@ -693,6 +693,10 @@ released_f63b9cf7_body() {
 	check_released f63b9cf7
 }
 
+released_c0d1bb43_body() {
+	check_released c0d1bb43
+}
+
 named_warnings_can_be_left_out_body() {
 	find_helm
 	render --set metrics.alerts=true
