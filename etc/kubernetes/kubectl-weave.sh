@@ -114,6 +114,28 @@ def helm_upgrade($values): "helm upgrade \(.release) etc/helm/weaved -n \($clust
 # Helm does not undo a change that kubectl has made.
 def rollback: "if helm began it, by helm rollback \(.release) REVISION -n \($cluster[0].helm_namespace), " +
 	"with the last good revision of helm history; otherwise by kubectl -n kube-system rollout undo daemonset weave-net";
+# The runtime has not found this plugin in these directories.
+def missing_plugin_advice($plugin; $directories):
+	if $plugin | IN("weave-net", "weave-ipam", "portmap", "loopback") | not then
+		"install that plugin, or remove it from the node'\''s CNI configuration"
+	elif .cni_bin // "" | rtrimstr("/") | IN($directories[] | rtrimstr("/")) then
+		"delete the pod of weaved on that node, whose successor installs it"
+	else "let the runtime search \(.cni_bin), or if all nodes use \($directories[0]), run: " +
+		helm_upgrade("cni.binDir=\($directories[0])") end;
+def with_cni_advice($error):
+	[$error | capture("failed to find plugin \"(?<name>[^\"]+)\" in path \\[(?<path>/[\\w./ -]+)\\]")][0] as $missing |
+	$error + if $missing then "; " + missing_plugin_advice($missing.name; $missing.path | split(" "))
+	elif $error | contains("incompatible CNI versions") then
+		"; update that plugin, or remove it from the node'\''s CNI configuration"
+	else "" end;
+# See jq/sandboxes.jq. A cause may contain the pod'\''s name, so there can be many.
+def sandbox_groups: select(.up) | $cluster[0].sandboxes[.node][]?;
+def some_pods: .example + if .count > 1 then " and \(.count - 1) more" else "" end;
+def failed_sandboxes: [sandbox_groups | select(.cause)][:3][] as $group |
+	"no network for the pod \($group | some_pods): \(with_cni_advice($group.cause))";
+def slow_sandboxes: sandbox_groups | select(.cause == null) | "no address after 30 s for the pod \(some_pods); " +
+	"unless kubectl describe pod shows that it waits for an image or a volume, the runtime or a CNI plugin may hang";
+def unknown_sandboxes: $cluster[0].sandboxes_error // empty | "it is unknown whether all pods get a network: " + .;
 def pods_network: select(.status or unreachable) |
 	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready" +
 		(.stuck_because | if . then " (\(.))" else "" end) + "; " +
@@ -123,24 +145,22 @@ def pods_network: select(.status or unreachable) |
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
-	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
-		if startswith("weave-") then "delete the pod of weaved on that node, whose successor installs it"
-		else "update it, or remove it from 10-weave.conflist" end),
 	(.move_warning // empty),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it, then drain and reboot the node");
 # What only the cluster shows, after "own", the list of the node itself.
-def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_network,
+def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_network, failed_sandboxes,
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
 def covers_memberlist: scope | .InForce == "node-to-node" and all(.ExemptPorts[]?; . != 7946);
-def limits: .move_notes[]?,
+def limits: .move_notes[]?, slow_sandboxes,
 	(clear_family | "\(.) traffic to the node'\''s own address is not encrypted, despite encryptionScope"),
 	(select(covers_memberlist and (.node | IN($cluster[0].speakers[]?))) | "MetalLB'\''s speakers lose each other while " +
 		"weaved is down, and then announce the same addresses; add port 7946 to encryptionExemptPorts"),
 	(select(.status and .foreign == null and .installer == null) |
 		"the CNI configuration was not checked, because the container weave-cni did not answer");
-def notes: listed("note"), limits, ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
+def notes: listed("note"), limits, unknown_sandboxes,
+	($cluster[0].check // empty | "the check refused the last upgrade: " + .);
 def warnings: beside(listed("warning"));
 def exit($status): "" | halt_error($status);
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];
@@ -295,6 +315,15 @@ def jobs($flows): map(select(.Kind |
 		{Name: job_name($labels), Namespace: .[0].Namespace, Labels: $labels, Runs: $keys,
 			Kind: (if .[0].Kind == "Job" then "Job" else "None" end)} as $job |
 		{(.[] | identity | id): $job}] | add // {} end;
+'
+
+jq_runtime='# Functions for the messages of kubelet and container runtime.
+
+# Leaves out the words around the error, and the ID, which is new at each attempt.
+def runtime_error: ltrimstr("(combined from similar events): ") | ltrimstr("Failed to create pod sandbox: ") |
+	ltrimstr("rpc error: code = Unknown desc = ") | .[:10000] | gsub("[0-9a-f]{64}"; "ID") |
+	ltrimstr("failed to setup network for sandbox \"ID\": ") | rtrimstr("\n") |
+	if length > 800 then "\(.[:500]) ... \(.[-295:])" else . end;
 '
 
 jq_settings='# The daemon'\''s settings in a pod template, as objects from name to text.
@@ -728,9 +757,11 @@ any(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $some_differ |
     (select(.status and .doctor == null) | "weavectl doctor did not answer"))) as $problems |
 if $json then {Result: (if $problems == [] then "ok" else "problem" end),
     Checks: [($problems[] | {Node: .node, Result: "problem", Text: .text}),
+	(findings(unknown_sandboxes)[] | {Node: .node, Result: "unknown", Text: .text}),
 	(findings(notes)[] | {Node: .node, Result: "note", Text: .text})]} else
-($problems | if . == [] then "ok       no problem found on \($cluster[0].nodes | length) nodes"
-else "problem  " + grouped end),
+(select($problems == [] and $cluster[0].sandboxes) | "ok       no problem found on \($cluster[0].nodes | length) nodes"),
+($problems | "problem  " + grouped),
+(findings(unknown_sandboxes) | "unknown  " + grouped),
 (findings(notes) | "note     " + grouped) end,
 exit(if $problems == [] then 0 else 1 end)
 '
@@ -1177,6 +1208,7 @@ def obstacle: [(.status.containerStatuses[]? | select(.ready | not) | last_words
 	    stuck_because: ($newest[$node] | obstacle),
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
+	    cni_bin: [$pod.spec.volumes[]? | select(.name == "cni-bin")][0].hostPath.path,
 	    cpu_limit: [$pod.spec.containers[]? | select(.name == "weave")][0].resources.limits.cpu,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),
@@ -1523,6 +1555,50 @@ name: "WEAVE_PASSWORD", value: null,
 valueFrom: {secretKeyRef: {name: $name, key: $key, optional: true}}}]}]}}}}
 '
 
+jq_sandboxes='# Adds "sandboxes" to cluster.json. For each node, it has the groups of pods that
+# lack a sandbox for the same cause, the largest first. A group can span nodes, and
+# is {cause, count, example}. Its cause is null if the kubelet has reported none.
+# Variables: events pods
+'"$jq_objects"'
+'"$jq_runtime"'
+
+# These take a pod. Kubernetes has this condition from 1.29 on.
+def sandbox: [.status.conditions[]? | select(.type == "PodReadyToStartContainers")][0];
+def needs_network: .spec.hostNetwork or .metadata.deletionTimestamp or (.status.phase | IN("Succeeded", "Failed")) | not;
+def lacks_sandbox: if sandbox then sandbox.status == "False" else .status.podIP == null end;
+def waits_since: sandbox.lastTransitionTime // .metadata.creationTimestamp;
+# A plugin that hangs causes an event only when the kubelet gives up, after minutes.
+def may_hang: now - (waits_since | fromdateiso8601? // 0) | . > 30 and . < 600;
+# The events of a static pod have the ID that the kubelet has given it.
+def id: .metadata | "\(.namespace) \(.annotations["kubernetes.io/config.mirror"] // .uid)";
+
+# Takes a pod'\''s events. If the runtime cannot remove a sandbox either, the kubelet
+# repeats only SandboxChanged, and the event with the cause expires.
+def cause: (map(select(.reason == "FailedCreatePodSandBox")) | max_by(.lastTimestamp).message // empty | runtime_error) //
+	(select(any(.count > 2)) | "the kubelet keeps trying to replace the sandbox, and its log has the cause") // null;
+
+(reduce $events[].items[] as $event ({};
+    .["\($event.metadata.namespace) \($event.involvedObject.uid)"] += [$event])) as $events_of |
+[$pods | objects_of | select(needs_network and lacks_sandbox) | sandbox.lastTransitionTime as $since |
+    ([$events_of[id][]? | select(.lastTimestamp >= $since)] | cause) as $cause | select($cause or may_hang) |
+    {$cause, node: .spec.nodeName, pod: "\(.metadata.namespace)/\(.metadata.name)"}] as $waiting |
+.sandboxes = reduce ($waiting | group_by(.cause) | sort_by(-length)[]) as $group ({};
+    .[$group | map(.node | values) | unique[]] += [$group | {cause: .[0].cause, count: length, example: .[0].pod}])
+'
+
+jq_sandboxes_unlisted='# A pod that has lost its sandbox can go on showing its old address. So this prints
+# "NAMESPACE POD" for the five pods with the newest events that are not in the
+# input, the list of pods without an address.
+# Variables: events
+
+def name: "\(.namespace) \(.name)";
+
+INDEX(.items[].metadata | name; .) as $listed |
+[$events[].items[] | {pod: .involvedObject | name, lastTimestamp} | select($listed[.pod] | not)] |
+group_by(.pod) | map(max_by(.lastTimestamp)) | sort_by(.lastTimestamp) | .[-5:][].pod |
+select(test("\\A[a-z0-9][a-z0-9-]* [a-z0-9][a-z0-9.-]*\\z"))
+'
+
 jq_silence='# Makes the entry of a node that has not answered. The input has the events of its
 # pod'\''s failed probes.
 # Variables: error logged node unreachable
@@ -1542,7 +1618,7 @@ if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [notes],
     if any(scope) then ["SCOPE"] else [] end] +
 (map(. + {count: [warnings] | length}) | sort_by(.count == 0, .node) |
     map([.node] + if .status then [
-	(if .count == 0 then "ok" else "warning" end), .status.Version,
+	(if .count > 0 then "warning" elif $cluster[0].sandboxes then "ok" else "unknown" end), .status.Version,
 	(established | length),
 	(established | map(select(.Attrs.encrypted)) | length),
 	(if .status.Guard.On then "on" else "off" end),
@@ -1617,13 +1693,15 @@ jq_test_open='# Prints policies that let the pods of the test talk, where a Clus
 
 jq_test_pending='# Prints the nodes on which pods of the test do not start, with the reason.
 # Variables: cluster events test
+'"$jq_runtime"'
 
-$events[0].items as $events | [$test[0].items[] |
-select(.status.phase != "Running") | .metadata.name as $pod |
-{node: .spec.nodeName, text: ("pods do not start: " + (([$events[] |
-    select(.involvedObject.name == $pod and .type == "Warning")] |
-    last.message) // .status.message // "the node does not run them"))}] |
-unique_by(.node) | grouped
+def reason: .metadata.name as $pod |
+	([$events[0].items[] | select(.involvedObject.name == $pod and .type == "Warning")] | last.message) //
+	.status.message // "the node does not run them";
+
+findings(.node as $node |
+    first($test[0].items[] | select(.spec.nodeName == $node and .status.phase != "Running") | reason) as $reason |
+    "pods do not start: " + with_cni_advice($reason | runtime_error)) | grouped
 '
 
 jq_test_policy='# Prints a policy that admits only the clients to the servers, and only to port
@@ -1856,23 +1934,6 @@ describe chosen "$(echo "$files" | grep -v multus | head -n 1)"
 [ ! -e 05-weave.conflist ] || echo linked
 '
 
-pod_plugins='# Prints the plugins of weaved'\''s CNI configuration that the node lacks, or that
-# lack its version of CNI. A plugin that does not run in this container is trusted.
-
-values() {		# key
-	grep -so "\"$1\" *: *\"[[:alnum:]._-]*\"" 10-weave.conflist | cut -d '\''"'\'' -f 4
-}
-
-version=$(values cniVersion | head -n 1)
-for name in $(values type); do
-	plugin=/host/opt/cni/bin/$name
-	if [ ! -e "$plugin" ] || CNI_COMMAND=VERSION timeout 10 "$plugin" </dev/null 2>/dev/null |
-	    tr -d '\''\n'\'' | grep -o '\''"supportedVersions"[^]]*'\'' | grep -qvF "\"$version\""; then
-		echo "$name"
-	fi
-done
-'
-
 pod_report='# Prints the state of a node for the report.
 
 for command in "weavectl status" "weavectl doctor" \
@@ -1989,9 +2050,8 @@ in_installer() {	# pod script
 # daemon knows it of those that run. The runtime takes the first configuration,
 # which may pass pods on to us, as Multus does.
 ask_cni() {		# pod
-	if said=$(in_installer "$1" "$pod_foreign$pod_plugins" 2>/dev/null)
-	then
-		jq -n --arg said "$said" '$said | split("\n") | {foreign: (.[0] // ""), misfits: .[1:]}'
+	if said=$(in_installer "$1" "$pod_foreign" 2>/dev/null); then
+		jq -n --arg said "$said" '{foreign: $said}'
 	else
 		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
 		    jq -R '{installer_log: .}'
@@ -2044,6 +2104,7 @@ find_speakers() {
 # Writes answers.json, with an object for each node.
 ask_nodes() {		# [command;]
 	find_update
+	find_failed_sandboxes
 	rm -rf "$work/answer"
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_node "${1:-}"
@@ -2076,6 +2137,34 @@ follow_move() {
 	mv "$work/moved.json" "$work/cluster.json"
 	query "$jq_move_advice" >"$work/moved.json"
 	mv "$work/moved.json" "$work/answers.json"
+}
+
+# Finds the pods that get no network. The runtime sets that up with a pod's
+# sandbox, and the kubelet reports each failure as an event. The API server does
+# the selecting, so healthy pods are never listed.
+
+# Writes the events to failures.json, and the pods that they may be about to
+# suspects.json.
+read_sandbox_failures() {
+	for reason in FailedCreatePodSandBox SandboxChanged; do
+		kube get events -A --field-selector reason=$reason -o json || return
+	done >"$work/failures.json"
+	kube get pods -A -o json >"$work/suspects.json" \
+	    --field-selector status.podIP=,spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed || return
+	jq -r --slurpfile events "$work/failures.json" "$jq_sandboxes_unlisted" "$work/suspects.json" >"$work/unlisted"
+	while read -r its_namespace its_name; do
+		kube -n "$its_namespace" get --ignore-not-found -o json -- pod "$its_name" </dev/null || return
+	done <"$work/unlisted" >>"$work/suspects.json"
+}
+
+# Adds "sandboxes" to cluster.json, or else "sandboxes_error".
+find_failed_sandboxes() {
+	if read_sandbox_failures 2>"$work/error"; then
+		jq --slurpfile events "$work/failures.json" --slurpfile pods "$work/suspects.json" "$jq_sandboxes"
+	else
+		jq --arg error "$(last_error "$work/error")" '.sandboxes_error = $error'
+	fi <"$work/cluster.json" >"$work/updated.json"
+	mv "$work/updated.json" "$work/cluster.json"
 }
 
 # "status": warnings, and a line for each node.
@@ -2798,6 +2887,23 @@ await_answers() {
 	done
 }
 
+# A pod that has failed just before the network came up gets another attempt within 15 s.
+await_retries() {
+	end=$(($(date +%s) + START_SECONDS / 6))
+	while [ -n "$(names_of failed_sandboxes)" ] && [ "$(date +%s)" -lt $end ]; do
+		sleep 2
+		find_failed_sandboxes
+	done
+}
+
+# The test can pass without the events of other pods, because it starts its own.
+try_new_pods() (
+	await_retries
+	cover .foreign
+	holds '.sandboxes_error == null' "$work/cluster.json" || passed="unknown: cannot list all pods and events"
+	step "new pods get the network of weaved" query 'findings(pods_network, failed_sandboxes) | grouped'
+)
+
 command_test() {
 	passed=ok
 	await_answers
@@ -2806,9 +2912,7 @@ command_test() {
 	step "the nodes are connected" query '(map(.status | values) | length) as $answers |
 	    findings(unconnected // apart($answers)) | grouped'
 	step "the connections are encrypted" query 'findings(cleartext) | grouped'
-	cover .foreign
-	step "new pods get the network of weaved" query 'findings(pods_network) | grouped'
-	cover .status
+	try_new_pods
 	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
 	step "start pods in $namespace" start_pods
 	[ ! -s "$work/clients" ] || try_pods

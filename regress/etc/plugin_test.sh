@@ -36,12 +36,14 @@ cluster() {
 		[ ! -e a.silent ] && [ -d image ] && PATH=$PWD/image exec /bin/sh "$@"
 		echo 'sh: not found' >&2; exit 1 ;;
 	*'-j policy explain 10.0.0.1 '*) cat node.explain ;;
+	*'get events -A'*) jq --arg call "$*" '.items |= map(select(.reason | inside($call)))' events.json ;;
+	*status.podIP=,*) cat waiting.json ;;
 	*reason=Unhealthy*) cat probes.json ;;
 	*'--as system:node:'*) case $(cat) in *podCIDR*) said=range ;; *) said=other ;; esac
 		! cat "$said.refusal" 2>/dev/null ;;
 	*'-o name') case $* in *nodeName=[abc]\ *) echo pod/it ;; esac ;;
 	*exec*weave-cni*) for script; do :; done
-		sh -c "cd $pod.cni$(printf %s "${script#*net.d}" | sed "s,/host/opt/cni/bin,../$pod.bin,")" ;;
+		sh -c "cd $pod.cni${script#*net.d}" ;;
 	*'exec pod/it'*) [ ! -e b.silent ] || { echo 'error: No agent available' >&2; exit 1; } ;;
 	*'-j flows'* | *'-j policy try'*) echo '{"Flows": [], "RecordedSeconds": 9}' ;;
 	*'-j policy denied') echo '[]' ;;
@@ -94,13 +96,13 @@ cluster() {
 	    status: {containerStatuses: [{name: "weave", ready: true,
 		state: {running: {}}}]}})' nodes.json >pods.json
 	echo '{}' >map.json
+	echo '{"items": []}' | tee events.json >waiting.json
 	for node in a b c; do
 		jq '.Warnings = [] | .Findings = [] | .Guard = {On: true}' "$golden/status.json" >$node.status
 		jq --arg self $node '[.[0] + {NickName: (["a", "b", "c"] - [$self])[]}]' \
 		    "$golden/connections.json" >$node.connections
 		jq '.Checks = []' "$golden/doctor-well.json" >$node.doctor
-		mkdir $node.cni $node.bin
-		touch $node.bin/weave-net $node.bin/portmap
+		mkdir $node.cni
 		cp "$WEAVED_SRCDIR/etc/cni/10-weave.conflist" $node.cni/
 	done
 }
@@ -798,20 +800,6 @@ arguments_reach_kubectl_and_weavectl_body() {
 	atf_check -o match:'annotate .* --filename=a b ' cat calls
 	weave_says 2 'only format' status -o wide
 	weave_says 2 'no output in JSON' test -o json
-}
-
-# No pod starts while a plugin of the chain is missing or too old.
-missing_chained_plugin_is_named_body() {
-	cluster
-	rm a.bin/portmap
-	for node in b=0.4.0 c=1.0.0; do
-		printf '#!/bin/sh\necho '\''{"supportedVersions": ["%s"]}'\' "${node#*=}" \
-		    >"${node%=*}.bin/portmap"
-	done
-	chmod +x b.bin/portmap c.bin/portmap
-	weave_says 1 '^warning: a, b: no pod can start, because the CNI plugin portmap' status
-	rm a.bin/weave-net
-	weave_says 1 'plugin weave-net is missing or too old; delete the pod of weaved' status
 }
 
 # The pods of the test get what the cluster demands of pods, and nothing more.

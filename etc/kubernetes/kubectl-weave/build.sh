@@ -41,8 +41,8 @@ END
 embed jq jq/lib/*.jq jq/*.jq
 embed pod pod/*.sh
 embed chart ../../helm/weaved/files/generations.json
-for part in common move status doctor_find doctor_client doctor_way doctor test report \
-    rotate_key flows denied policy options; do
+for part in common move sandboxes status doctor_find doctor_client doctor_way doctor test \
+    report rotate_key flows denied policy options; do
 	echo
 	cat $part.sh
 done

@@ -89,9 +89,8 @@ in_installer() {	# pod script
 # daemon knows it of those that run. The runtime takes the first configuration,
 # which may pass pods on to us, as Multus does.
 ask_cni() {		# pod
-	if said=$(in_installer "$1" "$pod_foreign$pod_plugins" 2>/dev/null)
-	then
-		jq -n --arg said "$said" '$said | split("\n") | {foreign: (.[0] // ""), misfits: .[1:]}'
+	if said=$(in_installer "$1" "$pod_foreign" 2>/dev/null); then
+		jq -n --arg said "$said" '{foreign: $said}'
 	else
 		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
 		    jq -R '{installer_log: .}'
@@ -144,6 +143,7 @@ find_speakers() {
 # Writes answers.json, with an object for each node.
 ask_nodes() {		# [command;]
 	find_update
+	find_failed_sandboxes
 	rm -rf "$work/answer"
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_node "${1:-}"

@@ -185,6 +185,23 @@ await_answers() {
 	done
 }
 
+# A pod that has failed just before the network came up gets another attempt within 15 s.
+await_retries() {
+	end=$(($(date +%s) + START_SECONDS / 6))
+	while [ -n "$(names_of failed_sandboxes)" ] && [ "$(date +%s)" -lt $end ]; do
+		sleep 2
+		find_failed_sandboxes
+	done
+}
+
+# The test can pass without the events of other pods, because it starts its own.
+try_new_pods() (
+	await_retries
+	cover .foreign
+	holds '.sandboxes_error == null' "$work/cluster.json" || passed="unknown: cannot list all pods and events"
+	step "new pods get the network of weaved" query 'findings(pods_network, failed_sandboxes) | grouped'
+)
+
 command_test() {
 	passed=ok
 	await_answers
@@ -193,9 +210,7 @@ command_test() {
 	step "the nodes are connected" query '(map(.status | values) | length) as $answers |
 	    findings(unconnected // apart($answers)) | grouped'
 	step "the connections are encrypted" query 'findings(cleartext) | grouped'
-	cover .foreign
-	step "new pods get the network of weaved" query 'findings(pods_network) | grouped'
-	cover .status
+	try_new_pods
 	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
 	step "start pods in $namespace" start_pods
 	[ ! -s "$work/clients" ] || try_pods

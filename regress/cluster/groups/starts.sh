@@ -1,9 +1,9 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
-# The steps of check.sh about pods that have just started, and about a DaemonSet
-# whose pods cannot.
+# The steps of check.sh about pods that have just started, and about pods that
+# cannot start.
 
 group_starts() {
-	echo start network first_packets bad_edit
+	echo start network first_packets broken_starts bad_edit
 }
 
 JOBS=50
@@ -50,6 +50,39 @@ step_first_packets() {
 	[ "$(blocked_connections)" != "$before" ] || fail "the metric has missed a refusal"
 	kubectl delete jobs,networkpolicies,pods --all >/dev/null
 	system delete networkpolicy dns >/dev/null
+}
+
+# Runs a script on node 3, after which the status must name the cause within a
+# minute. After the second script, the pod must start and the status be ok.
+break_and_repair() {	# cause script script
+	local begun=$SECONDS
+	nodes on 3 sh -ec "$2"
+	kubectl run victim --image "$image" --command \
+	    --overrides '{"spec": {"nodeName": "node3", "terminationGracePeriodSeconds": 1}}' -- sleep 3600 >/dev/null
+	eventually 60 prints "^warning: node3: no network for the pod default/victim: .*$1" kubectl weave status
+	echo "after $((SECONDS - begun)) s, $(grep victim "$work/last")"
+	nodes on 3 sh -ec "$3"
+	kubectl wait pod/victim --for condition=Ready --timeout 2m >/dev/null
+	eventually 60 kubectl weave status
+	kubectl delete pod victim >/dev/null
+}
+
+break_configuration() {	# cause program-of-jq
+	local file=/etc/cni/net.d/10-weave.conflist
+	break_and_repair "$1" "cp $file $file.good; jq '$2' $file >$file.bad; mv $file.bad $file" "mv $file.good $file"
+}
+
+# The first four causes are outside weaved.
+step_broken_starts() {
+	local socket=/run/weaved/weaved.sock shim
+	shim=$(command -v containerd-shim-runc-v2)
+	break_configuration 'failed to find plugin "linkerd-cni".* install that plugin' '.plugins += [{type: "linkerd-cni"}]'
+	nodes on 3 cp /usr/lib/cni/tuning /opt/cni/bin
+	break_configuration 'tuning.*no_such_key' '.plugins += [{type: "tuning", sysctl: {"net.core.no_such_key": "1"}}]'
+	break_and_repair 'loopback.*permission denied' 'chmod -x /opt/cni/bin/loopback' 'chmod +x /opt/cni/bin/loopback'
+	break_and_repair 'failed to start shim' "mount --bind /bin/false $shim" "umount $shim"
+	break_configuration 'weave-net.*192\.0\.2\.0/24' '.plugins[0].ipam = {subnet: "192.0.2.0/24"}'
+	break_and_repair "weave-net.*$socket" "mv $socket $socket.away" "mv $socket.away $socket"
 }
 
 daemons_with_host_network() {

@@ -48,8 +48,10 @@ any(.[] | select(uses_secret).node; IN($secret.differs[]?)) as $some_differ |
     (select(.status and .doctor == null) | "weavectl doctor did not answer"))) as $problems |
 if $json then {Result: (if $problems == [] then "ok" else "problem" end),
     Checks: [($problems[] | {Node: .node, Result: "problem", Text: .text}),
+	(findings(unknown_sandboxes)[] | {Node: .node, Result: "unknown", Text: .text}),
 	(findings(notes)[] | {Node: .node, Result: "note", Text: .text})]} else
-($problems | if . == [] then "ok       no problem found on \($cluster[0].nodes | length) nodes"
-else "problem  " + grouped end),
+(select($problems == [] and $cluster[0].sandboxes) | "ok       no problem found on \($cluster[0].nodes | length) nodes"),
+($problems | "problem  " + grouped),
+(findings(unknown_sandboxes) | "unknown  " + grouped),
 (findings(notes) | "note     " + grouped) end,
 exit(if $problems == [] then 0 else 1 end)

@@ -41,6 +41,7 @@ def obstacle: [(.status.containerStatuses[]? | select(.ready | not) | last_words
 	    stuck_because: ($newest[$node] | obstacle),
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
+	    cni_bin: [$pod.spec.volumes[]? | select(.name == "cni-bin")][0].hostPath.path,
 	    cpu_limit: [$pod.spec.containers[]? | select(.name == "weave")][0].resources.limits.cpu,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),

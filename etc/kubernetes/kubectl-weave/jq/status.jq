@@ -9,7 +9,7 @@ if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [notes],
     if any(scope) then ["SCOPE"] else [] end] +
 (map(. + {count: [warnings] | length}) | sort_by(.count == 0, .node) |
     map([.node] + if .status then [
-	(if .count == 0 then "ok" else "warning" end), .status.Version,
+	(if .count > 0 then "warning" elif $cluster[0].sandboxes then "ok" else "unknown" end), .status.Version,
 	(established | length),
 	(established | map(select(.Attrs.encrypted)) | length),
 	(if .status.Guard.On then "on" else "off" end),

@@ -1,9 +1,11 @@
 # Prints the nodes on which pods of the test do not start, with the reason.
 # Variables: cluster events test
+include "runtime";
 
-$events[0].items as $events | [$test[0].items[] |
-select(.status.phase != "Running") | .metadata.name as $pod |
-{node: .spec.nodeName, text: ("pods do not start: " + (([$events[] |
-    select(.involvedObject.name == $pod and .type == "Warning")] |
-    last.message) // .status.message // "the node does not run them"))}] |
-unique_by(.node) | grouped
+def reason: .metadata.name as $pod |
+	([$events[0].items[] | select(.involvedObject.name == $pod and .type == "Warning")] | last.message) //
+	.status.message // "the node does not run them";
+
+findings(.node as $node |
+    first($test[0].items[] | select(.spec.nodeName == $node and .status.phase != "Running") | reason) as $reason |
+    "pods do not start: " + with_cni_advice($reason | runtime_error)) | grouped

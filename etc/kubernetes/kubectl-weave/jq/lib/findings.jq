@@ -70,6 +70,28 @@ def helm_upgrade($values): "helm upgrade \(.release) etc/helm/weaved -n \($clust
 # Helm does not undo a change that kubectl has made.
 def rollback: "if helm began it, by helm rollback \(.release) REVISION -n \($cluster[0].helm_namespace), " +
 	"with the last good revision of helm history; otherwise by kubectl -n kube-system rollout undo daemonset weave-net";
+# The runtime has not found this plugin in these directories.
+def missing_plugin_advice($plugin; $directories):
+	if $plugin | IN("weave-net", "weave-ipam", "portmap", "loopback") | not then
+		"install that plugin, or remove it from the node's CNI configuration"
+	elif .cni_bin // "" | rtrimstr("/") | IN($directories[] | rtrimstr("/")) then
+		"delete the pod of weaved on that node, whose successor installs it"
+	else "let the runtime search \(.cni_bin), or if all nodes use \($directories[0]), run: " +
+		helm_upgrade("cni.binDir=\($directories[0])") end;
+def with_cni_advice($error):
+	[$error | capture("failed to find plugin \"(?<name>[^\"]+)\" in path \\[(?<path>/[\\w./ -]+)\\]")][0] as $missing |
+	$error + if $missing then "; " + missing_plugin_advice($missing.name; $missing.path | split(" "))
+	elif $error | contains("incompatible CNI versions") then
+		"; update that plugin, or remove it from the node's CNI configuration"
+	else "" end;
+# See jq/sandboxes.jq. A cause may contain the pod's name, so there can be many.
+def sandbox_groups: select(.up) | $cluster[0].sandboxes[.node][]?;
+def some_pods: .example + if .count > 1 then " and \(.count - 1) more" else "" end;
+def failed_sandboxes: [sandbox_groups | select(.cause)][:3][] as $group |
+	"no network for the pod \($group | some_pods): \(with_cni_advice($group.cause))";
+def slow_sandboxes: sandbox_groups | select(.cause == null) | "no address after 30 s for the pod \(some_pods); " +
+	"unless kubectl describe pod shows that it waits for an image or a volume, the runtime or a CNI plugin may hang";
+def unknown_sandboxes: $cluster[0].sandboxes_error // empty | "it is unknown whether all pods get a network: " + .;
 def pods_network: select(.status or unreachable) |
 	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready" +
 		(.stuck_because | if . then " (\(.))" else "" end) + "; " +
@@ -79,24 +101,22 @@ def pods_network: select(.status or unreachable) |
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
-	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
-		if startswith("weave-") then "delete the pod of weaved on that node, whose successor installs it"
-		else "update it, or remove it from 10-weave.conflist" end),
 	(.move_warning // empty),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it, then drain and reboot the node");
 # What only the cluster shows, after "own", the list of the node itself.
-def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_network,
+def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_network, failed_sandboxes,
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
 def covers_memberlist: scope | .InForce == "node-to-node" and all(.ExemptPorts[]?; . != 7946);
-def limits: .move_notes[]?,
+def limits: .move_notes[]?, slow_sandboxes,
 	(clear_family | "\(.) traffic to the node's own address is not encrypted, despite encryptionScope"),
 	(select(covers_memberlist and (.node | IN($cluster[0].speakers[]?))) | "MetalLB's speakers lose each other while " +
 		"weaved is down, and then announce the same addresses; add port 7946 to encryptionExemptPorts"),
 	(select(.status and .foreign == null and .installer == null) |
 		"the CNI configuration was not checked, because the container weave-cni did not answer");
-def notes: listed("note"), limits, ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
+def notes: listed("note"), limits, unknown_sandboxes,
+	($cluster[0].check // empty | "the check refused the last upgrade: " + .);
 def warnings: beside(listed("warning"));
 def exit($status): "" | halt_error($status);
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];

@@ -1,0 +1,29 @@
+# Adds "sandboxes" to cluster.json. For each node, it has the groups of pods that
+# lack a sandbox for the same cause, the largest first. A group can span nodes, and
+# is {cause, count, example}. Its cause is null if the kubelet has reported none.
+# Variables: events pods
+include "objects";
+include "runtime";
+
+# These take a pod. Kubernetes has this condition from 1.29 on.
+def sandbox: [.status.conditions[]? | select(.type == "PodReadyToStartContainers")][0];
+def needs_network: .spec.hostNetwork or .metadata.deletionTimestamp or (.status.phase | IN("Succeeded", "Failed")) | not;
+def lacks_sandbox: if sandbox then sandbox.status == "False" else .status.podIP == null end;
+def waits_since: sandbox.lastTransitionTime // .metadata.creationTimestamp;
+# A plugin that hangs causes an event only when the kubelet gives up, after minutes.
+def may_hang: now - (waits_since | fromdateiso8601? // 0) | . > 30 and . < 600;
+# The events of a static pod have the ID that the kubelet has given it.
+def id: .metadata | "\(.namespace) \(.annotations["kubernetes.io/config.mirror"] // .uid)";
+
+# Takes a pod's events. If the runtime cannot remove a sandbox either, the kubelet
+# repeats only SandboxChanged, and the event with the cause expires.
+def cause: (map(select(.reason == "FailedCreatePodSandBox")) | max_by(.lastTimestamp).message // empty | runtime_error) //
+	(select(any(.count > 2)) | "the kubelet keeps trying to replace the sandbox, and its log has the cause") // null;
+
+(reduce $events[].items[] as $event ({};
+    .["\($event.metadata.namespace) \($event.involvedObject.uid)"] += [$event])) as $events_of |
+[$pods | objects_of | select(needs_network and lacks_sandbox) | sandbox.lastTransitionTime as $since |
+    ([$events_of[id][]? | select(.lastTimestamp >= $since)] | cause) as $cause | select($cause or may_hang) |
+    {$cause, node: .spec.nodeName, pod: "\(.metadata.namespace)/\(.metadata.name)"}] as $waiting |
+.sandboxes = reduce ($waiting | group_by(.cause) | sort_by(-length)[]) as $group ({};
+    .[$group | map(.node | values) | unique[]] += [$group | {cause: .[0].cause, count: length, example: .[0].pod}])

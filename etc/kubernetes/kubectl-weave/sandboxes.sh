@@ -1,0 +1,27 @@
+# Finds the pods that get no network. The runtime sets that up with a pod's
+# sandbox, and the kubelet reports each failure as an event. The API server does
+# the selecting, so healthy pods are never listed.
+
+# Writes the events to failures.json, and the pods that they may be about to
+# suspects.json.
+read_sandbox_failures() {
+	for reason in FailedCreatePodSandBox SandboxChanged; do
+		kube get events -A --field-selector reason=$reason -o json || return
+	done >"$work/failures.json"
+	kube get pods -A -o json >"$work/suspects.json" \
+	    --field-selector status.podIP=,spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed || return
+	jq -r --slurpfile events "$work/failures.json" "$jq_sandboxes_unlisted" "$work/suspects.json" >"$work/unlisted"
+	while read -r its_namespace its_name; do
+		kube -n "$its_namespace" get --ignore-not-found -o json -- pod "$its_name" </dev/null || return
+	done <"$work/unlisted" >>"$work/suspects.json"
+}
+
+# Adds "sandboxes" to cluster.json, or else "sandboxes_error".
+find_failed_sandboxes() {
+	if read_sandbox_failures 2>"$work/error"; then
+		jq --slurpfile events "$work/failures.json" --slurpfile pods "$work/suspects.json" "$jq_sandboxes"
+	else
+		jq --arg error "$(last_error "$work/error")" '.sandboxes_error = $error'
+	fi <"$work/cluster.json" >"$work/updated.json"
+	mv "$work/updated.json" "$work/cluster.json"
+}
