@@ -853,12 +853,18 @@ def selector: (if .spec.template then .spec.selector else {matchLabels: .spec.se
 		else "\(.key) \(.operator | ascii_downcase) (\(.values | join(",")))" end)] | join(",");
 def members: .items | (map(select(.status.phase == "Running" and .metadata.deletionTimestamp == null)) |
 	select(. != [])) // . | map(name);
+def service_mesh: if .metadata.annotations["ambient.istio.io/redirection"] == "enabled" then "ambient"
+	else {"istio-proxy": "istio", "linkerd-proxy": "linkerd", "kuma-sidecar": "kuma", "consul-dataplane": "consul"} as $of |
+		first($of[.spec | .containers[]?, .initContainers[]? | .name] | values) // "" end;
 def end_at($typed): ($typed | ltrimstr("[") | rtrimstr("]")) as $address |
 	"\(name) \(if any(addresses; . == $address) then $address else .status.podIP end) " +
-	"\(.spec.nodeName) \(.spec.hostNetwork | not)";
+	"\(.spec.nodeName) \(.spec.hostNetwork | not) \(service_mesh)";
 def uses_dns: .spec | (.dnsPolicy // "ClusterFirst" | startswith("ClusterFirst")) and (.hostNetwork | not);
 def name_server: [.items[] | select(any(.spec.ports[]?; .port == 53))] |
 	sort_by(.metadata.name != "kube-dns")[0] // empty;
+# Takes the pods of a node. $server is the cluster'\''s name server, with its port.
+def dns_cache($server): first(.items[] | select(.spec.hostNetwork and any(.spec.containers[].ports[]?; .containerPort == 53)) |
+	name | select(. != ($server | sub(":.*"; ""))));
 def node_of($server): [.items[].endpoints[]? |
 	select("\(.targetRef.namespace)/\(.targetRef.name)" == ($server | sub(":.*"; ""))).nodeName][0] // "";
 # These take a Service. The name of a headless one leads to its pods.
@@ -1000,6 +1006,13 @@ def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "se
 def dns($side; $error): policy($side; $error) | select(.Result != "unknown") | .Check = "dns" |
 	if .Result == "problem" then .Advice = "the client cannot look up names; " +
 		"allow UDP and TCP port 53 to the name server'\''s pods in kube-system" else . end;
+def cached_dns($cache; $error): dns("Server"; $error) | .Text = "for the cache \($cache), \(.Text)" |
+	if .Result == "problem" then .Advice = "the cache asks from its node'\''s address; " +
+		"admit the nodes to UDP and TCP port 53 of the name server by an ipBlock" else . end;
+def meshed($name; $tunnel):
+	line("unknown"; "proxy"; "the proxy of the service mesh in \($name) answers even if the application does not"; ""),
+	(select($tunnel != "") | line("note"; "proxy";
+		"the proxies talk through TCP port \($tunnel), so the policies are judged for that port"; ""));
 '
 
 jq_flows='# Prints the flows, as a table or as JSON.
@@ -1356,7 +1369,8 @@ def unvisited_port_notes($index):
 	"The Service \(.service.name) publishes port \(.number)/\(.port.protocol), but no client from outside was recorded, so none is admitted.";
 
 def policy_notes($index):
-	def grant_notes: .note // empty, (select(.port.endPort) | "A range of ports stands for many that were seen.");
+	def grant_notes: .note // empty, (select(.port.endPort) | "A range of ports stands for many that were seen."),
+		(.port.port | select(IN(4143, 15008)) | "If port \(.) is the tunnel of a service mesh, it leads to all ports of a pod.");
 	"\(.Name) may use DNS, and its pods may talk to each other.",
 	([.notes[], unvisited_port_notes($index), (.ingress[], .egress[] | grant_notes)] | unique[]);
 
@@ -2286,7 +2300,8 @@ is_service() {
 	holds '.kind == "Service" or .spec.clusterIP != null' "$work/object"
 }
 
-# Writes the pod's name, address and node, and whether it is on weaved, to "end".
+# Writes the pod's name, address and node, whether it is on weaved, and its service
+# mesh to "end".
 find_pod() {		# [namespace/]name [address]
 	get_named pod "$1" || : >"$work/object"
 	judge "pod(\$name)" --arg name "$1" <"$work/object" || return
@@ -2357,11 +2372,12 @@ connect() {		# address [times]
 		in_client connect "$1" "$(tcp_port)" "${2:-1}"
 	fi
 	set -- "$(bracketed "$1"):$(tcp_port)"
-	case $outcome in
-	yes) add_tried ok client "$client connects to $1" ;;
-	no) add_tried problem client "$client cannot connect to $1${detail:+: $detail}" ;;
-	*) add_tried unknown client "$client has not tried to connect, because $detail" \
-	    "the other lines are inferred from the policies and from the nodes' probes" ;;
+	inferred="the other lines are inferred from the policies and from the nodes' probes"
+	case $outcome,$client_mesh in
+	yes,) add_tried ok client "$client connects to $1" ;;
+	yes,*) add_tried unknown client "the proxy of the service mesh in $client accepts any connection" "$inferred" ;;
+	no,*) add_tried problem client "$client cannot connect to $1${detail:+: $detail}" ;;
+	*) add_tried unknown client "$client has not tried to connect, because $detail" "$inferred" ;;
 	esac
 }
 
@@ -2374,6 +2390,7 @@ connect() {		# address [times]
 #   client_address, server_address
 #   client_node, server_node          empty for an outside address
 #   client_attached, server_attached  true for a pod on weaved's bridge
+#   client_mesh, server_mesh          the pod's service mesh, if it has one
 #   masqueraded                       true if kube-proxy hides the client
 
 # Adds the lines that a function of jq/doctor_way.jq makes of the standard input.
@@ -2401,6 +2418,14 @@ doctor_on() {		# node argument...
 	on_node "$at" 'steps($error)' doctor "$@"
 }
 
+# Prints the port through which the proxies of the two pods send all TCP, if any.
+tunnel_port() {
+	case $client_mesh,$server_mesh in
+	ambient,ambient | ambient,istio | istio,ambient) echo 15008 ;;
+	linkerd,linkerd) echo 4143 ;;
+	esac
+}
+
 # Sets the server's forms for weavectl, quoted for the shell of weaved's pod.
 spell_server() {
 	host=$(bracketed "$server_address") tcp=$(tcp_port)
@@ -2410,6 +2435,8 @@ spell_server() {
 	false,*.*) server_in_policies="'$server${port:+:$port}'" ;;
 	*) server_in_policies=$server_at_port ;;
 	esac
+	tunnel=${tcp:+$(tunnel_port)}
+	[ -z "$tunnel" ] || server_in_policies="'$host:$tunnel'"
 }
 
 # Says whether traffic to another node's own address is encrypted. If it is not,
@@ -2463,6 +2490,8 @@ follow_to_pod() {
 # Each node knows best about its own pod, so both are asked before the path.
 follow() {
 	spell_server
+	[ -z "$server_mesh" ] || [ -z "$tcp" ] ||
+	    judge 'meshed($name; $tunnel)' --arg name "$server" --arg tunnel "$tunnel" </dev/null
 	! $client_attached || doctor_on "$client_node" "$client_address" || return
 	! $server_attached || doctor_on "$server_node" "$server_at_tcp" || return
 	on_node "$client_node" 'policy("Client"; $error)' policy explain "$client" "$server_in_policies" || return
@@ -2478,9 +2507,9 @@ follow() {
 
 find_server() {		# pod-or-address [address of the pod]
 	if is_address "$1"; then
-		server=$1 server_address=$(bare "$1") server_node='' server_attached=false
+		server=$1 server_address=$(bare "$1") server_node='' server_attached=false server_mesh=''
 	else
-		find_pod "$@" && read -r server server_address server_node server_attached <"$work/end"
+		find_pod "$@" && read -r server server_address server_node server_attached server_mesh <"$work/end"
 	fi
 }
 
@@ -2545,6 +2574,19 @@ follow_service() {
 	    on_node "$client_node" 'proxy($error)' doctor "'$front'"
 }
 
+# Sets "cache" to the pod of NodeLocal DNSCache on the client's node, or fails.
+find_dns_cache() {
+	get_list pods -n kube-system --field-selector "spec.nodeName=$client_node" &&
+	    cache=$(pick 'dns_cache($server)' list --arg server "$server") && [ -n "$cache" ]
+}
+
+# No NetworkPolicy keeps a pod from its node. The cache asks as that node, by TCP.
+follow_dns_cache() {
+	source=$(pick 'node_address($node; $like)' cluster.json --arg node "$client_node" --arg like "$client_address")
+	on_node "${there:-$client_node}" "cached_dns(\"$cache\"; \$error)" \
+	    policy explain "$source" "'${server%/*}/TCP'"
+}
+
 # Asks whether the policies let the client reach a pod of the name server.
 follow_dns() {
 	get_list services -n kube-system && pick name_server list >"$work/service" &&
@@ -2553,15 +2595,18 @@ follow_dns() {
 	cat "$work/service" "$work/list" | judge 'service | .Check = "dns"' || return
 	server=$(jq -r -s 'last.Backends[0] | sub(" "; ":")' "$work/lines")
 	there=$(pick 'node_of($server)' list --arg server "$server")
+	! find_dns_cache || { follow_dns_cache; return; }
 	on_node "$client_node" 'dns("Client"; $error)' policy explain "$client" "'$server'" &&
 	    on_node "${there:-$client_node}" 'dns("Server"; $error)' policy explain "$client" "'$server'"
 }
 
-# Takes back what follow_dns has found if the client gets answers all the same,
-# as from a cache on its node. The subshell keeps the variables of the target.
+# Takes back what follow_dns has found if the client gets answers all the same.
+# Only a lookup shows whether a cache works. The subshell keeps the variables of
+# the target.
 confirm_dns() (
 	cp "$work/lines" "$work/before"
-	follow_dns && exit
+	cache=
+	follow_dns && [ -z "$cache" ] && exit
 	[ -z "$address" ] || exit
 	look_up kubernetes.default.svc
 	report_unresolved problem ''
@@ -2578,7 +2623,7 @@ check_dns() {
 find_client() {		# text
 	get_typed "$1" || { judge 'pod($name)' --arg name "$1" </dev/null; return; }
 	find_members "$1" && find_pod "$(head -n 1 "$work/members")" "$1" || return
-	read -r client client_address client_node client_attached <"$work/end"
+	read -r client client_address client_node client_attached client_mesh <"$work/end"
 	uses_dns=$(pick uses_dns object)
 }
 

@@ -367,3 +367,9 @@ runs_of_a_job_are_one_workload_body() {
 	    'cluster-pg0 is cluster=pg0' 'pods-ci to pods(app=db) 81/TCP'
 	atf_check -o inline:'7\n' grep -c ' is ' rules
 }
+
+tunnel_of_a_service_mesh_gets_a_comment_body() {
+	cluster
+	change b.flows '.Flows[0].Port = 15008'
+	weave_says 0 '^# If port 15008 is the tunnel' policy suggest -n shop
+}

@@ -36,6 +36,7 @@ cluster() {
 		[ ! -e a.silent ] && [ -d image ] && PATH=$PWD/image exec /bin/sh "$@"
 		echo 'sh: not found' >&2; exit 1 ;;
 	*'-j policy explain 10.0.0.1 '*) cat node.explain ;;
+	*'spec.nodeName=a -o json') cat a.pods 2>/dev/null || echo '{"items": []}' ;;
 	*'get events -A'*) jq --arg call "$*" '.items |= map(select(.reason | inside($call)))' events.json ;;
 	*status.podIP=,*) cat waiting.json ;;
 	*reason=Unhealthy*) cat probes.json ;;
@@ -360,6 +361,49 @@ blocked_name_server_is_a_problem_unless_the_target_is_an_address_body() {
 	echo 'PING kubernetes.default.svc (10.96.0.1)' >hosts
 	weave_says 0 '^ok  *dns' doctor web shop/db:5432
 	atf_check -o not-match:'cannot look up' cat out
+}
+
+proxy_of_a_service_mesh_proves_no_connection_body() {
+	cluster
+	client_with_shell
+	change db.pod '.spec.containers = [{name: "istio-proxy"}]'
+	weave_says 0 '^unknown  proxy .* in shop/db answers' doctor web db:5432
+	cp "$golden/explain.json" b.explain
+	change web.pod '.spec.initContainers = [{name: "istio-proxy"}]'
+	weave_says 1 '^problem  policy  *b: .* refused' doctor web db:5432
+	atf_check -o match:'^unknown  client .* proxy' cat out
+	weave_says 1 '^problem  client ' doctor web db:1
+}
+
+policies_are_judged_for_the_tunnel_of_a_service_mesh_body() {
+	cluster
+	two_pods
+	for mesh in '4143 .spec.containers = [{name: "linkerd-proxy"}]' \
+	    '15008 .metadata.annotations["ambient.istio.io/redirection"] = "enabled"'; do
+		change web.pod "${mesh#* }"
+		change db.pod "${mesh#* }"
+		weave_says 0 "^note  *proxy .* ${mesh%% *}" doctor web db:5432
+		atf_check -o inline:'2\n' grep -c "explain shop/web '10.32.0.2:${mesh%% *}'" calls
+	done
+	weave_says 0 '^ok  *policy' doctor web db:9/udp
+	atf_check -o match:"explain shop/web '10.32.0.2:9/udp'" cat calls
+}
+
+name_server_must_admit_the_cache_and_not_its_client_body() {
+	cluster
+	client_with_shell
+	change nodes.json '.items[].status.addresses[].type = "InternalIP"'
+	jq '{items: [.metadata.namespace = "kube-system" | .spec.ports[0] += {port: 53, protocol: "UDP"}]}' \
+	    store.service >dns.json
+	jq -n '{items: [{metadata: {namespace: "kube-system", name: "cache"},
+	    spec: {hostNetwork: true, containers: [{ports: [{containerPort: 53}]}]}}]}' >a.pods
+	jq '.Client += {Verdict: "refused", Rule: 0}' a.explain >a.dns
+	cp a.explain node.explain
+	weave_says 1 '^problem  dns  *shop/web cannot look up kubernetes' doctor web shop/db:5432
+	rm -r image
+	weave_says 0 '^ok  *dns .* cache kube-system/cache' doctor web shop/db:5432
+	cp "$golden/explain.json" node.explain
+	weave_says 1 '^problem  dns .* refused.* ipBlock' doctor web shop/db:5432
 }
 
 policy_sees_a_node_behind_a_load_balancer_body() {

@@ -57,10 +57,11 @@ connect() {		# address [times]
 		in_client connect "$1" "$(tcp_port)" "${2:-1}"
 	fi
 	set -- "$(bracketed "$1"):$(tcp_port)"
-	case $outcome in
-	yes) add_tried ok client "$client connects to $1" ;;
-	no) add_tried problem client "$client cannot connect to $1${detail:+: $detail}" ;;
-	*) add_tried unknown client "$client has not tried to connect, because $detail" \
-	    "the other lines are inferred from the policies and from the nodes' probes" ;;
+	inferred="the other lines are inferred from the policies and from the nodes' probes"
+	case $outcome,$client_mesh in
+	yes,) add_tried ok client "$client connects to $1" ;;
+	yes,*) add_tried unknown client "the proxy of the service mesh in $client accepts any connection" "$inferred" ;;
+	no,*) add_tried problem client "$client cannot connect to $1${detail:+: $detail}" ;;
+	*) add_tried unknown client "$client has not tried to connect, because $detail" "$inferred" ;;
 	esac
 }

@@ -104,7 +104,8 @@ is_service() {
 	holds '.kind == "Service" or .spec.clusterIP != null' "$work/object"
 }
 
-# Writes the pod's name, address and node, and whether it is on weaved, to "end".
+# Writes the pod's name, address and node, whether it is on weaved, and its service
+# mesh to "end".
 find_pod() {		# [namespace/]name [address]
 	get_named pod "$1" || : >"$work/object"
 	judge "pod(\$name)" --arg name "$1" <"$work/object" || return

@@ -7,6 +7,7 @@
 #   client_address, server_address
 #   client_node, server_node          empty for an outside address
 #   client_attached, server_attached  true for a pod on weaved's bridge
+#   client_mesh, server_mesh          the pod's service mesh, if it has one
 #   masqueraded                       true if kube-proxy hides the client
 
 # Adds the lines that a function of jq/doctor_way.jq makes of the standard input.
@@ -34,6 +35,14 @@ doctor_on() {		# node argument...
 	on_node "$at" 'steps($error)' doctor "$@"
 }
 
+# Prints the port through which the proxies of the two pods send all TCP, if any.
+tunnel_port() {
+	case $client_mesh,$server_mesh in
+	ambient,ambient | ambient,istio | istio,ambient) echo 15008 ;;
+	linkerd,linkerd) echo 4143 ;;
+	esac
+}
+
 # Sets the server's forms for weavectl, quoted for the shell of weaved's pod.
 spell_server() {
 	host=$(bracketed "$server_address") tcp=$(tcp_port)
@@ -43,6 +52,8 @@ spell_server() {
 	false,*.*) server_in_policies="'$server${port:+:$port}'" ;;
 	*) server_in_policies=$server_at_port ;;
 	esac
+	tunnel=${tcp:+$(tunnel_port)}
+	[ -z "$tunnel" ] || server_in_policies="'$host:$tunnel'"
 }
 
 # Says whether traffic to another node's own address is encrypted. If it is not,
@@ -96,6 +107,8 @@ follow_to_pod() {
 # Each node knows best about its own pod, so both are asked before the path.
 follow() {
 	spell_server
+	[ -z "$server_mesh" ] || [ -z "$tcp" ] ||
+	    judge 'meshed($name; $tunnel)' --arg name "$server" --arg tunnel "$tunnel" </dev/null
 	! $client_attached || doctor_on "$client_node" "$client_address" || return
 	! $server_attached || doctor_on "$server_node" "$server_at_tcp" || return
 	on_node "$client_node" 'policy("Client"; $error)' policy explain "$client" "$server_in_policies" || return
@@ -111,9 +124,9 @@ follow() {
 
 find_server() {		# pod-or-address [address of the pod]
 	if is_address "$1"; then
-		server=$1 server_address=$(bare "$1") server_node='' server_attached=false
+		server=$1 server_address=$(bare "$1") server_node='' server_attached=false server_mesh=''
 	else
-		find_pod "$@" && read -r server server_address server_node server_attached <"$work/end"
+		find_pod "$@" && read -r server server_address server_node server_attached server_mesh <"$work/end"
 	fi
 }
 
@@ -178,6 +191,19 @@ follow_service() {
 	    on_node "$client_node" 'proxy($error)' doctor "'$front'"
 }
 
+# Sets "cache" to the pod of NodeLocal DNSCache on the client's node, or fails.
+find_dns_cache() {
+	get_list pods -n kube-system --field-selector "spec.nodeName=$client_node" &&
+	    cache=$(pick 'dns_cache($server)' list --arg server "$server") && [ -n "$cache" ]
+}
+
+# No NetworkPolicy keeps a pod from its node. The cache asks as that node, by TCP.
+follow_dns_cache() {
+	source=$(pick 'node_address($node; $like)' cluster.json --arg node "$client_node" --arg like "$client_address")
+	on_node "${there:-$client_node}" "cached_dns(\"$cache\"; \$error)" \
+	    policy explain "$source" "'${server%/*}/TCP'"
+}
+
 # Asks whether the policies let the client reach a pod of the name server.
 follow_dns() {
 	get_list services -n kube-system && pick name_server list >"$work/service" &&
@@ -186,15 +212,18 @@ follow_dns() {
 	cat "$work/service" "$work/list" | judge 'service | .Check = "dns"' || return
 	server=$(jq -r -s 'last.Backends[0] | sub(" "; ":")' "$work/lines")
 	there=$(pick 'node_of($server)' list --arg server "$server")
+	! find_dns_cache || { follow_dns_cache; return; }
 	on_node "$client_node" 'dns("Client"; $error)' policy explain "$client" "'$server'" &&
 	    on_node "${there:-$client_node}" 'dns("Server"; $error)' policy explain "$client" "'$server'"
 }
 
-# Takes back what follow_dns has found if the client gets answers all the same,
-# as from a cache on its node. The subshell keeps the variables of the target.
+# Takes back what follow_dns has found if the client gets answers all the same.
+# Only a lookup shows whether a cache works. The subshell keeps the variables of
+# the target.
 confirm_dns() (
 	cp "$work/lines" "$work/before"
-	follow_dns && exit
+	cache=
+	follow_dns && [ -z "$cache" ] && exit
 	[ -z "$address" ] || exit
 	look_up kubernetes.default.svc
 	report_unresolved problem ''
@@ -211,7 +240,7 @@ check_dns() {
 find_client() {		# text
 	get_typed "$1" || { judge 'pod($name)' --arg name "$1" </dev/null; return; }
 	find_members "$1" && find_pod "$(head -n 1 "$work/members")" "$1" || return
-	read -r client client_address client_node client_attached <"$work/end"
+	read -r client client_address client_node client_attached client_mesh <"$work/end"
 	uses_dns=$(pick uses_dns object)
 }
 

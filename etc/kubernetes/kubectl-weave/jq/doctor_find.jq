@@ -13,12 +13,18 @@ def selector: (if .spec.template then .spec.selector else {matchLabels: .spec.se
 		else "\(.key) \(.operator | ascii_downcase) (\(.values | join(",")))" end)] | join(",");
 def members: .items | (map(select(.status.phase == "Running" and .metadata.deletionTimestamp == null)) |
 	select(. != [])) // . | map(name);
+def service_mesh: if .metadata.annotations["ambient.istio.io/redirection"] == "enabled" then "ambient"
+	else {"istio-proxy": "istio", "linkerd-proxy": "linkerd", "kuma-sidecar": "kuma", "consul-dataplane": "consul"} as $of |
+		first($of[.spec | .containers[]?, .initContainers[]? | .name] | values) // "" end;
 def end_at($typed): ($typed | ltrimstr("[") | rtrimstr("]")) as $address |
 	"\(name) \(if any(addresses; . == $address) then $address else .status.podIP end) " +
-	"\(.spec.nodeName) \(.spec.hostNetwork | not)";
+	"\(.spec.nodeName) \(.spec.hostNetwork | not) \(service_mesh)";
 def uses_dns: .spec | (.dnsPolicy // "ClusterFirst" | startswith("ClusterFirst")) and (.hostNetwork | not);
 def name_server: [.items[] | select(any(.spec.ports[]?; .port == 53))] |
 	sort_by(.metadata.name != "kube-dns")[0] // empty;
+# Takes the pods of a node. $server is the cluster's name server, with its port.
+def dns_cache($server): first(.items[] | select(.spec.hostNetwork and any(.spec.containers[].ports[]?; .containerPort == 53)) |
+	name | select(. != ($server | sub(":.*"; ""))));
 def node_of($server): [.items[].endpoints[]? |
 	select("\(.targetRef.namespace)/\(.targetRef.name)" == ($server | sub(":.*"; ""))).nodeName][0] // "";
 # These take a Service. The name of a headless one leads to its pods.

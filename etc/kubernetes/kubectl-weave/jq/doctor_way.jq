@@ -72,3 +72,10 @@ def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "se
 def dns($side; $error): policy($side; $error) | select(.Result != "unknown") | .Check = "dns" |
 	if .Result == "problem" then .Advice = "the client cannot look up names; " +
 		"allow UDP and TCP port 53 to the name server's pods in kube-system" else . end;
+def cached_dns($cache; $error): dns("Server"; $error) | .Text = "for the cache \($cache), \(.Text)" |
+	if .Result == "problem" then .Advice = "the cache asks from its node's address; " +
+		"admit the nodes to UDP and TCP port 53 of the name server by an ipBlock" else . end;
+def meshed($name; $tunnel):
+	line("unknown"; "proxy"; "the proxy of the service mesh in \($name) answers even if the application does not"; ""),
+	(select($tunnel != "") | line("note"; "proxy";
+		"the proxies talk through TCP port \($tunnel), so the policies are judged for that port"; ""));

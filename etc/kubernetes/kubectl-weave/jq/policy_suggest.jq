@@ -41,7 +41,8 @@ def unvisited_port_notes($index):
 	"The Service \(.service.name) publishes port \(.number)/\(.port.protocol), but no client from outside was recorded, so none is admitted.";
 
 def policy_notes($index):
-	def grant_notes: .note // empty, (select(.port.endPort) | "A range of ports stands for many that were seen.");
+	def grant_notes: .note // empty, (select(.port.endPort) | "A range of ports stands for many that were seen."),
+		(.port.port | select(IN(4143, 15008)) | "If port \(.) is the tunnel of a service mesh, it leads to all ports of a pod.");
 	"\(.Name) may use DNS, and its pods may talk to each other.",
 	([.notes[], unvisited_port_notes($index), (.ingress[], .egress[] | grant_notes)] | unique[]);
 
