@@ -602,8 +602,6 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 	inside = filter_own_ips(call, &prev);
 	for (size_t i = 0; i < prev.nips; i++)
 		pod.addresses[pod.naddresses++] = prev.ips[i].address;
-	memcpy(pod.routes, prev.routes, sizeof(pod.routes));
-	pod.nroutes = prev.nroutes;
 	if (inside == NULL)
 		status = cni_fail(error, CNI_CONFIG, NULL,
 		    "prevResult has no interface %s", pod.ifname);

@@ -115,9 +115,9 @@ int pod_configure(
 int pod_detach(
     const char *id, int ns, const char *ifname, char error[POD_ERROR_MAX]);
 /*
- * Returns 0 if the pod is connected to its bridge, and has its addresses and
- * routes. Otherwise returns -1 and writes what is missing to "error". If
- * pod->bridge is NULL, any bridge will do.
+ * Returns 0 if the pod is connected to its bridge, and has its addresses.
+ * Otherwise returns -1 and writes what is missing to "error". If pod->bridge is
+ * NULL, any bridge will do. The pod is free to change its routes.
  */
 int pod_check(
     const struct pod *pod, struct pod_links *links, char error[POD_ERROR_MAX]);

@@ -8,9 +8,8 @@
 
 #include "common/net/pod_internal.h"
 
-/* An address or a route that pod_check() looks for. */
+/* An address that pod_check() looks for. */
 struct wanted {
-	const struct netlink_route *route;
 	const struct ipnet *address;
 	bool found;
 };
@@ -22,17 +21,6 @@ match_address(void *arg, const struct ipnet *address)
 
 	if (ipnet_equal_address(address, wanted->address) &&
 	    address->len == wanted->address->len)
-		wanted->found = true;
-}
-
-static void
-match_route(void *arg, const struct netlink_route *route)
-{
-	struct wanted *wanted = arg;
-
-	if (ipnet_equal_address(&route->dst, &wanted->route->dst) &&
-	    route->dst.len == wanted->route->dst.len &&
-	    (wanted->route->table == 0 || wanted->route->table == route->table))
 		wanted->found = true;
 }
 
@@ -82,13 +70,6 @@ check_inside(struct netlink *inside, const struct pod *pod,
 			return pod_fail(error,
 			    "%s of the pod has no address %s", pod->ifname,
 			    ipnet_format(wanted.address, text));
-	}
-	for (size_t i = 0; i < pod->nroutes; i++) {
-		wanted = (struct wanted){.route = &pod->routes[i]};
-		if (netlink_list_routes(inside, match_route, &wanted) == -1 ||
-		    !wanted.found)
-			return pod_fail(error, "the pod has no route to %s",
-			    ipnet_format(&wanted.route->dst, text));
 	}
 	return 0;
 }

@@ -408,10 +408,6 @@ TEST(check_fails_if_the_network_is_lost)
 	    {false, "ip link set eth0 down", "eth0 of the pod is down"},
 	    {false, "ip addr del 10.32.0.1/24 dev eth0",
 		"eth0 of the pod has no address 10.32.0.1/24"},
-	    {false,
-		"ip addr add 10.32.0.9/24 dev eth0; "
-		"ip route del default",
-		"the pod has no route to 0.0.0.0/0"},
 	    /* The daemon would take back a port that is in no bridge. */
 	    {true,
 		"ip link add other type bridge; "
@@ -431,6 +427,8 @@ TEST(check_fails_if_the_network_is_lost)
 		snprintf(conf, sizeof(conf), "\"prevResult\": %s", prev);
 		free(prev);
 		call.conf = conf_of("1.0.0", conf);
+		/* A pod without this route is still on the network. */
+		net_run(ns, "ip route del default");
 		require_ok(&call);
 		net_run(cases[i].host ? host->ns : ns, "%s", cases[i].corrupt);
 		refused(&call, 102, cases[i].text);

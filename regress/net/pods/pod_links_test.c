@@ -130,9 +130,6 @@ TEST(check_names_the_first_difference)
 	begin();
 	attach();
 	ATF_CHECK_EQ(0, pod_check(&pod, &links, error));
-	pod.routes[0].table = 101;
-	check_failure(
-	    pod_check(&pod, &links, error), "no route to 10.96.0.0/16");
 	pod.addresses[0].len = 24;
 	check_failure(
 	    pod_check(&pod, &links, error), "no address 10.32.0.7/24");
