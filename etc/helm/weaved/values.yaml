@@ -103,6 +103,9 @@ podLabels: {}
 podAnnotations: {}
 # Default is the node's resolver. The cluster's DNS needs weaved to run first.
 dnsPolicy: Default
+# Make the daemon's container privileged. Only for nodes whose runtime withholds
+# /dev/net/tun, such as Debian 12's crun.
+privileged: false
 
 # Where the nodes' container runtime looks for CNI plugins and configuration.
 cni:

@@ -94,8 +94,19 @@ descriptors_open_queue(const char *name, int flags, char *error)
 	int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
 	int tries = 0;
 
-	if (fd == -1)
-		return descriptors_fail(error, "TAP", "/dev/net/tun");
+	if (fd == -1) {
+		/* A control group gives EPERM; a file's mode gives EACCES. */
+		const bool withheld = errno == EPERM;
+
+		descriptors_fail(error, "TAP", "/dev/net/tun");
+		if (withheld)
+			strlcat(error,
+			    "; the container runtime withholds this device, as "
+			    "crun 1.5 to 1.19 does; use another runtime, or "
+			    "set privileged=true in the chart",
+			    CONF_ERROR_MAX);
+		return -1;
+	}
 	strlcpy(ifr.ifr_name, name, sizeof(ifr.ifr_name));
 	while (ioctl(fd, TUNSETIFF, &ifr) == -1)
 		if ((errno != EBUSY && errno != EINVAL) ||

@@ -177,9 +177,10 @@ spec:
           resources:
             {{- include "weaved.daemonResources" . | nindent 12 }}
           securityContext:
-            privileged: false
+            privileged: {{ .Values.privileged | default false }}
             readOnlyRootFilesystem: true
-            allowPrivilegeEscalation: false
+            {{- /* The API server refuses false for a privileged container. */}}
+            allowPrivilegeEscalation: {{ .Values.privileged | default false }}
             seccompProfile:
               type: RuntimeDefault
             capabilities:

@@ -10,6 +10,7 @@
 
 static unsigned ndevices; /* that the kernel has made */
 static int device; /* the last descriptor that was opened */
+static int open_error = ENOENT;
 
 REAL(open);
 
@@ -22,7 +23,7 @@ FAKE(int, open, const char *path, int flags, ...)
 {
 	if (strcmp(path, "/dev/net/tun") != 0)
 		return __real_open(path, flags);
-	errno = ENOENT;
+	errno = open_error;
 	return refuses("open") ? -1 : (device = eventfd(0, 0));
 }
 
@@ -44,6 +45,19 @@ TEST(tap_that_cannot_be_made_is_an_error)
 	refused_call = "attach";
 	ATF_CHECK_EQ(-1, descriptors_open_tap(&fds, &conf, error));
 	ATF_CHECK_MATCH("^TAP weave-tap", error);
+}
+
+TEST(runtime_is_blamed_only_for_a_withheld_device)
+{
+	struct descriptors fds = {.nlanes = 1};
+	char error[CONF_ERROR_MAX];
+
+	refused_call = "open";
+	ATF_CHECK_EQ(-1, descriptors_open_tap(&fds, &conf, error));
+	ATF_CHECK_MATCH("No such file or directory$", error);
+	open_error = EPERM;
+	ATF_CHECK_EQ(-1, descriptors_open_tap(&fds, &conf, error));
+	ATF_CHECK_MATCH("not permitted; .*runtime.*privileged=true", error);
 }
 
 TEST(device_of_the_health_check_is_made_once_or_reported)
