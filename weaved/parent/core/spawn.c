@@ -218,8 +218,10 @@ spawn_pipe_ended(void *arg, enum pipe_end end)
 void
 spawn_kill(struct spawn *spawn)
 {
-	if (spawn->pid > 0)
-		kill(spawn->pid, SIGKILL);
+	/* AppArmor can deny this; see docs/reference/compatibility.md. */
+	if (spawn->pid > 0 && kill(spawn->pid, SIGKILL) == -1)
+		log_warn_errno(
+		    "cannot kill the %s process", proc_name(spawn->proc));
 }
 
 void

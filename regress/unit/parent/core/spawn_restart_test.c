@@ -30,7 +30,7 @@ FAKE(pid_t, fork, void)
 
 FAKE(int, kill, pid_t pid, int number)
 {
-	return 0;
+	return refuses("kill") ? -1 : 0;
 }
 
 FAKE(int, waitid, idtype_t type, id_t id, siginfo_t *info, int options)
@@ -129,4 +129,14 @@ TEST(resolver_gets_more_time_only_if_it_is_known_to_run)
 	refused_call = "waitid";
 	fire(ping);
 	ATF_CHECK_EQ(CAUSE_PROCESS_SILENT, spawn_fault(spawn));
+}
+
+TEST(denied_signal_is_logged)
+{
+	setup();
+	spawn_kill(spawn);
+	ATF_CHECK(!logged("cannot kill"));
+	refused_call = "kill";
+	spawn_kill(spawn);
+	ATF_CHECK(logged("cannot kill the resolver process"));
 }
