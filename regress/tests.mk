@@ -20,6 +20,7 @@ DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
 	  crun curl etcd-server git iproute2 \
 	  iptables jq kmod nftables openssl procps python3 python3-yaml runc skopeo \
 	  tcpdump
+DEPS_MACHINE = $(DEPS_CLUSTER) e2fsprogs mmdebstrap openssh-client qemu-system-x86
 DEPS_ENGINES = iproute2 mmdebstrap procps util-linux
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
 TOOLS_CHECK = helm:kubernetes-helm kubectl:kubernetes-client=1.34
@@ -326,8 +327,8 @@ CLUSTER_GROUPS = use services starts updates habits stuck nodes encryption \
 NEIGHBOUR_GROUPS = k0s flux crio addons flannel
 STRICT	= check-strict-lint check-strict-plain check-strict-sanitized
 ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-conformance \
-	  check-engines check-guest check-oldest check-release $(STRICT) prove \
-	  $(addprefix check-cluster-,$(CLUSTER_GROUPS) $(NEIGHBOUR_GROUPS))
+	  check-engines check-guest check-machine check-oldest check-release $(STRICT) \
+	  prove $(addprefix check-cluster-,$(CLUSTER_GROUPS) $(NEIGHBOUR_GROUPS))
 PRODUCT	= Makefile regress/tests.mk common etc weaved weavectl weave-net
 MANUAL	= $(wildcard *.md) docs $(MANUALS)
 HARNESS	= regress/lib regress/run
@@ -353,6 +354,8 @@ check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines \
 	  $(call program_file,$(WEAVER))
 check-guest: INPUTS = $(PRODUCT) $(HARNESS) $(call program_file,$(WEAVER)) \
 	  $(addprefix regress/,bench guest net/kube/scope_fixture.h)
+check-machine: INPUTS = $(PRODUCT) README.md docs/guides/kubernetes.md regress/machine \
+	  $(addprefix regress/cluster/,common.sh dns.yaml nodes.sh tools.sh)
 check-oldest: INPUTS = $(PRODUCT)
 check-release: INPUTS = $(PRODUCT) $(MANUAL) .github regress/cluster/nodes.sh \
 	  regress/cluster/tools.sh regress/release
@@ -418,6 +421,13 @@ check-conformance-now:
 	@$(WITH_TOOLS) go -C regress/conformance list -m >/dev/null 2>&1 || \
 	    regress/cluster/tools.sh $(BUILD)/tools go:go-nocgo
 	@$(REALLY) check-cluster-conformance-now
+
+# Tests chart and package on whole machines; see regress/machine/README.md.
+check-machine-now:
+	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER)
+	@etc/deps.sh $(DEPS_MACHINE)
+	@$(MAKE) --no-print-directory cluster-image
+	@regress/machine/check.sh $(BUILD) $(STEPS)
 
 # Makes a release twice, publishes it in a namespace, and installs it from there.
 check-release-now:

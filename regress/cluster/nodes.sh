@@ -10,6 +10,11 @@
 #   nodes.sh start N           switch it on again
 #   nodes.sh down              end all and remove all
 #
+# For a node that runs elsewhere, such as a virtual machine:
+#
+#   nodes.sh namespace 0            print the name of the namespace with the bridge br0
+#   nodes.sh account NAME SUBJECT   write the kubeconfig CLUSTER/NAME.conf
+#
 # It needs root, and Kubernetes' programs in PATH. The environment must be the
 # same for all calls:
 #   CLUSTER   directory for all files, which "down" removes
@@ -356,6 +361,7 @@ down() {
 [ -z "${INSTALLER:-}" ] || . "${me%/*}/$INSTALLER.sh"
 
 case ${1:-} in
-up | down | start | stop | on | run | _init) "$@" ;;
+up | down | start | stop | on | run | account | _init) "$@" ;;
+namespace) echo "$name-$2" ;;
 *) sed -n '2,/^set -eu/{/^#/s/^# \{0,1\}//p}' "$0"; exit 2 ;;
 esac
