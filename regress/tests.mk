@@ -416,10 +416,8 @@ cluster-image:
 	[ -z "$$newer" ] || $(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) image
 
 # Runs Kubernetes' own suites on such a cluster; see regress/conformance/README.md.
-# Debian's Go is too old even to fetch the version that go.mod names.
 check-conformance-now:
-	@$(WITH_TOOLS) go -C regress/conformance list -m >/dev/null 2>&1 || \
-	    regress/cluster/tools.sh $(BUILD)/tools go:go-nocgo
+	@regress/conformance/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER)
 	@$(REALLY) check-cluster-conformance-now
 
 # Tests chart and package on whole machines; see regress/machine/README.md.

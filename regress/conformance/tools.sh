@@ -6,10 +6,13 @@
 set -eu
 
 here=$(dirname "$0")
-PATH=$(realpath -m "$1")/bin:$PATH
+bin=$(realpath -m "$1")/bin
+PATH=$bin:$PATH
+# Go's own archive is unpacked there, and sudo leaves that out of PATH.
+unpacked_go=/usr/local/go/bin/go
 
 # With env, because the shell would remember the old program's path.
-has_go() { env go -C "$here" list -m >/dev/null 2>&1; }
+is_new_go() { env "$1" -C "$here" list -m >/dev/null 2>&1; }
 # Older ones withhold /dev/net/tun.
 has_crun() { env crun --version 2>/dev/null | grep -qE '^crun version (1\.[2-9][0-9]|[2-9])'; }
 
@@ -18,10 +21,14 @@ missing() {
 	status=1
 }
 
-has_go || set -- "$@" go:go-nocgo
+is_new_go go || is_new_go $unpacked_go || set -- "$@" go:go-nocgo
 has_crun || set -- "$@" crun:crun
 status=0
 "$here/../cluster/tools.sh" "$@" || status=1
-has_go || missing "$(grep '^go ' "$here/go.mod")"
+if ! is_new_go go && is_new_go $unpacked_go; then
+	mkdir -p "$bin"
+	ln -sf $unpacked_go "$bin/go"
+fi
+is_new_go go || missing "$(grep '^go ' "$here/go.mod")"
 has_crun || missing "crun 1.20"
 exit $status
