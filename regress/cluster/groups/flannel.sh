@@ -61,6 +61,7 @@ step_application() {
 	    {apiVersion: "apps/v1", kind: "Deployment", metadata, spec: {replicas: 2,
 	    selector: {matchLabels: .metadata.labels}, template: {metadata: .metadata | {labels},
 	    spec: (.spec | del(.nodeName) | .containers[0] += {lifecycle: {preStop: {sleep: {seconds: 8}}},
+	    resources: {requests: {cpu: "100m"}},
 	    readinessProbe: {tcpSocket: {port: 53}, periodSeconds: 2}})}}} end' | system create -f -
 	sed "s|@IMAGE@|$image|" regress/cluster/groups/flannel/application.yaml | kubectl create -f -
 	system create poddisruptionbudget coredns --selector app=coredns --min-available 1

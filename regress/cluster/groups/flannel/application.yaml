@@ -1,4 +1,5 @@
 # What runs in the cluster that moves from Flannel. check.sh fills in the image.
+# Without a CPU request, clients and servers starve while all nodes of one machine start weaved.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web}
@@ -12,6 +13,7 @@ spec:
       containers:
         - name: web
           image: "@IMAGE@"
+          resources: {requests: {cpu: 100m}}
           command: [sh, -c, 'echo MARKER-web. >/tmp/index.html; httpd -f -h /tmp']
           readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 2}
           lifecycle: {preStop: {sleep: {seconds: 8}}}
@@ -35,6 +37,7 @@ spec:
       containers:
         - name: edge
           image: "@IMAGE@"
+          resources: {requests: {cpu: 100m}}
           command: [sh, -c, 'echo MARKER-edge. >/tmp/index.html; httpd -h /tmp; busybox nc -ll -p 7000 -e cat']
           ports: [{containerPort: 80, hostPort: 8080}]
 ---
@@ -55,6 +58,7 @@ spec:
       containers:
         - name: edge
           image: "@IMAGE@"
+          resources: {requests: {cpu: 100m}}
           command: [sh, -c, 'echo MARKER-edge. >/tmp/index.html; httpd -h /tmp; busybox nc -ll -p 7000 -e cat']
           ports: [{containerPort: 80, hostPort: 8080}]
 ---
