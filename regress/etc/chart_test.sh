@@ -697,6 +697,15 @@ released_c0d1bb43_body() {
 	check_released c0d1bb43
 }
 
+only_the_daemon_is_privileged_and_only_on_request_body() {
+	find_helm
+	render
+	atf_check -o not-match:'privileged: true' cat out.yaml
+	render --set privileged=true
+	says '[true,true]' 'main.securityContext | [.privileged, .allowPrivilegeEscalation]'
+	atf_check -o inline:'2\n' grep -cE '(privileged|allowPrivilegeEscalation): true' out.yaml
+}
+
 named_warnings_can_be_left_out_body() {
 	find_helm
 	render --set metrics.alerts=true
