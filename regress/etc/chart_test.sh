@@ -693,6 +693,10 @@ released_f63b9cf7_body() {
 	check_released f63b9cf7
 }
 
+released_c0d1bb43_body() {
+	check_released c0d1bb43
+}
+
 only_the_daemon_is_privileged_and_only_on_request_body() {
 	find_helm
 	render

@@ -21,7 +21,7 @@
 	each(name, 73c48ae5) RELEASES_SINCE_0_5(each, name)
 #define RELEASES_SINCE_0_5(each, name)                                 \
 	each(name, c38b17fb) each(name, 8f9ddc1e) each(name, d4e3c984) \
-	    each(name, f63b9cf7)
+	    each(name, f63b9cf7) each(name, c0d1bb43)
 #define RELEASE_CASE(name, commit) \
 	TEST(name##_##commit)      \
 	{                          \
