@@ -25,22 +25,25 @@
 
 #define DIRECTORY "/run/weaved"
 
-static void fail_call(int, uint32_t);
-static void no_landlock(void);
 static void parent_unconfined(const char *);
 static void refused(const char *);
 
-/* Makes a system call fail for this process and its children. */
+/* Filters a system call of this process and its children. */
 static void
-fail_call(int call, uint32_t error)
+filter_call(int call, uint32_t action)
 {
 	scmp_filter_ctx ctx = seccomp_init(SCMP_ACT_ALLOW);
 
 	ATF_REQUIRE(ctx != NULL);
-	ATF_REQUIRE_EQ(
-	    0, seccomp_rule_add(ctx, SCMP_ACT_ERRNO(error), call, 0));
+	ATF_REQUIRE_EQ(0, seccomp_rule_add(ctx, action, call, 0));
 	ATF_REQUIRE_EQ(0, seccomp_load(ctx));
 	seccomp_release(ctx);
+}
+
+static void
+fail_call(int call, uint32_t error)
+{
+	filter_call(call, SCMP_ACT_ERRNO(error));
 }
 
 static void
@@ -89,6 +92,17 @@ TEST(daemon_starts_if_short_time_slices_are_refused)
 	struct host *host = net_host(net);
 
 	fail_call(SCMP_SYS(sched_setattr), EPERM);
+	host_start(host);
+	ATF_CHECK(host_process(host, "engine") > 0);
+}
+
+/* That is what a unit's filter does without SystemCallErrorNumber. */
+TEST(daemon_starts_if_asking_for_short_time_slices_is_fatal)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *host = net_host(net);
+
+	filter_call(SCMP_SYS(sched_setattr), SCMP_ACT_KILL_PROCESS);
 	host_start(host);
 	ATF_CHECK(host_process(host, "engine") > 0);
 }
