@@ -177,7 +177,7 @@ $(OUT)/corpora.needed: $(FUZZ:$(OUT)/%=$(OUT)/obj/%.o) $(LIB)
 # The programs of the releases, which the tests of compatibility run beside
 # those of today. A shallow clone lacks their sources and skips these tests.
 RELEASES := $(shell grep -soE '\b[0-9a-f]{7,8}\b' regress/lib/hosts/releases.h)
-$(addprefix $(OUT)/,$(RELEASES)): FORCE
+$(addprefix $(BUILD)/,$(RELEASES)): FORCE
 	@mkdir -p $@
 	$Qif [ -d $@/build ]; then :; \
 	elif git cat-file -e $(@F)^{commit}; then \
@@ -185,6 +185,11 @@ $(addprefix $(OUT)/,$(RELEASES)): FORCE
 	    $(MAKE) -s -C $@.new OPT=-O0 CFLAGS= WARN=-w SANITIZE= COVERAGE= \
 	    BUILD=build all && mv -T $@.new $@; \
 	else echo "git cannot read $(@F); the tests beside it are skipped"; fi
+
+# The releases get no sanitizers, so one build of them serves both suites.
+$(addprefix $(BUILD)/sanitize/,$(RELEASES)): $(BUILD)/sanitize/%: | $(BUILD)/%
+	@mkdir -p $(@D)
+	$Qln -s ../$* $@
 
 ifneq ($(findstring address,$(SANITIZE)),)
 $(OUT)/weaved $(OUT)/tables/weaved $(OUT)/old_kernel/weaved: \
@@ -298,6 +303,7 @@ check check-slow:
 	@why=$$(regress/run/as_root.sh) || echo "$$why; the tests with hosts are skipped"
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK) || \
 	    echo "the tests of the Helm chart are skipped"
+	@[ -z "$(SLOW)" ] || regress/cluster/tools.sh $(BUILD)/jq jq:jq || :
 	@[ -z "$(SLOW)" ] || $(MAKE) -s $(OUT)/firewalls || \
 	    echo "the tests beside ufw and firewalld are skipped"
 	@+$(BUILDING) $(NO_DEBUG) tests $(if $(SLOW),tests-slow)
@@ -526,7 +532,8 @@ check-strict: strict-needs $(STRICT)
 check-strict-lint-now:
 	@$(MAKE) --no-print-directory lint DEEP=yes
 check-strict-plain-now: strict-needs
-	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
+	@AGAIN_MAX=0 SYSTEM_JQ=yes $(MAKE) --no-print-directory check SLOW=yes \
+	    SKIPS=regress/skips
 check-strict-sanitized-now: strict-needs
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes \
 	    SANITIZE=address,undefined

@@ -14,6 +14,7 @@
 # SUITE=unit runs the tests of regress/unit only; the others need not exist.
 # PROGRAMS lists the programs that the filters select; the others need not exist.
 # SKIPS names a file of the expected skips; any other skip counts as a failure.
+# SYSTEM_JQ=yes takes the jq in PATH, even if "make check-slow" has brought one.
 # V=1 prints each case.
 set -u
 
@@ -28,6 +29,8 @@ fi
 WEAVED_SRCDIR=$PWD
 WEAVED_BUILDDIR=$(realpath "$1") || exit 2
 export WEAVED_SRCDIR WEAVED_BUILDDIR
+# The plugin's tests start jq thousands of times, and Debian 12's needs 50 ms for it.
+[ -n "${SYSTEM_JQ:-}" ] || PATH=${WEAVED_BUILDDIR%/sanitize}/jq/bin:$PATH
 # Sanitized programs need about three times the CPU time, so fewer tests run.
 per_core=5
 [ -z "${SANITIZE:-}" ] || per_core=2
