@@ -126,7 +126,7 @@ capture() {		# namespace interface
 }
 
 packets() {		# namespace
-	tcpdump -r "$work/$1.pcap" 2>/dev/null | wc -l
+	tcpdump -n -r "$work/$1.pcap" 2>/dev/null | wc -l
 }
 
 enough() {		# namespace
