@@ -165,3 +165,13 @@ group_depends_on_its_own_steps_and_on_the_product_body() {
 	atf_check_equal "$groups" "$(checks_that_read regress/cluster/common.sh)"
 	atf_check_equal "$groups $others" "$(checks_that_read weaved/main.c)"
 }
+
+# A name server that does not answer would hold the demo up for minutes.
+demo_sends_nothing_from_the_machine_head() { atf_set require.user root; }
+demo_sends_nothing_from_the_machine_body() {
+	# shellcheck disable=SC2016 # for the inner shell
+	atf_check -o save:out -e ignore unshare --net sh -ec '
+	    "$WEAVED_SRCDIR/regress/run/demo.sh" "$WEAVED_BUILDDIR"
+	    nstat -asz IpOutNoRoutes'
+	atf_check -o match:'^== Done' -o match:'^IpOutNoRoutes +0 ' cat out
+}
