@@ -52,7 +52,9 @@ engine_start_workers(const struct imsg_start *start)
 	if (start->lanes == 0 || start->lanes > CTL_LANES_MAX)
 		fatal_bug("the parent process sent an invalid number of lanes");
 	engine.lanes = start->lanes;
-	time_slice_shorten();
+	/* With more lanes than "auto" chooses, short slices slow TCP down. */
+	if (engine.lanes == 1 || start->poll)
+		time_slice_shorten();
 	if ((fd = workers_start(
 		 engine.lanes, start->poll != 0, engine_watch_lane)) == -1)
 		fatalx("cannot start %u workers: %s; raise the limit on "

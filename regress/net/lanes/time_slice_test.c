@@ -12,8 +12,6 @@
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/test.h"
 
-#define LANES 3
-
 /* Returns sched_runtime of sched_getattr(2), which is 0 before Linux 6.12. */
 static uint64_t
 slice_of(long thread)
@@ -28,43 +26,74 @@ slice_of(long thread)
 }
 
 static pid_t
-start_engine(void)
+start_engine(const char *workers)
 {
 	struct host *host = net_host(net_new(NET_ENCRYPTED));
 
-	host_option(host, "workers", "%d", LANES);
+	host_option(host, "workers", "%s", workers);
 	host_start(host);
 	return host_process(host, "engine");
 }
 
-TEST(each_lane_has_a_shorter_slice_than_other_programs)
+/* Checks whether each thread of the engine has a shorter slice than we have. */
+static void
+check_slices(const char *workers, bool shorter)
 {
 	char pattern[64];
 	glob_t threads;
 
 	if (slice_of(0) == 0)
 		atf_tc_skip("this kernel has no time slices to choose");
-	snprintf(pattern, sizeof(pattern), "/proc/%d/task/*", start_engine());
+	snprintf(
+	    pattern, sizeof(pattern), "/proc/%d/task/*", start_engine(workers));
 	ATF_REQUIRE_EQ(0, glob(pattern, 0, NULL, &threads));
-	ATF_CHECK(threads.gl_pathc >= LANES);
 	for (size_t i = 0; i < threads.gl_pathc; i++) {
 		const char *id = strrchr(threads.gl_pathv[i], '/') + 1;
 
-		ATF_CHECK(slice_of(strtol(id, NULL, 10)) < slice_of(0));
+		ATF_CHECK_EQ(
+		    shorter, slice_of(strtol(id, NULL, 10)) < slice_of(0));
 	}
 	globfree(&threads);
+}
+
+static void
+keep_to_one_core(void)
+{
+	cpu_set_t cores;
+
+	CPU_ZERO(&cores);
+	CPU_SET((size_t)sched_getcpu(), &cores);
+	ATF_REQUIRE_EQ(0, sched_setaffinity(0, sizeof(cores), &cores));
+}
+
+TEST(each_lane_has_a_shorter_slice_than_other_programs)
+{
+	check_slices("auto", true);
+}
+
+TEST(only_lane_of_a_host_with_one_core_has_a_short_slice)
+{
+	keep_to_one_core();
+	check_slices("auto", true);
+}
+
+TEST(lanes_that_lack_cores_keep_the_usual_slice)
+{
+	keep_to_one_core();
+	check_slices("2", false);
 }
 
 TEST(engine_keeps_the_nice_value_of_the_operator)
 {
 	const int niceness = nice(1);
 
-	ATF_CHECK_EQ(niceness, getpriority(PRIO_PROCESS, (id_t)start_engine()));
+	ATF_CHECK_EQ(
+	    niceness, getpriority(PRIO_PROCESS, (id_t)start_engine("auto")));
 }
 
 TEST(engine_keeps_the_policy_of_the_operator)
 {
 	ATF_REQUIRE_EQ(
 	    0, sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0}));
-	ATF_CHECK_EQ(SCHED_BATCH, sched_getscheduler(start_engine()));
+	ATF_CHECK_EQ(SCHED_BATCH, sched_getscheduler(start_engine("auto")));
 }
