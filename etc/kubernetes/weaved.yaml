@@ -18,7 +18,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -28,7 +28,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   # The nodes are the peers. The pods are for network policies, and tell whether
   # a pod of this node has got another network.
@@ -58,7 +58,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -79,7 +79,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   - apiGroups: ['']
     resources: [configmaps]
@@ -103,7 +103,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -123,7 +123,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   clusterIP: None
   # A node that is not ready is the one to look at.
@@ -145,7 +145,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
   annotations:
     weaved/password-secret: weave-passwd/weave-passwd
 spec:
@@ -200,7 +200,7 @@ spec:
         - operator: Exists
       containers:
         - name: weave
-          image: "weaved:0.9.0"
+          image: "weaved:0.10.0"
           imagePullPolicy: IfNotPresent
           # "kubectl weave status" shows why a new pod has failed.
           terminationMessagePolicy: FallbackToLogsOnError
@@ -359,7 +359,7 @@ spec:
         # configuration in /etc/cni/net.d. It is no init container, because in
         # an update the pods would wait for that, too.
         - name: weave-cni
-          image: "weaved:0.9.0"
+          image: "weaved:0.10.0"
           imagePullPolicy: IfNotPresent
           command: [/usr/lib/weaved/install-cni, stay]
           env:
@@ -438,7 +438,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   matchConstraints:
     resourceRules:
@@ -485,7 +485,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   policyName: weaved
   validationActions: [Deny]
