@@ -534,9 +534,11 @@ check-strict-lint-now:
 check-strict-plain-now: strict-needs
 	@AGAIN_MAX=0 SYSTEM_JQ=yes $(MAKE) --no-print-directory check SLOW=yes \
 	    SKIPS=regress/skips
+# These cases run only scripts, so sanitizers would add nothing.
+ONLY_SCRIPTS = etc/(bench|plugin.*|rotate)_test:.*
 check-strict-sanitized-now: strict-needs
-	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes \
-	    SANITIZE=address,undefined
+	@AGAIN_MAX=0 EXCEPT='$(ONLY_SCRIPTS)' $(MAKE) --no-print-directory check \
+	    SLOW=yes SANITIZE=address,undefined
 strict-needs:
 	$(if $(WEAVER),,$(error name the router of Weave Net 2.8.1: WEAVER=PATH))
 	$(if $(wildcard $(PUBLIC_DATA)),,$(error name the folder with the public \

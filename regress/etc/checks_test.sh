@@ -127,6 +127,11 @@ one_program_runs_although_the_others_are_not_built_body() {
 	atf_check -o match:'^1 passed, 0 failed$' env PROGRAMS=a_test regress/run/check.sh . a_test:plain
 }
 
+excepted_cases_do_not_run_body() {
+	printf '%s\n' 'good_body() { :; }' 'bad_body() { atf_fail ran; }' | make_suite
+	atf_check -o match:'^1 passed, 0 failed$' env EXCEPT='.*:bad' regress/run/check.sh .
+}
+
 all_checks_are_announced_and_run_after_a_failure_body() {
 	export CHECK_LOCK="$PWD/lock"
 	echo "bad good lacks:; @$WEAVED_SRCDIR/regress/run/once.sh passed/\$@ \$@.txt sh \$@.txt" >Makefile

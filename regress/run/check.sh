@@ -11,6 +11,7 @@
 #
 # AGAIN_MAX (5) is how many failed tests run again; if more failed, none does.
 # PART=quick runs the cases that regress/quick lists, PART=slow all others.
+# EXCEPT is a regular expression for cases that shall not run.
 # SUITE=unit runs the tests of regress/unit only; the others need not exist.
 # PROGRAMS lists the programs that the filters select; the others need not exist.
 # SKIPS names a file of the expected skips; any other skip counts as a failure.
@@ -34,7 +35,7 @@ export WEAVED_SRCDIR WEAVED_BUILDDIR
 # Sanitized programs need about three times the CPU time, so fewer tests run.
 per_core=5
 [ -z "${SANITIZE:-}" ] || per_core=2
-skips=${SKIPS:-} part=${PART:-} programs=${PROGRAMS:-}
+skips=${SKIPS:-} part=${PART:-} programs=${PROGRAMS:-} except=${EXCEPT:-}
 shift
 
 again_max=${AGAIN_MAX-5}
@@ -51,7 +52,7 @@ list() {		# kyua filter...; prints the names of the cases of PART
 	sed '/^#/d; /^$/d' regress/quick >"$state/quick"
 	kyua list --verbose --kyuafile="$suite/Kyuafile" \
 	    --build-root="$root/$suite" "$@" >"$state/list" || return
-	awk '/^[^ ]/ { print $1 }' "$state/list" >"$state/all"
+	awk '/^[^ ]/ { print $1 }' "$state/list" | grep -vxE "$except" >"$state/all"
 	case $part in
 	quick) grep -xEf "$state/quick" "$state/all" ;;
 	slow) grep -vxEf "$state/quick" "$state/all" ;;

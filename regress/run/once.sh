@@ -14,7 +14,7 @@ shift 2
 inputs() {
 	local name
 	echo "$@"
-	for name in ARCHITECTURES BARE_USER CC CFLAGS DOCKER HOST_RANGES LOSS_MS OCI_RUNTIME ONLY PROXY RELEASE SANITIZE STACK STEPS VALUES; do
+	for name in ARCHITECTURES BARE_USER CC CFLAGS DOCKER EXCEPT HOST_RANGES LOSS_MS OCI_RUNTIME ONLY PROXY RELEASE SANITIZE STACK STEPS VALUES; do
 		echo "$name=${!name:-}"
 	done
 	find "${paths[@]}" ! -type d -printf '%m %p %l\n' | LC_ALL=C sort &&
