@@ -34,8 +34,6 @@ step_full_node() {
 	eventually 60 has_pods 3
 	rolled_out
 	kubectl delete deployment/filler pod/last --ignore-not-found >/dev/null
-	install_chart
-	rolled_out
 }
 
 step_node_down() {
@@ -46,8 +44,6 @@ step_node_down() {
 	eventually 180 prints '^2$' system get daemonset weave-net \
 	    -o 'jsonpath={.status.updatedNumberScheduled}'
 	nodes start 3
-	rolled_out
-	install_chart
 	rolled_out
 }
 

@@ -3,16 +3,17 @@
 
 group_releases() {
 	is_default_cluster || return 0
-	echo start network upgrade upgrade_chart before_hand_over last_release
+	echo start upgrade upgrade_chart before_hand_over last_release
 }
 
 # Installs a release by its manifest, and upgrades it to the chart under traffic.
 step_upgrade() {
 	local before
-	remove_weaved
+	add_dns
 	new_password | system create secret generic weave-passwd --from-file weave-passwd=/dev/stdin
 	kubectl apply -f "$old_manifest/weaved.yaml" >/dev/null
 	rolled_out
+	start_dns
 	prints 'Version: 0.1.0' kubectl weave --node node1 status >/dev/null
 	before=$(password)
 	start_traffic weaved:latest

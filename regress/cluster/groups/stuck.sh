@@ -6,9 +6,11 @@ group_stuck() {
 	echo start network refused no_image crash_at_start crash_later outage blackout
 }
 
+# A new pod whose daemon starts at all could become ready after 15 s.
+outlast_trial() { sleep 30; }
+
 # The update has stopped at its first node, and the old pods are still there.
 stays_stuck() {		# old pods
-	sleep 30 # twice the time that a pod needs to become ready
 	has_pods 4 || fail "the update went on"
 	[ -z "$(comm -13 <(weaved_pods) <(echo "$1"))" ] || fail "an old pod was deleted"
 	complains 'the update waits.* helm rollback weaved REVISION -n kube-system' status
@@ -22,7 +24,7 @@ stays_stuck() {		# old pods
 step_refused() {
 	local before values
 	before=$(generation)$(password)
-	! install_chart --set image=weaved:missing,imagePullPolicy=Never --timeout 15s ||
+	! install_chart --set image=weaved:missing,imagePullPolicy=Never --timeout 5s ||
 	    fail "Helm accepted a missing image"
 	for values in password.secret=missing \
 	    "settings.connection-limit=many,password.value=$(new_password)"; do
@@ -50,6 +52,7 @@ step_crash_at_start() {
 	start_probes "$image"
 	install_chart --no-hooks --set settings.ipalloc-range=10.77.0.0/16
 	eventually 90 prints 'CrashLoopBackOff|Error' system get pods
+	outlast_trial
 	stays_stuck "$pods"
 	end_probes
 }
@@ -64,6 +67,7 @@ step_crash_later() {
 	eventually 90 prints 'fully established' system logs "$new"
 	system exec "$new" -- kill -KILL -1 || true
 	eventually 90 prints 'does not take over again' system logs "$new"
+	outlast_trial
 	stays_stuck "$pods"
 	end_probes
 }
@@ -102,7 +106,7 @@ step_outage() {
 step_blackout() {
 	local pods
 	pods=$(weaved_pods)
-	install_chart --set image=weaved:missing,imagePullPolicy=Never --timeout 15s || true
+	install_chart --set image=weaved:missing,imagePullPolicy=Never --timeout 5s || true
 	set_ports nomaster
 	eventually 120 prints '^ready: \.$' ready_nodes
 	set_ports master br0

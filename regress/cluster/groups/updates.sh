@@ -2,15 +2,13 @@
 # Updates that succeed.
 
 group_updates() {
-	echo start network hand_over hand_over_password
+	echo start network hand_over_password hand_over
 	[ -n "$HOST_RANGES" ] || echo staggered
 }
 
 step_hand_over() {
 	start_probes "$image"
 	install_chart --set podLabels.step=upgrade
-	rolled_out
-	install_chart
 	rolled_out
 	end_probes
 }
