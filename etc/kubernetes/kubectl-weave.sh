@@ -145,6 +145,9 @@ def pods_network: select(.status or unreachable) |
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
+	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
+		if startswith("weave-") then "delete the pod of weaved on that node, whose successor installs it"
+		else "update it, or remove it from 10-weave.conflist" end),
 	(.move_warning // empty),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it, then drain and reboot the node");
@@ -691,6 +694,13 @@ add as $answers |
 $cluster[0].nodes[] | . + ($answers[.node] // {error: ""}) |
 if .[$field] == null and .running
 then .state = "does not answer" else . end
+'
+
+jq_cni='# Turns the text that pod/foreign.sh and pod/plugins.sh print into an object. Only
+# the "type" of an entry or of its "ipam" names a plugin.
+
+split("\n") | [.[2:] | join("\n") | fromjson? | .plugins[]? | (.type, .ipam.type)?] as $plugins |
+{foreign: (.[0] // ""), misfits: (.[1] // "" | split(" ") | map(select(IN($plugins[] | strings))))}
 '
 
 jq_denied='# Prints the refused connections of all nodes, the newest last.
@@ -1948,6 +1958,26 @@ describe chosen "$(echo "$files" | grep -v multus | head -n 1)"
 [ ! -e 05-weave.conflist ] || echo linked
 '
 
+pod_plugins='# Prints a line with each "type" of weaved'\''s CNI configuration for which the node has
+# no plugin, or one that lacks its version of CNI; and then that configuration. A
+# plugin that does not run in this container is trusted.
+
+values() {		# key
+	grep -so "\"$1\" *: *\"[[:alnum:]._-]*\"" 10-weave.conflist | cut -d '\''"'\'' -f 4
+}
+
+version=$(values cniVersion | head -n 1)
+for name in $(values type); do
+	plugin=/host/opt/cni/bin/$name
+	if [ ! -e "$plugin" ] || CNI_COMMAND=VERSION timeout 10 "$plugin" </dev/null 2>/dev/null |
+	    tr -d '\''\n'\'' | grep -o '\''"supportedVersions"[^]]*'\'' | grep -qvF "\"$version\""; then
+		printf '\''%s '\'' "$name"
+	fi
+done
+echo
+head -c 65536 10-weave.conflist 2>/dev/null || :
+'
+
 pod_report='# Prints the state of a node for the report.
 
 for command in "weavectl status" "weavectl doctor" \
@@ -2064,8 +2094,8 @@ in_installer() {	# pod script
 # daemon knows it of those that run. The runtime takes the first configuration,
 # which may pass pods on to us, as Multus does.
 ask_cni() {		# pod
-	if said=$(in_installer "$1" "$pod_foreign" 2>/dev/null); then
-		jq -n --arg said "$said" '{foreign: $said}'
+	if said=$(in_installer "$1" "$pod_foreign$pod_plugins" 2>/dev/null); then
+		printf %s "$said" | jq -Rs "$jq_cni"
 	else
 		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
 		    jq -R '{installer_log: .}'

@@ -49,6 +49,28 @@ advice_fits_the_plugin_and_its_directory_body() {
 	weave_says 1 '; update that plugin' status
 }
 
+missing_or_old_plugin_is_named_without_events_body() {
+	cluster
+	rm events.json a.bin/portmap
+	for node in b=0.4.0 c=1.0.0; do
+		printf '#!/bin/sh\necho '\''{"supportedVersions": ["%s"]}'\' "${node#*=}" \
+		    >"${node%=*}.bin/portmap"
+	done
+	chmod +x b.bin/portmap c.bin/portmap
+	weave_says 1 '^warning: a, b: no pod can start, because the CNI plugin portmap' status
+	rm a.bin/weave-net
+	weave_says 1 'plugin weave-net is missing or too old; delete the pod of weaved' status
+}
+
+nested_type_names_no_plugin_body() {
+	cluster
+	change b.cni/10-weave.conflist '.plugins += [{type: "portmap", policy: {type: "k8s"}}]'
+	echo '{"type": "weave-cut-off"' >c.cni/10-weave.conflist
+	weave_says 0 '^b  *ok' status
+	change b.cni/10-weave.conflist '.plugins[0].ipam = {type: "dhcp"}'
+	weave_says 1 '^warning: b: .* plugin dhcp is missing' status
+}
+
 old_event_is_no_problem_body() {
 	cluster_with_failure
 	cp waiting.json failed.json

@@ -44,7 +44,7 @@ cluster() {
 		! cat "$said.refusal" 2>/dev/null ;;
 	*'-o name') case $* in *nodeName=[abc]\ *) echo pod/it ;; esac ;;
 	*exec*weave-cni*) for script; do :; done
-		sh -c "cd $pod.cni${script#*net.d}" ;;
+		sh -c "cd $pod.cni$(printf %s "${script#*net.d}" | sed "s,/host/opt/cni/bin,../$pod.bin,")" ;;
 	*'exec pod/it'*) [ ! -e b.silent ] || { echo 'error: No agent available' >&2; exit 1; } ;;
 	*'-j flows'* | *'-j policy try'*) echo '{"Flows": [], "RecordedSeconds": 9}' ;;
 	*'-j policy denied') echo '[]' ;;
@@ -103,7 +103,8 @@ cluster() {
 		jq --arg self $node '[.[0] + {NickName: (["a", "b", "c"] - [$self])[]}]' \
 		    "$golden/connections.json" >$node.connections
 		jq '.Checks = []' "$golden/doctor-well.json" >$node.doctor
-		mkdir $node.cni
+		mkdir $node.cni $node.bin
+		touch $node.bin/weave-net $node.bin/portmap
 		cp "$WEAVED_SRCDIR/etc/cni/10-weave.conflist" $node.cni/
 	done
 }

@@ -89,8 +89,8 @@ in_installer() {	# pod script
 # daemon knows it of those that run. The runtime takes the first configuration,
 # which may pass pods on to us, as Multus does.
 ask_cni() {		# pod
-	if said=$(in_installer "$1" "$pod_foreign" 2>/dev/null); then
-		jq -n --arg said "$said" '{foreign: $said}'
+	if said=$(in_installer "$1" "$pod_foreign$pod_plugins" 2>/dev/null); then
+		printf %s "$said" | jq -Rs "$jq_cni"
 	else
 		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
 		    jq -R '{installer_log: .}'

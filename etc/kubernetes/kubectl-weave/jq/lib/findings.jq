@@ -101,6 +101,9 @@ def pods_network: select(.status or unreachable) |
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
+	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
+		if startswith("weave-") then "delete the pod of weaved on that node, whose successor installs it"
+		else "update it, or remove it from 10-weave.conflist" end),
 	(.move_warning // empty),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it, then drain and reboot the node");
