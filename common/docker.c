@@ -27,6 +27,12 @@ docker_owner_name(const char *id)
 }
 
 bool
+docker_is_nameless_owner(const char *id)
+{
+	return docker_is_owner(id) && docker_owner_name(id) == NULL;
+}
+
+bool
 docker_endpoint_ok(const struct ctl_endpoint *endpoint)
 {
 	if (!ctl_valid(CTL_ENDPOINT, endpoint, sizeof(*endpoint)))

@@ -41,6 +41,8 @@ bool docker_is_id(const char *text, size_t digits);
 bool docker_is_owner(const char *id);
 /* Returns the part of an id that stands for a container's name, or NULL. */
 const char *docker_owner_name(const char *id);
+/* Returns true for the ids of Docker 28 and older, which have no such part. */
+bool docker_is_nameless_owner(const char *id);
 /* Returns true if the endpoint names only what belongs to the driver. */
 bool docker_endpoint_ok(const struct ctl_endpoint *endpoint);
 

@@ -619,18 +619,40 @@ cut_power(struct host *host)
 TEST(address_follows_only_a_name_through_a_power_cut)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
-	int web, db, nameless;
+	int web, db, nameless, other;
 
 	host_start(host);
 	web = allocate(host, "web");
 	db = allocate(host, "db");
 	nameless = allocate(host, "");
+	other = allocate(host, "");
 	cut_power(host);
 	release(host, web);
 	release(host, nameless);
-	ATF_CHECK(allocate(host, "") > nameless);
+	release(host, other);
+	ATF_CHECK(allocate(host, "") > other);
 	ATF_CHECK_EQ(db, allocate(host, "db"));
 	ATF_CHECK_EQ(web, allocate(host, "web"));
+}
+
+TEST(only_container_keeps_its_address_when_docker_starts)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	int only;
+
+	host_start(host);
+	only = allocate(host, "");
+	release(host, only);
+	docker_start(host);
+	ATF_REQUIRE_EQ(only, allocate(host, ""));
+
+	/* A shutdown stops the container, and a power cut does not. */
+	release(host, only);
+	cut_power(host);
+	ATF_REQUIRE_EQ(only, allocate(host, ""));
+	cut_power(host);
+	release(host, only);
+	ATF_CHECK_EQ(only, allocate(host, ""));
 }
 
 TEST(start_of_docker_ends_the_guessing)

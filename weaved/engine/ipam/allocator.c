@@ -28,6 +28,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/docker.h"
 #include "common/log.h"
 #include "common/vis.h"
 #include "weaved/engine/ipam/allocator_internal.h"
@@ -110,6 +111,7 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 		ipam->conf.init = IPAM_INIT_OBSERVER;
 	ipam->owning = ring_owners(&ipam->ring, &ipam->nowning);
 	ports_start(ipam, now);
+	ipam->space.released.last_stop = now;
 	set_nickname(ipam, conf->name, conf->nickname);
 	ipam->synced = conf->host_ranges;
 	if (!ipam_publish_first(ipam) ||
@@ -280,6 +282,22 @@ ipam_forget(struct ipam *ipam, struct owner *owner)
 	if (owners_find_addr(&ipam->owners, addr) == NULL)
 		space_release(&ipam->space, addr, id);
 	ipam_changed(ipam);
+}
+
+void
+ipam_forget_stopped(struct ipam *ipam, struct owner *owner, uint64_t now)
+{
+	struct released *released = &ipam->space.released;
+	const uint32_t addr = owner->addr;
+	/* Both are 0 in a record from before a power cut. */
+	const bool has_run =
+	    owner->assigned_scan != 0 || owner->attached_scan != 0;
+	const bool may_return = docker_is_nameless_owner(owner->id) &&
+	    (has_run || released->docker_is_starting);
+
+	ipam_forget(ipam, owner);
+	if (may_return)
+		released_container_stopped(released, addr, now);
 }
 
 /*

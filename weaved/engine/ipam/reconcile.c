@@ -414,7 +414,7 @@ free_gone(struct ipam *ipam, uint64_t now)
 		} else if (owner->assigned_scan < scan &&
 		    ports_may_free(
 			owner, exhausted || is_wanted(ipam, owner), now)) {
-			ipam_forget(ipam, owner);
+			ipam_forget_stopped(ipam, owner, now);
 			count++;
 		}
 	}

@@ -56,7 +56,6 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 	const char *id = request->owner;
 	struct owner *owner, *next, *copy;
 	char text[IPV4_STRLEN];
-	bool has_run = false;
 	struct reason why;
 
 	for (owner = owners_first(&ipam->owners, id);
@@ -85,15 +84,10 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 			copy = owners_find(&request->released, id, owner->addr);
 			copy_lifetime(copy, owner);
 		}
-		/* Both are 0 in a record from before a power cut. */
-		has_run |=
-		    owner->assigned_scan != 0 || owner->attached_scan != 0;
-		ipam_forget(ipam, owner);
+		ipam_forget_stopped(ipam, owner, now);
 		ipam->ports.released = ipam->ports.asked;
 		request->count++;
 	}
-	if (has_run)
-		released_container_stopped(&ipam->space.released, id);
 	ipam->counters.releases += request->count;
 	if (request->count == 0)
 		request_fail(ipam, request, REASON(ADDRESS_NONE));

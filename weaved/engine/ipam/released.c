@@ -55,65 +55,45 @@ released_add(struct released *released, struct released_address entry)
 	released->list[released->n++] = entry;
 }
 
-static bool
-is_nameless_container(const char *id)
+static void
+change_guesses(struct released *released, enum guess from, enum guess to)
 {
-	return docker_is_owner(id) && docker_owner_name(id) == NULL;
+	for (size_t i = 0; i < released->n; i++)
+		if (released->list[i].guess == from)
+			released->list[i].guess = to;
 }
 
 void
-released_container_stopped(struct released *released, const char *id)
+released_container_stopped(
+    struct released *released, uint32_t addr, uint64_t now)
 {
-	const uint64_t owner = released_hash(id);
-
+	if (now - released->last_stop > RELEASED_TOGETHER_MS)
+		change_guesses(released, GUESS_LATEST, GUESS_UNTIL_START);
+	released->last_stop = now;
 	for (size_t i = 0; i < released->n; i++)
-		if (released->list[i].owner == owner)
-			released->list[i].guessable = is_nameless_container(id);
-}
-
-static void
-end_guessing(struct released *released)
-{
-	for (size_t i = 0; i < released->n; i++)
-		released->list[i].guessable = false;
+		if (released->list[i].addr == addr)
+			released->list[i].guess = GUESS_LATEST;
 }
 
 void
 released_docker_started(struct released *released)
 {
-	end_guessing(released);
 	released->docker_is_starting = true;
-}
-
-static bool
-several_have_stopped(const struct released *released)
-{
-	const struct released_address *last = NULL;
-
-	for (size_t i = 0; i < released->n; i++) {
-		const struct released_address *entry = &released->list[i];
-
-		if (!entry->guessable)
-			continue;
-		if (last != NULL && last->owner != entry->owner)
-			return true;
-		last = entry;
-	}
-	return false;
 }
 
 /*
  * After a crash, Docker releases old addresses only at its next start, before
- * it asks for any. With live-restore, the same calls are an ordinary restart,
- * which keeps its address if it is that of a single container.
+ * it asks for any. So its start takes effect at its first request.
  */
 bool
 released_begin_guess(struct released *released, const char *id)
 {
-	if (!is_nameless_container(id))
+	if (!docker_is_nameless_owner(id))
 		return false;
-	if (released->docker_is_starting && several_have_stopped(released))
-		end_guessing(released);
+	if (released->docker_is_starting) {
+		change_guesses(released, GUESS_UNTIL_START, GUESS_NEVER);
+		change_guesses(released, GUESS_LATEST, GUESS_IF_ALONE);
+	}
 	released->docker_is_starting = false;
 	return true;
 }

@@ -199,6 +199,33 @@ space_set_owned(struct space *space, const struct ip_range *ranges, size_t n)
 	return true;
 }
 
+static bool
+is_available(const struct space *space, struct ip_range range, uint32_t addr)
+{
+	return addr >= range.start && addr < range.end &&
+	    list_contains(&space->free, addr) &&
+	    !list_contains(&space->fixed, addr);
+}
+
+/* Applies GUESS_IF_ALONE to the addresses of one subnet. */
+static void
+drop_ambiguous_guesses(struct space *space, struct ip_range range)
+{
+	struct released_address *first = NULL;
+
+	for (size_t i = 0; i < space->released.n; i++) {
+		struct released_address *entry = &space->released.list[i];
+
+		if (entry->guess != GUESS_IF_ALONE ||
+		    !is_available(space, range, entry->addr))
+			continue;
+		if (first == NULL)
+			first = entry;
+		else
+			first->guess = entry->guess = GUESS_NEVER;
+	}
+}
+
 /*
  * Returns the address that this container has released last, or else the lowest
  * guess, which is right if containers start in their first order; or else 0.
@@ -210,17 +237,16 @@ find_old_address(struct space *space, struct ip_range range, const char *id)
 	const uint64_t owner = released_hash(id);
 	uint32_t lowest = 0;
 
+	drop_ambiguous_guesses(space, range);
 	for (size_t i = space->released.n; i-- > 0;) {
 		const struct released_address *entry = &space->released.list[i];
 		const uint32_t addr = entry->addr;
 
-		if (addr < range.start || addr >= range.end ||
-		    !list_contains(&space->free, addr) ||
-		    list_contains(&space->fixed, addr))
+		if (!is_available(space, range, addr))
 			continue;
 		if (entry->owner == owner)
 			return addr;
-		if (may_guess && entry->guessable &&
+		if (may_guess && entry->guess != GUESS_NEVER &&
 		    (lowest == 0 || addr < lowest))
 			lowest = addr;
 	}

@@ -60,8 +60,9 @@ put_released(struct gob_encoder *enc, const struct released *released)
 			continue;
 		bytes_put_uint(enc, entry->addr, 4);
 		bytes_put_uint(enc, entry->owner, 8);
-		bytes_put_uint(
-		    enc, entry->guessable && !released->docker_is_starting, 1);
+		bytes_put_uint(enc,
+		    released->docker_is_starting ? GUESS_NEVER : entry->guess,
+		    1);
 		n++;
 	}
 	if (n == 0)
@@ -155,7 +156,7 @@ read_released(struct released *released, const uint8_t *state, size_t len)
 
 		entry.addr = (uint32_t)bytes_take_uint(&in, 4);
 		entry.owner = bytes_take_uint(&in, 8);
-		entry.guessable = bytes_take_uint(&in, 1) != 0;
+		entry.guess = (enum guess)(bytes_take_uint(&in, 1) % GUESSES);
 		released_add(released, entry);
 	}
 }

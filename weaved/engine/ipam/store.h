@@ -7,7 +7,7 @@
  * 	name 8   start 4   end 4   uid 8
  * 	length of the next four lines 4
  * 	state as it is gossiped (messages.h)
- * 	for each address that Docker released: address 4, owner 8, guessable 1
+ * 	for each address that Docker released: address 4, owner 8, guess 1
  * 	if there are any: their number 4; then "released"
  * 	for each address that has an owner: enum owner_port 1; then "ports"
  * 	number of addresses 4
