@@ -131,8 +131,10 @@ def with_cni_advice($error):
 # See jq/sandboxes.jq. A cause may contain the pod'\''s name, so there can be many.
 def sandbox_groups: select(.up) | $cluster[0].sandboxes[.node][]?;
 def some_pods: .example + if .count > 1 then " and \(.count - 1) more" else "" end;
-def failed_sandboxes: [sandbox_groups | select(.cause)][:3][] as $group |
+def failed_sandboxes: [sandbox_groups | select(.cause and (.own | not))][:3][] as $group |
 	"no network for the pod \($group | some_pods): \(with_cni_advice($group.cause))";
+def special_sandboxes: [sandbox_groups | select(.own)][:3][] |
+	"the runtime refuses the pod \(some_pods), probably for its own settings: \(.cause)";
 def slow_sandboxes: sandbox_groups | select(.cause == null) | "no address after 30 s for the pod \(some_pods); " +
 	"unless kubectl describe pod shows that it waits for an image or a volume, the runtime or a CNI plugin may hang";
 def unknown_sandboxes: $cluster[0].sandboxes_error // empty | "it is unknown whether all pods get a network: " + .;
@@ -156,7 +158,7 @@ def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_net
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
 def covers_memberlist: scope | .InForce == "node-to-node" and all(.ExemptPorts[]?; . != 7946);
-def limits: .move_notes[]?, slow_sandboxes,
+def limits: .move_notes[]?, special_sandboxes, slow_sandboxes,
 	(clear_family | "\(.) traffic to the node'\''s own address is not encrypted, despite encryptionScope"),
 	(select(covers_memberlist and (.node | IN($cluster[0].speakers[]?))) | "MetalLB'\''s speakers lose each other while " +
 		"weaved is down, and then announce the same addresses; add port 7946 to encryptionExemptPorts"),
@@ -1581,7 +1583,8 @@ valueFrom: {secretKeyRef: {name: $name, key: $key, optional: true}}}]}]}}}}
 
 jq_sandboxes='# Adds "sandboxes" to cluster.json. For each node, it has the groups of pods that
 # lack a sandbox for the same cause, the largest first. A group can span nodes, and
-# is {cause, count, example}. Its cause is null if the kubelet has reported none.
+# is {cause, own, count, example}. Its cause is null if the kubelet has reported none.
+# With "own", the cause is probably in the pods'\'' settings, and the node is well.
 # Variables: events pods
 '"$jq_objects"'
 '"$jq_runtime"'
@@ -1595,6 +1598,10 @@ def waits_since: sandbox.lastTransitionTime // .metadata.creationTimestamp;
 def may_hang: now - (waits_since | fromdateiso8601? // 0) | . > 30 and . < 600;
 # The events of a static pod have the ID that the kubelet has given it.
 def id: .metadata | "\(.namespace) \(.annotations["kubernetes.io/config.mirror"] // .uid)";
+def wants_special_sandbox: (.spec | .runtimeClassName or .setHostnameAsFQDN or .hostUsers == false) or
+	(.spec.securityContext | .sysctls[0] or .seLinuxOptions or .seccompProfile.localhostProfile);
+def is_own_fault($cause): ($cause | test("memory limit|bandwidth (info|annotation)")) or
+	(wants_special_sandbox and ($cause | test("plugin|CNI") | not));
 
 # Takes a pod'\''s events. If the runtime cannot remove a sandbox either, the kubelet
 # repeats only SandboxChanged, and the event with the cause expires.
@@ -1605,9 +1612,9 @@ def cause: (map(select(.reason == "FailedCreatePodSandBox")) | max_by(.lastTimes
     .["\($event.metadata.namespace) \($event.involvedObject.uid)"] += [$event])) as $events_of |
 [$pods | objects_of | select(needs_network and lacks_sandbox) | sandbox.lastTransitionTime as $since |
     ([$events_of[id][]? | select(.lastTimestamp >= $since)] | cause) as $cause | select($cause or may_hang) |
-    {$cause, node: .spec.nodeName, pod: "\(.metadata.namespace)/\(.metadata.name)"}] as $waiting |
-.sandboxes = reduce ($waiting | group_by(.cause) | sort_by(-length)[]) as $group ({};
-    .[$group | map(.node | values) | unique[]] += [$group | {cause: .[0].cause, count: length, example: .[0].pod}])
+    {$cause, own: ($cause and is_own_fault($cause)), node: .spec.nodeName, pod: "\(.metadata.namespace)/\(.metadata.name)"}] as $waiting |
+.sandboxes = reduce ($waiting | group_by(.cause, .own) | sort_by(-length)[]) as $group ({};
+    .[$group | map(.node | values) | unique[]] += [$group[0] | {cause, own, count: ($group | length), example: .pod}])
 '
 
 jq_sandboxes_unlisted='# A pod that has lost its sandbox can go on showing its old address. So this prints

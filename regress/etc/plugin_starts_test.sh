@@ -71,6 +71,22 @@ nested_type_names_no_plugin_body() {
 	weave_says 1 '^warning: b: .* plugin dhcp is missing' status
 }
 
+pod_with_a_wrong_setting_is_only_a_note_body() {
+	cluster_with_failure
+	cp waiting.json plain.json
+	for setting in '.runtimeClassName = "gpu"' '.setHostnameAsFQDN = true' '.securityContext.sysctls = [{}]'; do
+		jq ".items[0].spec |= ($setting)" plain.json >waiting.json
+		weave_says 0 '^note: b: the runtime refuses the pod shop/web, .*: disk full$' status
+	done
+	weave_says 0 '^ok ' doctor
+	weave_says 0 'The test passed' test
+	has_failed web 'plugin type="tuning" failed (add)'
+	weave_says 1 '^warning: b: no network for the pod shop/web' status
+	cp plain.json waiting.json
+	has_failed web 'container init was OOM-killed (memory limit too low?)'
+	weave_says 0 '^note: b: the runtime refuses' status
+}
+
 old_event_is_no_problem_body() {
 	cluster_with_failure
 	cp waiting.json failed.json

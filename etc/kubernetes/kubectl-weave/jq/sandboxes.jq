@@ -1,6 +1,7 @@
 # Adds "sandboxes" to cluster.json. For each node, it has the groups of pods that
 # lack a sandbox for the same cause, the largest first. A group can span nodes, and
-# is {cause, count, example}. Its cause is null if the kubelet has reported none.
+# is {cause, own, count, example}. Its cause is null if the kubelet has reported none.
+# With "own", the cause is probably in the pods' settings, and the node is well.
 # Variables: events pods
 include "objects";
 include "runtime";
@@ -14,6 +15,10 @@ def waits_since: sandbox.lastTransitionTime // .metadata.creationTimestamp;
 def may_hang: now - (waits_since | fromdateiso8601? // 0) | . > 30 and . < 600;
 # The events of a static pod have the ID that the kubelet has given it.
 def id: .metadata | "\(.namespace) \(.annotations["kubernetes.io/config.mirror"] // .uid)";
+def wants_special_sandbox: (.spec | .runtimeClassName or .setHostnameAsFQDN or .hostUsers == false) or
+	(.spec.securityContext | .sysctls[0] or .seLinuxOptions or .seccompProfile.localhostProfile);
+def is_own_fault($cause): ($cause | test("memory limit|bandwidth (info|annotation)")) or
+	(wants_special_sandbox and ($cause | test("plugin|CNI") | not));
 
 # Takes a pod's events. If the runtime cannot remove a sandbox either, the kubelet
 # repeats only SandboxChanged, and the event with the cause expires.
@@ -24,6 +29,6 @@ def cause: (map(select(.reason == "FailedCreatePodSandBox")) | max_by(.lastTimes
     .["\($event.metadata.namespace) \($event.involvedObject.uid)"] += [$event])) as $events_of |
 [$pods | objects_of | select(needs_network and lacks_sandbox) | sandbox.lastTransitionTime as $since |
     ([$events_of[id][]? | select(.lastTimestamp >= $since)] | cause) as $cause | select($cause or may_hang) |
-    {$cause, node: .spec.nodeName, pod: "\(.metadata.namespace)/\(.metadata.name)"}] as $waiting |
-.sandboxes = reduce ($waiting | group_by(.cause) | sort_by(-length)[]) as $group ({};
-    .[$group | map(.node | values) | unique[]] += [$group | {cause: .[0].cause, count: length, example: .[0].pod}])
+    {$cause, own: ($cause and is_own_fault($cause)), node: .spec.nodeName, pod: "\(.metadata.namespace)/\(.metadata.name)"}] as $waiting |
+.sandboxes = reduce ($waiting | group_by(.cause, .own) | sort_by(-length)[]) as $group ({};
+    .[$group | map(.node | values) | unique[]] += [$group[0] | {cause, own, count: ($group | length), example: .pod}])

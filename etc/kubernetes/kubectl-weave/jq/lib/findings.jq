@@ -87,8 +87,10 @@ def with_cni_advice($error):
 # See jq/sandboxes.jq. A cause may contain the pod's name, so there can be many.
 def sandbox_groups: select(.up) | $cluster[0].sandboxes[.node][]?;
 def some_pods: .example + if .count > 1 then " and \(.count - 1) more" else "" end;
-def failed_sandboxes: [sandbox_groups | select(.cause)][:3][] as $group |
+def failed_sandboxes: [sandbox_groups | select(.cause and (.own | not))][:3][] as $group |
 	"no network for the pod \($group | some_pods): \(with_cni_advice($group.cause))";
+def special_sandboxes: [sandbox_groups | select(.own)][:3][] |
+	"the runtime refuses the pod \(some_pods), probably for its own settings: \(.cause)";
 def slow_sandboxes: sandbox_groups | select(.cause == null) | "no address after 30 s for the pod \(some_pods); " +
 	"unless kubectl describe pod shows that it waits for an image or a volume, the runtime or a CNI plugin may hang";
 def unknown_sandboxes: $cluster[0].sandboxes_error // empty | "it is unknown whether all pods get a network: " + .;
@@ -112,7 +114,7 @@ def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_net
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
 def covers_memberlist: scope | .InForce == "node-to-node" and all(.ExemptPorts[]?; . != 7946);
-def limits: .move_notes[]?, slow_sandboxes,
+def limits: .move_notes[]?, special_sandboxes, slow_sandboxes,
 	(clear_family | "\(.) traffic to the node's own address is not encrypted, despite encryptionScope"),
 	(select(covers_memberlist and (.node | IN($cluster[0].speakers[]?))) | "MetalLB's speakers lose each other while " +
 		"weaved is down, and then announce the same addresses; add port 7946 to encryptionExemptPorts"),
