@@ -1318,8 +1318,8 @@ FINDING(782, HOST_LEAKS, NOTE, BY_NETCFG, NONE,
     "this host's own packets for %s, such as those of --net=host and of log "
     "drivers, leave in clear",
     "unless it needs other machines in that range, set "
-    "\"drop-host-leaks: yes\" and reload or, to encrypt them, run: "
-    "weavectl ip expose")
+    "\"drop-host-leaks: yes\" and reload, which drops only those for the "
+    "default subnet; or to encrypt them all, run: weavectl ip expose")
 /* %s: RANGE | RANGE */
 FINDING(783, SUBNETS_ONLY, NOTE, BY_NETCFG, NONE,
     "this host routes only its own subnets into the mesh, so its packets for "
