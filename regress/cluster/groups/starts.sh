@@ -23,6 +23,8 @@ first_packet_job() {	# name node role
 		    command: ["nc", "-z", "-w", "10", "server.default.svc.cluster.local", "80"]}]}}}}'
 }
 
+jobs_have_ended() { [ "$(kubectl get jobs | grep -cE ' (Complete|Failed) ')" = $JOBS ]; }
+
 step_first_packets() {
 	local n before
 	pod server 3 "$image" 'httpd -p 80; sleep 3600'
@@ -43,7 +45,8 @@ step_first_packets() {
 	eventually 60 prints reached kubectl logs early
 	before=$(blocked_connections)
 	for n in $(seq $JOBS); do first_packet_job "job$n" $((n % 2 + 1)) client; done | kubectl create -f - >/dev/null
-	kubectl wait jobs --all --for condition=Complete --timeout 10m >/dev/null
+	eventually 600 jobs_have_ended
+	! prints Failed kubectl get jobs >/dev/null || fail "no first connection: $(kubectl logs -l role=client --prefix)"
 	[ "$(blocked_connections)" = "$before" ] || fail "packets were refused: $(kubectl weave policy denied)"
 	first_packet_job stranger 1 other | kubectl create -f - >/dev/null
 	kubectl wait job/stranger --for condition=Failed --timeout 2m >/dev/null
