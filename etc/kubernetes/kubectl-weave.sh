@@ -182,7 +182,7 @@ jq_move_steps='# Functions that choose the next step of the move from Flannel. $
 #   linked     weave-net-move has followed that label
 #   chosen     the network of its first CNI configuration: flannel, weave or other
 #   given      the network that new pods get; Multus keeps the one from its start
-#   old_pods   what moves the pods that are on Flannel: none, delete or reboot
+#   old_pods   what removes Flannel'\''s pods and their hostPorts: none, delete or reboot
 #   cleanup    how far the step "finish" is: pending, done, or it needs a reboot
 
 def has_moved: .chosen == "weave" and .given == "weave" and .old_pods == "none";
@@ -1098,7 +1098,7 @@ def node_facts($pods; $files):
 	    linked: ($files.linked != null),
 	    chosen: $files.chosen.network,
 	    given: $files.given.network,
-	    old_pods: (if $old == [] then "none"
+	    old_pods: (if $files.stale then "reboot" elif $old == [] then "none"
 		elif all($old[]; is_replaced and (has_host_port | not)) then "delete" else "reboot" end),
 	    # The others are only for the wording.
 	    file: ($files | if .given.network == "other" then .given else .chosen end).file,
@@ -1161,7 +1161,8 @@ def wording: {
 
 def warning: facts | (if .encrypted then "encrypted only by Flannel" else "in clear" end) as $exposure |
 	if .given == "flannel" then "still on Flannel, so the pods'\'' traffic is \($exposure)"
-	elif .old_pods != "none" then "some pods are on Flannel, so their traffic is \($exposure)"
+	elif .old_names != [] then "some pods are on Flannel, so their traffic is \($exposure)"
+	elif .old_pods == "reboot" then "Flannel'\''s old rule for a hostPort blocks that port until a reboot"
 	else null end;
 
 def cluster_notes:
@@ -1949,6 +1950,7 @@ pod_move='# Prints which network the CNI configurations in this directory give t
 #   given NETWORK FILE     the file that the runtime takes
 #   chosen NETWORK FILE    the file that Multus would take at its next start
 #   linked                 if weave-net-move has put weaved'\''s file ahead
+#   stale                  if a rule of Flannel for a hostPort has outlasted that
 #
 # Without Multus, the two files are the same.
 
@@ -1963,6 +1965,8 @@ files=$(printf '\''%s\n'\'' * | grep -E '\''\.(conf|conflist|json)$'\'') || exit
 describe given "$(echo "$files" | head -n 1)"
 describe chosen "$(echo "$files" | grep -v multus | head -n 1)"
 [ ! -e 05-weave.conflist ] || echo linked
+# A reboot removes Flannel'\''s bridge, too.
+[ ! -e flannel-had-host-port ] || ! ip link show cni0 >/dev/null 2>&1 || echo stale
 '
 
 pod_plugins='# Prints a line with each "type" of weaved'\''s CNI configuration for which the node has

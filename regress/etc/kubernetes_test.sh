@@ -504,6 +504,22 @@ label_chooses_the_network_of_a_node_body() {
 	new_pods_get flannel
 }
 
+only_a_host_port_from_before_the_label_is_noted_body() {
+	flannel_node
+	echo weave >cni/10-weave.conflist
+	echo '{"labels":{"weaved/network":"weave"}}' >node
+	atf_check -x "$move follow a"
+	echo '{"hostPort":80}' >>node
+	atf_check -x "$move follow a"
+	atf_check test ! -e cni/flannel-had-host-port
+	rm cni/05-weave.conflist
+	atf_check -x "$move follow a"
+	atf_check test -e cni/flannel-had-host-port
+	echo '{"labels":{}}' >node
+	atf_check -x "$move follow a"
+	atf_check test ! -e cni/flannel-had-host-port
+}
+
 # containerd reads its folder again after a write, a rename or a removal.
 runtime_notices() {
 	atf_check python3 -c 'import ctypes, os, select, sys
@@ -551,6 +567,9 @@ finish_waits_while_flannel_is_in_use_body() {
 	rm host/run/flannel/subnet.env
 	echo '7: veth1@if2: <UP> mtu 1450 master cni0 state UP' >links
 	finish_stops 1 'may still run'
+	echo '5: cni0: <UP> mtu 1450' >links
+	touch cni/flannel-had-host-port
+	finish_stops 1 'rule for a hostPort'
 	: >links
 	echo '{"clusterNetwork": "10-flannel.conflist"}' >cni/00-multus.conf
 	finish_stops 1 '00-multus.conf, which still refers'

@@ -83,6 +83,16 @@ only_host_ports_and_static_pods_need_a_reboot_body() {
 	weave_says 1 'b: next step: reboot' status
 }
 
+reboot_stays_due_when_the_pod_with_the_host_port_has_gone_body() {
+	b_has_switched
+	touch b.cni/flannel-had-host-port
+	ln -s /bin/true bin/ip
+	weave_says 1 'b: next step: reboot' status
+	atf_check -o match:'^warning: b: .*hostPort' -o not-match:'in clear' cat out
+	ln -sf /bin/false bin/ip
+	weave_says 0 'next step: kubectl uncordon b$' status
+}
+
 cordon_is_not_taken_for_a_drain_body() {
 	b_has_switched
 	add_pod pinned ReplicaSet '.metadata.creationTimestamp = "2026-01-03T00:00:00Z"'

@@ -131,8 +131,16 @@ step_move_and_back() {
 	without_loss '2 3' take_back 1
 }
 
+# Flannel's rule for the hostPort outlasts the pod.
+move_after_losing_host_port() {
+	follow_status 'label node node1'
+	status_says 'node1: next step: reboot'
+	kubectl delete pod "$(edge_on 1 metadata.name)" >/dev/null
+	move_node 1 1
+}
+
 step_move_nodes() {
-	without_loss '2 3' move_node 1 1
+	without_loss '2 3' move_after_losing_host_port
 	without_loss '1 3' move_node 2 0
 	without_loss '1 2' move_node 3 0
 }

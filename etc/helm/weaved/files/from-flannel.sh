@@ -17,6 +17,8 @@ ours=$conf/10-weave.conflist
 flannels=$conf/10-flannel.conflist
 # The runtime takes the first file. Flannel writes its own again at each start.
 link=$conf/05-weave.conflist
+# Tells "kubectl weave" that a pod had a hostPort when the link was made.
+had_host_port=$conf/flannel-had-host-port
 # Flannel has run since the boot if this file exists.
 has_run=$host/run/flannel/subnet.env
 
@@ -30,14 +32,26 @@ make_link() {
 	ln -sf "${ours##*/}" "$link.new" && mv -f "$link.new" "$link"
 }
 
+# Only a reboot removes Flannel's rule for a hostPort once the link exists. The pods
+# that have the node's own address need no rule.
+note_host_ports() {	# node
+	pods=spec.nodeName%3D$1,status.podIP!%3D,status.podIP!%3D${NODE_IP:-}
+	pods=$pods,status.phase!%3DSucceeded,status.phase!%3DFailed
+	if call-api.sh "api/v1/pods?resourceVersion=0&fieldSelector=$pods" -q | grep -q '"hostPort":'; then
+		touch "$had_host_port"
+	fi
+}
+
 # While the API server does not answer, the node keeps its network. A service mesh
 # may have replaced the link by a file with its own plugin.
 follow_label() {	# node
 	answer=$(call-api.sh "api/v1/nodes?resourceVersion=0&fieldSelector=metadata.name%3D$1" -q) || return
 	case $answer in
 	*'"weaved/network":"weave"'* | *'"weaved/network": "weave"'*)
-		[ -e "$link" ] || [ ! -s "$ours" ] || make_link ;;
-	*'"labels":'*) rm -f "$link" ;;
+		[ ! -e "$link" ] && [ -s "$ours" ] || return 0
+		note_host_ports "$1"
+		make_link ;;
+	*'"labels":'*) rm -f "$link" "$had_host_port" ;;
 	esac
 }
 
@@ -88,6 +102,10 @@ find_obstacle() {
 	fi
 	if ip -o link | grep -q ' master cni0 '; then
 		echo "pods may still run on Flannel's bridge cni0; drain and reboot this node"
+		return
+	fi
+	if [ -e "$had_host_port" ] && ip -o link | grep -q ': cni0: '; then
+		echo "Flannel has left a rule for a hostPort; drain and reboot this node"
 		return
 	fi
 	if grep -qs flannel "$first"; then
@@ -147,7 +165,7 @@ finish() {
 		echo "cannot remove Flannel's firewall rules; drain and reboot this node"
 		return $NEEDS_REBOOT
 	fi
-	rm -f "$has_run" "$flannels" || return
+	rm -f "$has_run" "$flannels" "$had_host_port" || return
 	# Multus reads the link for each pod, and any other file before ours would take over.
 	if [ -L "$link" ] && [ "$(first_without "$link")" = "$ours" ]; then
 		rm "$link" || return

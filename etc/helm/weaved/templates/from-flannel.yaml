@@ -77,6 +77,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: spec.nodeName
+            - name: NODE_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.hostIP
             - name: PATH
               value: /usr/sbin:/usr/bin:/sbin:/bin:/usr/lib/weaved
             - name: DONE

@@ -47,7 +47,7 @@ def node_facts($pods; $files):
 	    linked: ($files.linked != null),
 	    chosen: $files.chosen.network,
 	    given: $files.given.network,
-	    old_pods: (if $old == [] then "none"
+	    old_pods: (if $files.stale then "reboot" elif $old == [] then "none"
 		elif all($old[]; is_replaced and (has_host_port | not)) then "delete" else "reboot" end),
 	    # The others are only for the wording.
 	    file: ($files | if .given.network == "other" then .given else .chosen end).file,

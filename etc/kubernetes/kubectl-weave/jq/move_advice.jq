@@ -40,7 +40,8 @@ def wording: {
 
 def warning: facts | (if .encrypted then "encrypted only by Flannel" else "in clear" end) as $exposure |
 	if .given == "flannel" then "still on Flannel, so the pods' traffic is \($exposure)"
-	elif .old_pods != "none" then "some pods are on Flannel, so their traffic is \($exposure)"
+	elif .old_names != [] then "some pods are on Flannel, so their traffic is \($exposure)"
+	elif .old_pods == "reboot" then "Flannel's old rule for a hostPort blocks that port until a reboot"
 	else null end;
 
 def cluster_notes:

@@ -9,7 +9,7 @@
 #   linked     weave-net-move has followed that label
 #   chosen     the network of its first CNI configuration: flannel, weave or other
 #   given      the network that new pods get; Multus keeps the one from its start
-#   old_pods   what moves the pods that are on Flannel: none, delete or reboot
+#   old_pods   what removes Flannel's pods and their hostPorts: none, delete or reboot
 #   cleanup    how far the step "finish" is: pending, done, or it needs a reboot
 
 def has_moved: .chosen == "weave" and .given == "weave" and .old_pods == "none";
