@@ -38,9 +38,9 @@ lane_load_update(struct lane_load *load, const struct lane_times *times)
 	if (last.now == 0 || period == 0)
 		return;
 	waited = excess(waited, times->polled - last.polled);
-	waited = MIN(waited, WAIT_PER_WORK * ran);
-	busy = MAX(worked, MIN(ran + waited, period));
+	busy = MIN(ran + MIN(waited, WAIT_PER_WORK * ran), period);
+	busy = MAX(busy, worked);
 	load->unseen += busy - worked;
 	load->busy = per_cent(busy, period);
-	load->waiting = per_cent(waited, period);
+	load->waiting = per_cent(MIN(waited, excess(busy, ran)), period);
 }

@@ -24,6 +24,11 @@ TEST(wait_after_a_wake_up_is_load)
 	ATF_CHECK_EQ(80, load.unseen);
 }
 
+TEST(lane_that_is_preempted_in_its_batches_waits)
+{
+	ATF_CHECK_EQ(90, LOAD_OF(.worked = 91, .ran = 1, .waited = 99).waiting);
+}
+
 TEST(few_packets_on_a_busy_host_are_no_full_load)
 {
 	ATF_CHECK(LOAD_OF(.worked = 1, .ran = 2, .waited = 90).busy < 50);
