@@ -58,8 +58,10 @@ first_attempt() {	# command that only the first attempt of a case runs
 
 # shellcheck disable=SC2016 # for the sample's shell
 crashed_case_gets_no_second_attempt_body() {
-	first_attempt 'atf_fail late'
-	atf_check -o match:'^passed only when run again' regress/run/check.sh .
+	for failure in 'atf_fail late' 'atf_fail "$(seq 2)"'; do
+		first_attempt "$failure"
+		atf_check -o match:'^passed only when run again' regress/run/check.sh .
+	done
 	for crash in 'kill -SEGV $$' 'atf_check sh -c "kill -SEGV \$\$"'; do
 		first_attempt "$crash"
 		atf_check -s exit:1 -o match:'^0 passed, 1 failed$' regress/run/check.sh .

@@ -90,10 +90,12 @@ failed_names() {
 	    sed -n 's/^\([^ ]*:[^ ]*\)  ->  .*/\1/p'
 }
 
-# kyua calls a case broken if it has crashed or timed out. The other words are
-# those of atf_check and of the shells for a program that has crashed.
+# kyua calls a case broken if it has crashed, has timed out, or has failed with a
+# message of several lines. The other words are those of atf_check and of the
+# shells for a program that has crashed.
 has_crash() {
-	report --results-filter=broken | grep -e '  ->  broken' | grep -qv 'timed out' ||
+	report --results-filter=broken | grep -e '  ->  broken' |
+	    grep -qvE 'timed out|multiple lines: failed' ||
 	    tell_failed | grep -qE 'did not exit cleanly|Segmentation fault|Aborted|Bus error'
 }
 
