@@ -1,6 +1,7 @@
 /* The status notices faults although no pod sends and nobody runs a test. */
 #include <arpa/inet.h>
 #include <signal.h>
+#include <stdlib.h>
 
 #include "regress/net/status/diagnose_fixture.h"
 
@@ -485,13 +486,28 @@ back_up(uint16_t port)
 	}
 }
 
+/* A queue shows only as a rise of the RTT, so weaved needs a lower sample. */
+static bool
+knows_idle_rtt(void)
+{
+	const char *figure;
+	char *unit;
+
+	pod_pings(web, db, 56);
+	weavectl(a, "doctor host2");
+	if ((figure = strstr(printed, "; round trip ")) == NULL)
+		return false;
+	return strtod(figure + strlen("; round trip "), &unit) < 30 &&
+	    strncmp(unit, " ms", 3) == 0;
+}
+
 /* The queue is so short that it drops the daemons' pings, too. */
 TEST(backup_on_slow_link_never_warns)
 {
 	uint64_t begun;
 
 	begin(true);
-	NET_WAIT(pod_pings(web, db, 56));
+	NET_WAIT(knows_idle_rtt());
 	net_run(net->underlay,
 	    "tc qdisc add dev h2 root handle 1: tbf rate 4mbit burst 16kb limit 99999 && "
 	    "tc qdisc add dev h2 parent 1:1 pfifo limit 30");
