@@ -166,3 +166,15 @@ test_waits_for_the_next_attempt_of_a_pod_body() {
 	chmod +x bin/sleep
 	weave_says 0 'The test passed' test
 }
+
+test_waits_for_a_node_to_become_ready_body() {
+	tested_cluster
+	cp nodes.json ready.json
+	change nodes.json '.items[0].status.conditions = [{type: "Ready", status: "False",
+	    message: "cni plugin not initialized"}]'
+	weave_says 1 'a: the node is NotReady' test
+	unset KUBECTL_WEAVE_WAIT
+	printf '#!/bin/sh\ncp ready.json nodes.json\n' >bin/sleep
+	chmod +x bin/sleep
+	weave_says 0 'The test passed' test
+}

@@ -185,18 +185,20 @@ await_answers() {
 	done
 }
 
-# A pod that has failed just before the network came up gets another attempt within 15 s.
-await_retries() {
+# After the network has come up, a kubelet needs up to 15 s to report its node as
+# Ready, and to make another attempt for a pod that has failed just before.
+await_kubelets() {
 	end=$(($(date +%s) + START_SECONDS / 6))
-	while [ -n "$(names_of failed_sandboxes)" ] && [ "$(date +%s)" -lt $end ]; do
+	while [ -n "$(names_of '.up and .unready, failed_sandboxes')" ] && [ "$(date +%s)" -lt $end ]; do
 		sleep 2
-		find_failed_sandboxes
+		find_nodes
+		ask_nodes
 	done
 }
 
 # The test can pass without the events of other pods, because it starts its own.
 try_new_pods() (
-	await_retries
+	await_kubelets
 	cover .foreign
 	holds '.sandboxes_error == null' "$work/cluster.json" || passed="unknown: cannot list all pods and events"
 	step "new pods get the network of weaved" query 'findings(pods_network, failed_sandboxes) | grouped'
