@@ -198,6 +198,20 @@ state_of(struct host *host)
 }
 
 /*
+ * Returns the state once no set has an element. A deleted pod's port stays in
+ * the set "hairpin" for a moment.
+ */
+static char *
+state_without_pods(struct host *host)
+{
+	char *text = NULL;
+
+	NET_WAIT((free(text), text = state_of(host),
+	    strstr(text, "elements =") == NULL));
+	return text;
+}
+
+/*
  * Waits until the state is as expected, for a minute at most, and returns the
  * state that it found last.
  */
@@ -247,7 +261,7 @@ TEST_WITH(add_and_del_leak_nothing, "timeout", "3600")
 		NET_WAIT(cni_run(&call)->status == 0);
 		clear(&slots[i]);
 		NET_WAIT(has_members(&net->hosts[i]));
-		before[i] = state_of(&net->hosts[i]);
+		before[i] = state_without_pods(&net->hosts[i]);
 	}
 	for (size_t i = 0; i < n; i++)
 		operate(&slots[random() % SLOTS]);
