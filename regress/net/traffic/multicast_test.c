@@ -115,6 +115,23 @@ start_guarded(size_t n, const char *key, const char *value)
 	NET_WAIT(net_pings_all(net));
 }
 
+/*
+ * Reads all datagrams that wait at both listeners, and counts those of this
+ * size. Earlier probes have other sizes, and may still be on their way.
+ */
+static size_t
+drain_stream(const int to[2], size_t size)
+{
+	size_t got = 0;
+	ssize_t len;
+
+	for (size_t i = 0; i < 2; i++)
+		while ((len = recv(to[i], scratch, sizeof(scratch),
+			    MSG_DONTWAIT)) >= 0)
+			got += (size_t)len == size;
+	return got;
+}
+
 /* With MULTICAST_MBITS, this is a part of "make bench", and judges nothing. */
 TEST(stream_reaches_only_listeners)
 {
@@ -143,19 +160,17 @@ TEST(stream_reaches_only_listeners)
 		uint64_t stray = delivered(&hosts[3]), ended;
 		size_t got = 0;
 
-		traffic_drain(to[0]);
-		traffic_drain(to[1]);
 		for (size_t sent = 0; sent < count;) {
 			if (sent * us / count >
 			    clock_us(CLOCK_MONOTONIC) - begun)
 				usleep(500);
 			else
 				sent += send(from, scratch, sizes[i], 0) > 0;
-			got += traffic_drain(to[0]) + traffic_drain(to[1]);
+			got += drain_stream(to, sizes[i]);
 		}
 		for (ended = net_now();
 		    got < 2 * count && net_now() < ended + 5000; net_pause())
-			got += traffic_drain(to[0]) + traffic_drain(to[1]);
+			got += drain_stream(to, sizes[i]);
 		stray = delivered(&hosts[3]) - stray;
 		printf("multicast-%zu sent %zu\nmulticast-%zu lost %zu\n"
 		       "multicast-%zu stray %.0f\n",
