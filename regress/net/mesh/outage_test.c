@@ -92,6 +92,35 @@ pair_encrypted(void)
 	return pair;
 }
 
+/* Returns true while the host lists a dial, in whichever state. */
+static bool
+is_dialling(struct host *host)
+{
+	json_t *rows = host_show(host, "status connections"), *row;
+	bool found = false;
+	size_t i;
+
+	ATF_REQUIRE(rows != NULL);
+	json_array_foreach(rows, i, row)
+		found |= json_is_true(json_object_get(row, "Outbound"));
+	json_decref(rows);
+	return found;
+}
+
+/*
+ * Stops host a, and returns when host b no longer dials it. Even a forgotten
+ * peer is redialled once after its connection has ended.
+ */
+static void
+pair_separate(struct pair *pair)
+{
+	char output[1024];
+
+	host_kill(pair->a, SIGTERM);
+	host_ctl(pair->b, output, sizeof(output), "forget 10.77.0.1");
+	NET_WAIT(!is_dialling(pair->b));
+}
+
 TEST(restart_causes_only_short_outage)
 {
 	struct pair pair = pair_encrypted();
@@ -123,12 +152,9 @@ TEST(replaced_daemon_redials_its_peers)
 	struct pair pair = pair_encrypted();
 	struct flow *flow = flow_new(pair.x, pair.y);
 	uint64_t least = UINT64_MAX, started;
-	char output[1024];
 
 	for (int try = 0; try < TRIES && least >= OUTAGE_MAX; try++) {
-		host_kill(pair.a, SIGTERM);
-		host_ctl(pair.b, output, sizeof(output), "forget 10.77.0.1");
-		NET_WAIT(host_connections(pair.b, "retrying", NULL) == 0);
+		pair_separate(&pair);
 		started = net_now();
 		host_launch(pair.a);
 		flow_wait(flow);
@@ -150,9 +176,7 @@ TEST(changed_peers_discard_old_neighbours)
 
 	pair_start(&pair, PAIR_MTU);
 	host_start(other);
-	host_kill(pair.a, SIGTERM);
-	host_ctl(pair.b, output, sizeof(output), "forget 10.77.0.1");
-	NET_WAIT(host_connections(pair.b, "retrying", NULL) == 0);
+	pair_separate(&pair);
 	host_peer(pair.a, other->address);
 	host_start(pair.a);
 	NET_WAIT(host_connected(pair.a, other));
