@@ -247,7 +247,7 @@ TEST(external_addresses_connect_nodes)
 	for (int i = 0; i < 2; i++) {
 		host = nodes[i];
 		NET_WAIT(says(host, "status", "ok: 1 peer is connected"));
-		ATF_CHECK(says(host, "status targets", nodes[1 - i]->address));
+		NET_WAIT(says(host, "status targets", nodes[1 - i]->address));
 	}
 }
 

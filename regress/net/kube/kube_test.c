@@ -40,6 +40,8 @@ TEST(nodes_become_targets)
 			NET_WAIT(i == j ||
 			    host_connected(
 				&it.net->hosts[i], &it.net->hosts[j]));
+	NET_WAIT(kube_has_target(&it.net->hosts[1], it.net->hosts[2].address) &&
+	    kube_has_target(&it.net->hosts[1], it.net->hosts[3].address));
 	ATF_CHECK(
 	    !kube_has_target(&it.net->hosts[1], it.net->hosts[1].address));
 	ATF_CHECK_EQ(2, count_targets(&it.net->hosts[1]));
