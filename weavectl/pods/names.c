@@ -22,6 +22,12 @@ struct change {
 	bool addrs_given; /* the user gave addresses */
 };
 
+enum outcome {
+	FAILED,
+	UNCHANGED,
+	CHANGED
+};
+
 int
 names_query(struct ctlclient *client, uint32_t type,
     const struct ctl_name *request, struct report *report,
@@ -218,56 +224,80 @@ apply_change(struct call *call, struct change *change, char *error)
 	return 0;
 }
 
-/* Returns how many names were added on this host. */
-static size_t
-count_names(struct call *call)
+/* Returns how many names were added on this host, or -1. */
+static ssize_t
+count_names(struct call *call, char *error)
 {
-	char ignored[CTLCLIENT_ERROR_MAX];
 	struct report report = {0};
-	size_t n;
+	const int result = names_query(call->link, CTL_NAME_LIST,
+	    &(struct ctl_name){.local = 1}, &report, error);
+	const size_t n = report.rows[CTL_NAME].count;
 
-	names_query(call->link, CTL_NAME_LIST, &(struct ctl_name){.local = 1},
-	    &report, ignored);
-	n = report.rows[CTL_NAME].count;
 	report_free(&report);
-	return n;
+	return result == -1 ? -1 : (ssize_t)n;
 }
 
 /*
  * The daemon does not report whether a request has changed anything, so this
  * function counts the names before and after.
  */
+static enum outcome
+try_change(struct call *call, struct change *change, char *error)
+{
+	const ssize_t before = count_names(call, error);
+	ssize_t after;
+
+	if (before == -1 || apply_change(call, change, error) == -1)
+		return FAILED;
+	after = count_names(call, error);
+	/* A confirmed name is there, but a removal may have matched nothing. */
+	if (after == -1 && call->command->request == CTL_NAME_REMOVE)
+		return FAILED;
+	return after == before ? UNCHANGED : CHANGED;
+}
+
+/*
+ * A single word can be a name or a pod. If the meaning in "change" matches
+ * nothing, or several pods, this tries the other one.
+ */
+static enum outcome
+remove_by_word(struct call *call, struct change *change, char *error)
+{
+	struct change other = {.name = change->prefix, .prefix = change->name};
+	const char *word = call->arguments[0];
+	char name[NAMES_SIZE];
+	enum outcome outcome;
+
+	if (!names_complete(word, name) && can_be_pod(word))
+		return try_change(
+		    call, &(struct change){.prefix = word}, error);
+	outcome = try_change(call, change, error);
+	if (outcome == UNCHANGED || change->ambiguous)
+		return try_change(call, &other, error);
+	return outcome;
+}
+
 int
 names_change(struct call *call)
 {
 	bool adds = call->command->request == CTL_NAME_ADD;
-	char error[CTLCLIENT_ERROR_MAX], ignored[CTLCLIENT_ERROR_MAX];
+	char error[CTLCLIENT_ERROR_MAX];
 	struct change change = {0};
-	size_t before;
-	int result;
+	enum outcome outcome;
 
 	if (!parse_change(call, &change))
 		return EXIT_USAGE;
 	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
-	before = count_names(call);
-	result = apply_change(call, &change, error);
-	/*
-	 * A single argument can be a name or a pod. If nothing was removed, try
-	 * the other meaning, by swapping "name" and "prefix".
-	 */
-	if (!adds && call->arguments[1] == NULL && !change.addrs_given &&
-	    count_names(call) == before) {
-		change = (struct change){
-		    .name = change.prefix, .prefix = change.name};
-		if (apply_change(call, &change, ignored) == 0)
-			result = 0;
-	}
-	if (result == -1) {
+	if (!adds && call->arguments[1] == NULL && !change.addrs_given)
+		outcome = remove_by_word(call, &change, error);
+	else
+		outcome = try_change(call, &change, error);
+	if (outcome == FAILED) {
 		print_error("%s", error);
 		return EXIT_FAILED;
 	}
-	if (count_names(call) != before)
+	if (outcome == CHANGED)
 		return EXIT_DONE;
 	if (!adds)
 		return call_no_match(call,

@@ -1,4 +1,6 @@
 /* Which requests "weavectl dns add" and "dns remove" make of their words. */
+#include <limits.h>
+
 #include "common/names.h"
 #include "regress/unit/weavectl/daemon_fixture.h"
 
@@ -7,6 +9,8 @@
 	"0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
 static struct ctl_name held; /* the daemon's only name, unless it is empty */
+static bool disk_is_full; /* a request that would remove that name fails */
+static unsigned answers = UINT_MAX; /* how many more the daemon lives to give */
 
 static bool
 serve_names(uint32_t type, const void *data, ctlclient_row row, void *arg)
@@ -14,6 +18,9 @@ serve_names(uint32_t type, const void *data, ctlclient_row row, void *arg)
 	const struct ctl_name *name = data;
 	char words[512];
 
+	if (answers == 0)
+		return false;
+	answers--;
 	if (type == CTL_SHOW)
 		return true;
 	if (type == CTL_NAME_LIST || type == CTL_NAME_LOOKUP) {
@@ -28,8 +35,11 @@ serve_names(uint32_t type, const void *data, ctlclient_row row, void *arg)
 	if (type == CTL_NAME_ADD)
 		held = *name;
 	else if (strcmp(name->name, held.name) == 0 ||
-	    strcmp(name->id, held.id) == 0)
+	    strcmp(name->id, held.id) == 0) {
+		if (disk_is_full)
+			return false;
 		held.name[0] = '\0';
+	}
 	return true;
 }
 
@@ -94,9 +104,69 @@ TEST(single_word_removes_a_name_or_else_the_names_of_a_pod)
 	}
 }
 
+/* Each of these means the daemon's name, by its first or its second meaning. */
+static const char *const removals[][3] = {{"dns", "remove", "db"},
+    {"dns", "remove", "0123"}, {"dns", "remove", CONTAINER},
+    {"dns-remove", "db"}, {"dns-remove", "0123"}, {"dns-remove", CONTAINER}};
+
+static int
+run_removal(size_t i)
+{
+	held = (struct ctl_name){CONTAINER, DB};
+	return RUN(removals[i][0], removals[i][1], removals[i][2]);
+}
+
+TEST(removal_that_cannot_be_saved_fails_with_the_reason)
+{
+	begin_names();
+	disk_is_full = true;
+	for (size_t i = 0; i < NROWS(removals); i++) {
+		ATF_CHECK_EQ_MSG(EXIT_FAILED, run_removal(i), "row %zu", i);
+		CHECK_TEXT("weavectl: refused\n", played.err);
+	}
+}
+
+TEST(removal_never_succeeds_while_a_dying_daemon_keeps_the_name)
+{
+	begin_names();
+	for (size_t i = 0; i < NROWS(removals); i++) {
+		unsigned lifetime = 0;
+
+		do {
+			ATF_REQUIRE(lifetime < 100);
+			answers = lifetime++;
+		} while (run_removal(i) != EXIT_DONE);
+		CHECK_TEXT("", held.name);
+	}
+}
+
+TEST(name_is_removed_although_several_ids_begin_with_it)
+{
+	begin_names();
+	for (uint32_t i = 0; i < 2; i++) {
+		struct ctl_address row = {.addr = 0x0a200008 + i};
+
+		snprintf(row.id, sizeof(row.id), "db%062u", i);
+		sample_add(&played.rows, CTL_ADDRESS, &row, sizeof(row));
+	}
+	held = (struct ctl_name){CONTAINER, DB};
+	ATF_CHECK_EQ(EXIT_DONE, RUN("dns-remove", "db"));
+	CHECK_TEXT("remove " DB "  0;", played.changes);
+}
+
+TEST(empty_word_removes_nothing)
+{
+	begin_names();
+	held = (struct ctl_name){CONTAINER, DB};
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("dns", "remove", ""));
+	CHECK_TEXT("", played.changes);
+}
+
 TEST(command_of_the_old_syntax_succeeds_without_a_match)
 {
 	begin_names();
+	ATF_CHECK_EQ(EXIT_DONE, RUN("dns-remove", CONTAINER));
+	CHECK_HAS(played.err, "no such name");
 	for (int i = 0; i < 4; i++) {
 		played.json = i & 1;
 		ATF_CHECK_EQ(i < 2 ? EXIT_FAILED : EXIT_DONE,
