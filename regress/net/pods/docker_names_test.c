@@ -10,14 +10,23 @@
 
 #define ALL "10.32.0.0/24"
 
+/* Docker runs on this host, but weaved does not yet. */
 static struct host *
-named_host(void)
+unstarted_host(void)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 
 	host_option(host, "dns", "10.77.0.1:53");
 	host_option(host, "dns-upstream", "127.0.0.3:53");
 	docker_start(host);
+	return host;
+}
+
+static struct host *
+named_host(void)
+{
+	struct host *host = unstarted_host();
+
 	host_start(host);
 	return host;
 }
@@ -229,11 +238,11 @@ TEST(query_waits_while_netcfg_stalls_or_restarts)
 
 TEST(long_answer_of_docker_is_survived)
 {
-	struct host *host = named_host();
+	struct host *host = unstarted_host();
 	struct container web;
 
 	docker_babble(host);
-	docker_start(host);
+	host_start(host);
 	start(&web, host, "web", ALL, "");
 	NET_WAIT(host_log_has(host, "Docker's answer is too long"));
 	container_rename(&web, "shop");
