@@ -1,6 +1,7 @@
 /* "weavectl dns": adds, removes, looks up and lists the mesh's DNS names. */
 #include <jansson.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/client/ctlip.h"
 #include "common/net/pod.h"
@@ -50,6 +51,31 @@ names_prepare(struct ctlclient *client, const char *name,
 	/* An empty lookup tests whether the daemon serves names. */
 	return names_query(
 	    client, CTL_NAME_LOOKUP, &(struct ctl_name){0}, NULL, error);
+}
+
+static bool
+matches(const struct ctl_name *pattern, const struct ctl_name *row)
+{
+	return (pattern->addr == 0 || pattern->addr == row->addr) &&
+	    (pattern->id[0] == '\0' || strcmp(pattern->id, row->id) == 0) &&
+	    (pattern->name[0] == '\0' ||
+		strcasecmp(pattern->name, row->name) == 0);
+}
+
+int
+names_exist(struct ctlclient *client, const struct ctl_name *pattern,
+    char error[CTLCLIENT_ERROR_MAX])
+{
+	struct report report = {0};
+	const int result = names_query(client, CTL_NAME_LIST,
+	    &(struct ctl_name){.local = 1}, &report, error);
+	const struct ctl_name *rows = report.rows[CTL_NAME].data;
+	bool found = false;
+
+	for (size_t i = 0; i < report.rows[CTL_NAME].count; i++)
+		found |= matches(pattern, &rows[i]);
+	report_free(&report);
+	return result == -1 ? -1 : found;
 }
 
 static bool
@@ -187,73 +213,65 @@ resolve_pod_id(struct ctlclient *client, struct change *change, char *error)
 }
 
 /*
+ * The daemon does not report whether a request has changed anything, so this
+ * function first looks for a name that matches it.
+ */
+static enum outcome
+send_request(struct call *call, const struct ctl_name *request, char *error)
+{
+	const uint32_t type = call->command->request;
+	const int found = names_exist(call->link, request, error);
+
+	if (found == -1 ||
+	    names_query(call->link, type, request, NULL, error) == -1)
+		return FAILED;
+	if (type == CTL_NAME_ADD)
+		return found ? UNCHANGED : CHANGED;
+	return found ? CHANGED : UNCHANGED;
+}
+
+/*
  * Sends the requests that add or remove the name, one for each address. If the
  * user gave no address, "add" takes those that IPAM has for the pod, and
- * "remove" sends one request that matches any address. Returns -1 on failure.
+ * "remove" sends one request that matches any address.
  */
-static int
-apply_change(struct call *call, struct change *change, char *error)
+static enum outcome
+try_change(struct call *call, struct change *change, char *error)
 {
 	uint32_t type = call->command->request;
 	struct ctl_name request = {0};
+	bool changed = false;
 
 	if (change->name != NULL &&
 	    names_prepare(call->link, change->name, &request, error) == -1)
-		return -1;
+		return FAILED;
 	if (change->prefix != NULL &&
 	    resolve_pod_id(call->link, change, error) == -1)
-		return -1;
+		return FAILED;
 	strlcpy(request.id, change->id, sizeof(request.id));
 	if (type == CTL_NAME_REMOVE && !change->addrs_given)
-		return names_query(call->link, type, &request, NULL, error);
+		return send_request(call, &request, error);
 	if (!change->addrs_given &&
 	    ctlip_list(call->link, collect_address, change, error) == -1)
-		return -1;
-	if (change->naddrs == 0)
-		return ctlclient_fail(error,
-		    "IPAM has no address of %.64s; name one", change->prefix);
+		return FAILED;
+	if (change->naddrs == 0) {
+		ctlclient_fail(error, "IPAM has no address of %.64s; name one",
+		    change->prefix);
+		return FAILED;
+	}
 	if (change->prefix != NULL)
 		request.pod = pod_attached(request.id, -1, NULL);
 	else if (type == CTL_NAME_ADD)
 		strlcpy(request.id, NAMES_EXTERN_ID, sizeof(request.id));
 	for (size_t i = 0; i < change->naddrs; i++) {
+		enum outcome outcome;
+
 		request.addr = change->addrs[i];
-		if (names_query(call->link, type, &request, NULL, error) == -1)
-			return -1;
+		if ((outcome = send_request(call, &request, error)) == FAILED)
+			return FAILED;
+		changed |= outcome == CHANGED;
 	}
-	return 0;
-}
-
-/* Returns how many names were added on this host, or -1. */
-static ssize_t
-count_names(struct call *call, char *error)
-{
-	struct report report = {0};
-	const int result = names_query(call->link, CTL_NAME_LIST,
-	    &(struct ctl_name){.local = 1}, &report, error);
-	const size_t n = report.rows[CTL_NAME].count;
-
-	report_free(&report);
-	return result == -1 ? -1 : (ssize_t)n;
-}
-
-/*
- * The daemon does not report whether a request has changed anything, so this
- * function counts the names before and after.
- */
-static enum outcome
-try_change(struct call *call, struct change *change, char *error)
-{
-	const ssize_t before = count_names(call, error);
-	ssize_t after;
-
-	if (before == -1 || apply_change(call, change, error) == -1)
-		return FAILED;
-	after = count_names(call, error);
-	/* A confirmed name is there, but a removal may have matched nothing. */
-	if (after == -1 && call->command->request == CTL_NAME_REMOVE)
-		return FAILED;
-	return after == before ? UNCHANGED : CHANGED;
+	return changed ? CHANGED : UNCHANGED;
 }
 
 /*

@@ -22,5 +22,11 @@ int names_query(struct ctlclient *client, uint32_t type,
  */
 int names_prepare(struct ctlclient *client, const char *name,
     struct ctl_name *request, char error[CTLCLIENT_ERROR_MAX]);
+/*
+ * Returns 1 if a name of this host matches as CTL_NAME_REMOVE says, 0 if none
+ * does, and -1 on failure.
+ */
+int names_exist(struct ctlclient *client, const struct ctl_name *pattern,
+    char error[CTLCLIENT_ERROR_MAX]);
 
 #endif

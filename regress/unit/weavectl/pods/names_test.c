@@ -11,10 +11,13 @@
 static struct ctl_name held; /* the daemon's only name, unless it is empty */
 static bool disk_is_full; /* a request that would remove that name fails */
 static unsigned answers = UINT_MAX; /* how many more the daemon lives to give */
+static int others; /* how many names other containers have */
+static int churn; /* how many they gain whenever weavectl asks for a change */
 
 static bool
 serve_names(uint32_t type, const void *data, ctlclient_row row, void *arg)
 {
+	const struct ctl_name other = {"job", "job." NAMES_DOMAIN};
 	const struct ctl_name *name = data;
 	char words[512];
 
@@ -27,8 +30,11 @@ serve_names(uint32_t type, const void *data, ctlclient_row row, void *arg)
 		if (held.name[0] != '\0' &&
 		    (type == CTL_NAME_LIST || name->name[0] != '\0'))
 			row(arg, CTL_NAME, &held, sizeof(held));
+		for (int i = 0; type == CTL_NAME_LIST && i < others; i++)
+			row(arg, CTL_NAME, &other, sizeof(other));
 		return true;
 	}
+	others += churn;
 	snprintf(words, sizeof(words), "%s %.6s %u", name->name, name->id,
 	    name->addr & 0xff);
 	record(type == CTL_NAME_ADD ? "add" : "remove", words);
@@ -59,6 +65,8 @@ TEST(name_gets_the_given_address_or_those_of_the_pod)
 	ATF_CHECK_EQ(
 	    EXIT_DONE, RUN("dns", "add", "0123", "10.32.0.8", "--name", "db"));
 	CHECK_HAS(played.changes, "add " DB " 012345 8;");
+	CHECK_TEXT("", played.err);
+	ATF_CHECK_EQ(EXIT_DONE, RUN("dns", "add", "db", "10.32.0.8", "0123"));
 	CHECK_HAS(played.err, "nothing changed");
 	ATF_CHECK_EQ(EXIT_DONE, RUN("dns", "add", "db", "10.32.0.9"));
 	ATF_CHECK_EQ(EXIT_DONE, RUN("dns", "lookup", "db"));
@@ -152,6 +160,31 @@ TEST(name_is_removed_although_several_ids_begin_with_it)
 	held = (struct ctl_name){CONTAINER, DB};
 	ATF_CHECK_EQ(EXIT_DONE, RUN("dns-remove", "db"));
 	CHECK_TEXT("remove " DB "  0;", played.changes);
+}
+
+TEST(container_that_starts_meanwhile_does_not_turn_a_name_into_a_pod)
+{
+	begin_names();
+	churn = 1;
+	held = (struct ctl_name){CONTAINER, DB};
+	ATF_CHECK_EQ(EXIT_DONE, RUN("dns", "remove", "db"));
+	CHECK_TEXT("remove " DB "  0;", played.changes);
+}
+
+TEST(container_that_ends_meanwhile_does_not_change_the_answer)
+{
+	begin_names();
+	others = 10;
+	churn = -1;
+	held = (struct ctl_name){CONTAINER, DB};
+	ATF_CHECK_EQ(EXIT_FAILED, RUN("dns", "remove", "web"));
+	CHECK_HAS(played.err, "no such name");
+	ATF_CHECK_EQ(EXIT_DONE, RUN("dns", "remove", "0123"));
+	CHECK_TEXT("", held.name);
+	ATF_CHECK_EQ(EXIT_DONE, RUN("dns", "add", "db", "10.32.0.9"));
+	CHECK_TEXT("", played.err);
+	ATF_CHECK_EQ(EXIT_DONE, RUN("dns", "add", "DB", "10.32.0.9"));
+	CHECK_HAS(played.err, "nothing changed");
 }
 
 TEST(empty_word_removes_nothing)
