@@ -368,23 +368,33 @@ ip_hide(struct call *call)
 	struct ctlip_status status;
 	char error[CTLCLIENT_ERROR_MAX];
 	struct exposure wanted = {0};
+	bool has_status, has_names;
+	int result;
 
 	if (!parse_exposure(call, &wanted))
 		return EXIT_USAGE;
 	if (call_connect(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
 	    NULL)
 		return EXIT_FAILED;
-	if (ctlip_status(call->link, &status, error) == 0 &&
-	    wanted.address.addr == 0 &&
+	name.addr = wanted.address.addr;
+	has_status = ctlip_status(call->link, &status, error) == 0;
+	/* A daemon without DNS refuses both requests for names. */
+	has_names = has_status && names_exist(call->link, &name, error) == 1;
+	if (has_status && wanted.address.addr == 0 &&
 	    pod_bridge_addresses(status.status.bridge, list, error) == 0)
 		print_error("this host has no address to hide");
 	if (expose_hide(call->link, wanted.address.addr, error) == -1) {
 		print_error("%s", error);
 		return EXIT_FAILED;
 	}
-	/* Ignore failure: it means that DNS is off, so no names exist. */
-	name.addr = wanted.address.addr;
-	names_query(call->link, CTL_NAME_REMOVE, &name, NULL, error);
+	result = names_query(call->link, CTL_NAME_REMOVE, &name, NULL, error);
+	if (result == -1 && has_names) {
+		print_error(
+		    "the change is partly made: the address is off the bridge, "
+		    "but keeps its name until weavectl dns remove NAME ADDRESS: %s",
+		    error);
+		return EXIT_FAILED;
+	}
 	return EXIT_DONE;
 }
 

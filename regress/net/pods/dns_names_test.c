@@ -252,6 +252,26 @@ TEST(attach_and_expose_register_names)
 	ATF_CHECK_MATCH("all of 10.32.0.0/24 .*\n10.32.0.129/25\n$", printed);
 }
 
+TEST(hide_fails_only_if_it_leaves_a_name_behind)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = serving_host(net, "127.0.0.1");
+
+	host_start(host);
+	weavectl_require(host, "ip expose --name gate 10.32.0.1/24");
+	weavectl_require(host, "ip expose --name side 10.99.0.1/24");
+	weavectl_require(host, "ip expose 10.98.0.1/24");
+	net_run(host->ns, "mkdir %s/state/dns-names.new", host->directory);
+	weavectl_require(host, "ip hide 10.98.0.1");
+	refused(host, "ip hide 10.99.0.1", "weavectl dns remove");
+	ATF_CHECK(dig_finds(host, "side", "10.99.0.1\n"));
+	refused(host, "ip hide", "weavectl dns remove");
+
+	net_run(host->ns, "rmdir %s/state/dns-names.new", host->directory);
+	weavectl_require(host, "dns remove side 10.99.0.1");
+	ATF_CHECK(dig_finds(host, "side", ""));
+}
+
 TEST(server_answers_only_this_host_and_its_pods)
 {
 	struct net *net = net_new(NET_PLAIN);
