@@ -575,11 +575,13 @@ TEST(neighbours_learn_the_new_mac_address_of_a_restarted_container)
 	container_stop(&app);
 	strlcpy(app.in[0].mac, "02:00:00:00:00:07", sizeof(app.in[0].mac));
 	ATF_REQUIRE(container_start(&app));
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < 2; i++)
 		NET_WAIT(net_try(clients[i]->ns, "ip -4 neighbour | grep -q %s",
 			     app.in[0].mac) == 0);
-		net_run(clients[i]->ns, "ping -qc1 %s", app.in[0].address);
-	}
+	/* The container's port begins to forward a moment after it is up. */
+	for (int i = 0; i < 2; i++)
+		NET_WAIT(net_try(clients[i]->ns, "ping -qc1 -W1 %s",
+			     app.in[0].address) == 0);
 }
 
 TEST(address_waits_for_its_name)
