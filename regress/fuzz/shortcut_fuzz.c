@@ -47,7 +47,7 @@ op_rx_count(struct overlay *overlay, uint32_t conn)
 
 static void
 op_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
-    struct endpoint to, uint8_t ttl, int number, uint64_t now)
+    struct endpoint to, uint8_t ttl, uint8_t number, uint64_t now)
 {
 	if (!ipaddr_is_dialable(to.addr) || to.port == 0 ||
 	    ipaddr_ipv4(to.addr) >> 20 == RANGE >> 20)
@@ -150,8 +150,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			path_recv_relays(
 			    &mesh->paths, done.conn, data + 2, data[1]);
 		else if (data[0] % 9 == 7)
-			done.conn->features.pings = done.conn->overlay_up =
-			    data[1] == 0;
+			done.conn->overlay_up = data[1] == 0;
 		else if (data[0] % 9 == 8)
 			now += data[1] * UINT64_C(10);
 		else if (data[1] > ENDPOINT_LEN)

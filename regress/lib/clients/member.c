@@ -298,6 +298,9 @@ member_features(struct member *member)
 	char cause[256];
 	size_t len;
 
+	if (member->software != NULL)
+		strlcpy(features.software, member->software,
+		    sizeof(features.software));
 	record_key3(&member->record, true, member->keys.tcp);
 	len = features_encode(&features, text, sizeof(text));
 	ATF_REQUIRE(len > 0);

@@ -20,6 +20,7 @@
 struct member {
 	int fd;
 	uint64_t name;
+	const char *software; /* the version of weaved to announce, or NULL */
 	/* scalar and share of this peer in the key exchange */
 	uint8_t scalar[MEMBER_KEY];
 	uint8_t share[MEMBER_KEY];

@@ -161,7 +161,7 @@ op_rx_count(struct overlay *overlay, uint32_t conn)
 
 static void
 op_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
-    struct endpoint to, uint8_t ttl, int number, uint64_t now)
+    struct endpoint to, uint8_t ttl, uint8_t number, uint64_t now)
 {
 	struct node *node = (void *)overlay;
 	size_t i = node->punches++;

@@ -207,10 +207,7 @@ struct connection {
 	uint8_t proved_key[KX3_KEY_LEN]; /* the peer's public key, or zeros */
 	bool offers_partial; /* version 3: we accept partial checksums */
 	bool partial; /* version 3: both sides accept partial checksums */
-	/*
-	 * tests only: behave like an old weaved, which does not know topology
-	 * deltas (delta.h)
-	 */
+	/* tests only: gossip without deltas (delta.h), as Weave Net does */
 	bool old_gossip;
 	bool has_delta; /* version 3: both sides understand topology deltas */
 	/* version 3: keys for UDP, wiped once the overlay has got them */

@@ -33,7 +33,8 @@ connection_probe(struct connection *conn, uint64_t now)
 		return;
 	conn->probe_deadline = now + CONNECTION_PROBE;
 	connection_send(conn,
-	    conn->features.answers ? WIRE_PROBE : WIRE_HEARTBEAT, NULL, 0);
+	    features_weaved(&conn->features) ? WIRE_PROBE : WIRE_HEARTBEAT,
+	    NULL, 0);
 }
 
 /*
@@ -56,7 +57,7 @@ connection_silent(const struct connection *conn, uint64_t now)
 	if (conn->probe_deadline == 0 || now < conn->probe_deadline)
 		return false;
 	/* The answer would have reset the deadline. */
-	if (conn->features.answers)
+	if (features_weaved(&conn->features))
 		return true;
 	return is_unacknowledged(conn);
 }

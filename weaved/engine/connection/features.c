@@ -25,9 +25,6 @@ enum key {
 	KEY_TRUSTED,
 	KEY_OVERLAYS,
 	KEY_WEAVED,
-	KEY_PROBE,
-	KEY_EXTENDED,
-	KEY_PINGS,
 	KEY_RANGE,
 	KEY_RANGE6,
 	KEYS
@@ -45,11 +42,13 @@ static const struct {
     [KEY_TRUSTED] = {"Trusted", false},
     [KEY_OVERLAYS] = {"Overlays", false},
     [KEY_WEAVED] = {"Weaved", false},
-    [KEY_PROBE] = {"Probe", false},
-    [KEY_EXTENDED] = {"SleeveExtended", false},
-    [KEY_PINGS] = {"SleevePings", false},
     [KEY_RANGE] = {"Range", false},
     [KEY_RANGE6] = {"Range6", false}};
+
+/* Each weaved has these abilities, but 0.10.0 uses only those that we name. */
+static const char *const abilities[] = {
+    "Probe", "SleeveExtended", "SleevePings"};
+#define ABILITIES (sizeof(abilities) / sizeof(abilities[0]))
 
 struct values {
 	bool present[KEYS];
@@ -214,9 +213,6 @@ parse_values(const struct values *values, struct features *features,
 	    sizeof(features->nickname));
 	strlcpy(features->software, values->text[KEY_WEAVED],
 	    sizeof(features->software));
-	features->answers = values->present[KEY_PROBE];
-	features->extended = values->present[KEY_EXTENDED];
-	features->pings = values->present[KEY_PINGS];
 	if (!subnet_parse(values->text[KEY_RANGE], &features->range))
 		features->range = (struct subnet){0};
 	if (!ipnet_parse(values->text[KEY_RANGE6], &features->range6))
@@ -245,14 +241,14 @@ static unsigned
 count_keys(const struct features *features)
 {
 	const bool optional[] = {features->has_short_id, features->has_overlays,
-	    features->software[0] != '\0', features->answers,
-	    features->extended, features->pings, features->range.len != 0,
-	    features->range6.family != 0};
+	    features->range.len != 0, features->range6.family != 0};
 	unsigned count = 6; /* the required keys, and KEY_TRUSTED */
 
 	for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++)
 		if (optional[i])
 			count++;
+	if (features_weaved(features))
+		count += 1 + ABILITIES;
 	return count;
 }
 
@@ -272,14 +268,13 @@ put_map(struct gob_encoder *enc, const struct features *features)
 		put_number(enc, KEY_SHORT_ID, features->short_id);
 	if (features->has_overlays)
 		put_text(enc, KEY_OVERLAYS, features->overlays);
-	if (features->software[0] != '\0')
+	if (features_weaved(features)) {
 		put_text(enc, KEY_WEAVED, features->software);
-	if (features->answers)
-		put_text(enc, KEY_PROBE, "true");
-	if (features->extended)
-		put_text(enc, KEY_EXTENDED, "true");
-	if (features->pings)
-		put_text(enc, KEY_PINGS, "true");
+		for (size_t i = 0; i < ABILITIES; i++) {
+			gob_encode_text(enc, abilities[i]);
+			gob_encode_text(enc, "true");
+		}
+	}
 	if (features->range.len != 0)
 		put_text(enc, KEY_RANGE, subnet_format(features->range, range));
 	if (features->range6.family != 0)

@@ -42,16 +42,20 @@ struct features {
 	 * if the peer does not run weaved.
 	 */
 	char software[FEATURES_SOFTWARE_MAX];
-	/* the peer knows the messages WIRE_PROBE and WIRE_COLLISION */
-	bool answers;
-	/* the peer passes on congestion marks, and knows SLEEVE_POD_MTU */
-	bool extended;
-	/* the peer answers pings and takes part in path evaluation */
-	bool pings;
 	/* the peer's ipalloc-range; len is 0 if it has none or did not say */
 	struct subnet range;
 	struct ipnet range6; /* its IPv6 part; family is 0 if there is none */
 };
+
+/*
+ * Returns false for a Weave Net router. Only weaved answers probes and pings,
+ * knows WIRE_COLLISION, and passes on congestion marks.
+ */
+static inline bool
+features_weaved(const struct features *features)
+{
+	return features->software[0] != '\0';
+}
 
 /*
  * Decodes and checks a features map (protocol-weave.md 1.4). A peer name

@@ -157,7 +157,7 @@ send_collision(struct connection *to, bool stays, struct ipaddr other)
 	size_t len = ipaddr_is_ipv4(other) ? COLLISION_LEN : COLLISION6_LEN;
 	uint8_t body[COLLISION6_LEN] = {stays};
 
-	if (!to->features.answers)
+	if (!features_weaved(&to->features))
 		return;
 	memcpy(body + 1, other.bytes + COLLISION6_LEN - len, len - 1);
 	connection_send(to, WIRE_COLLISION, body, len);
@@ -350,7 +350,7 @@ shed_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 	if (count >= discovery_goal(mesh) ||
 	    (sheddable = collision_find_sheddable(mesh, count)) == NULL)
 		return false;
-	if (sheddable->features.answers)
+	if (features_weaved(&sheddable->features))
 		connection_send(sheddable, WIRE_FULL,
 		    (const uint8_t *)&wire_limit, sizeof(wire_limit));
 	connection_writable(sheddable, now);
@@ -421,7 +421,7 @@ collision_make_room(struct mesh *mesh, struct connection *conn,
 	if (waited && shed_for(mesh, conn, now))
 		return true;
 	reason_set(reason, CAUSE_LIMIT, DETAIL("%u", (uint32_t)limit));
-	if (conn->features.answers)
+	if (features_weaved(&conn->features))
 		connection_send(conn, WIRE_FULL, (const uint8_t *)&wire_limit,
 		    sizeof(wire_limit));
 	return false;

@@ -61,7 +61,7 @@ gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
 	uint64_t peer = conn->features.name;
 	const uint64_t source =
 	    env->tag == WIRE_GOSSIP_BROADCAST ? env->source : PEERNAME_UNKNOWN;
-	const bool is_router = conn->features.software[0] == '\0';
+	const bool is_router = !features_weaved(&conn->features);
 	const bool clock_agrees =
 	    gossip->names->receive(source, peer, env->data, env->len, now);
 

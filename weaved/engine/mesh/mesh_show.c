@@ -190,7 +190,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	row.version = conn->version;
 	row.age = (uint32_t)((show->now - conn->since) / 1000);
 	row.trusted = conn->trusted;
-	row.weaved = conn->features.software[0] != '\0';
+	row.weaved = features_weaved(&conn->features);
 	describe_keys(show, conn, &row);
 	show->mesh->ops->overlay_describe(show->mesh->overlay, conn->id, &row);
 	reason_set_cause(&reason, neighbour_suspicion(conn, show->now));

@@ -196,7 +196,7 @@ bool overlay_measure(struct overlay *overlay, uint32_t conn,
     struct estimates *estimates, uint64_t now);
 void overlay_test_one(struct overlay *overlay, uint32_t conn, uint64_t now);
 void overlay_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
-    struct endpoint to, uint8_t ttl, int number, uint64_t now);
+    struct endpoint to, uint8_t ttl, uint8_t number, uint64_t now);
 void overlay_use_path(struct overlay *overlay, uint32_t conn,
     struct ipaddr local, struct endpoint remote, uint64_t now);
 void overlay_forget_path(struct overlay *overlay, uint32_t conn, uint64_t now);

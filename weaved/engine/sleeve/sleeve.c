@@ -131,14 +131,13 @@ sleeve_bad_packet(struct sleeve *sleeve)
 }
 
 void
-sleeve_send_heartbeat(
-    struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now)
+sleeve_send_heartbeat(struct sleeve *sleeve, uint64_t now)
 {
 	uint8_t frame[HEARTBEAT_LEN] = {0};
 
 	be64enc(frame + FRAME_ETHERNET, sleeve->conf.uid);
 	sleeve_send_special_to(
-	    sleeve, PATH_DF, to, ttl, frame, sizeof(frame), now);
+	    sleeve, PATH_DF, sleeve->conf.remote, 0, frame, sizeof(frame), now);
 }
 
 /*
@@ -150,7 +149,7 @@ sleeve_heartbeat(struct sleeve *sleeve, uint64_t now)
 {
 	static const uint64_t first[] = {50, 100, 150, 200};
 
-	sleeve_send_heartbeat(sleeve, sleeve->conf.remote, 0, now);
+	sleeve_send_heartbeat(sleeve, now);
 	if (sleeve->established) {
 		sleeve->heartbeat_due = now + SLEEVE_HEARTBEAT;
 		if (sleeve->conf.pings)

@@ -226,12 +226,9 @@ void sleeve_receive_fallback(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now);
 /* Defers ops->failed(), because frames use a fallback instead of UDP. */
 void sleeve_keep(struct sleeve *sleeve, uint64_t now);
-/*
- * Sends a check with this number. With -1, sends a heartbeat instead, unless a
- * heartbeat from the peer has arrived.
- */
+/* Sends a check with this number. */
 void sleeve_punch(struct sleeve *sleeve, struct ipaddr local,
-    struct endpoint to, uint8_t ttl, int number, uint64_t now);
+    struct endpoint to, uint8_t ttl, uint8_t number, uint64_t now);
 /* Uses this pair of addresses, on which checks have passed both ways. */
 void sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
     struct endpoint remote, uint64_t now);

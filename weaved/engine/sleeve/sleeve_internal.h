@@ -135,8 +135,7 @@ struct sleeve {
 /* sleeve.c */
 void sleeve_drop(struct sleeve *sleeve, enum overlay_drop drop);
 void sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr);
-void sleeve_send_heartbeat(
-    struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now);
+void sleeve_send_heartbeat(struct sleeve *sleeve, uint64_t now);
 void sleeve_heartbeat(struct sleeve *sleeve, uint64_t now);
 void sleeve_set_established(struct sleeve *sleeve, uint64_t now);
 void sleeve_probe(struct sleeve *sleeve, uint64_t now);

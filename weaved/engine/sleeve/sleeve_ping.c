@@ -495,7 +495,7 @@ ping_retry(struct sleeve *sleeve, uint64_t now)
 	 * changed it.
 	 */
 	if (pings->unanswered == 2)
-		sleeve_send_heartbeat(sleeve, sleeve->conf.remote, 0, now);
+		sleeve_send_heartbeat(sleeve, now);
 	send_ping(sleeve, false, FOR_PROBE, 0, 0, now);
 }
 

@@ -87,13 +87,17 @@ TEST(features_survive_round_trip)
 	in.short_id = SHORT_ID_MAX;
 	in.has_short_id = in.trusted = in.has_overlays = true;
 	strlcpy(in.overlays, "sleeve", sizeof(in.overlays));
-	strlcpy(in.software, "0.1.0", sizeof(in.software));
+	strlcpy(in.software, "1.2.3", sizeof(in.software));
 	in.range = (struct subnet){0x0a200000, 12};
 	memset(in.nickname, 'n', sizeof(in.nickname) - 1);
 	len = features_encode(&in, buf, sizeof(buf));
 	ATF_REQUIRE(len > 0);
 	ATF_REQUIRE(features_decode(buf, len, &out, cause, sizeof(cause)));
 	ATF_CHECK(memcmp(&in, &out, sizeof(in)) == 0);
+	/* Without these keys, 0.10.0 would send no probes and no pings. */
+	ATF_CHECK(memmem(buf, len, "Probe", 5) != NULL);
+	ATF_CHECK(memmem(buf, len, "SleeveExtended", 14) != NULL);
+	ATF_CHECK(memmem(buf, len, "SleevePings", 11) != NULL);
 	ATF_CHECK_EQ(features_encode(&in, buf, len - 1), 0);
 	for (size_t n = 0; n < len; n++)
 		ATF_CHECK(!features_decode(buf, n, &out, cause, sizeof(cause)));

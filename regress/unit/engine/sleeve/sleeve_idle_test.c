@@ -116,7 +116,7 @@ static unsigned
 send_specials(void)
 {
 	packets_sent = 0;
-	sleeve_send_heartbeat(sleeve, sleeve_remote(sleeve), 0, 0);
+	sleeve_send_heartbeat(sleeve, 0);
 	sleeve_send_padded(sleeve, PATH_DF, false, data, 1, 100, 0);
 	sleeve_send_special_from(sleeve, 1, 100, 0, 0);
 	return packets_sent;

@@ -316,7 +316,7 @@ TEST(stalled_failovers_are_bounded)
 }
 
 /*
- * Without encryption, hosts tell no further addresses, take none from an older
+ * Without encryption, hosts tell no further addresses, take none from a
  * peer, and dial from no other uplink.
  */
 TEST(unencrypted_hosts_offer_no_addresses)

@@ -56,7 +56,7 @@ conn_of(size_t node)
 
 static void
 op_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
-    struct endpoint to, uint8_t ttl, int number, uint64_t now)
+    struct endpoint to, uint8_t ttl, uint8_t number, uint64_t now)
 {
 	struct link *link = &links[link_of(node_of(overlay), local, to)];
 	struct check *check = checks;
@@ -67,7 +67,7 @@ op_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
 	while (check->due != 0)
 		ATF_REQUIRE(++check < checks + CHECKS_MAX);
 	*check = (struct check){now + link->delay, !node_of(overlay), to.addr,
-	    {local, MESHES_PORT}, (uint8_t)number};
+	    {local, MESHES_PORT}, number};
 }
 
 static void
