@@ -57,8 +57,8 @@ find_id(const struct claim *claim, const struct cni_cache_address *row,
 }
 
 /*
- * Writes the pod's name into its port label, for the guard, if Weave Net or an
- * older weaved attached the pod. Weave Net's ports are named after the
+ * Writes the pod's name into its port label, for the guard, if the label
+ * lacks it, as after Weave Net. Weave Net's ports are named after the
  * beginning of the container's id.
  */
 static void

@@ -33,7 +33,7 @@ enum fate {
 static const char *const reasons[FATES] = {
     [TOO_NEW] = "its key is too new",
     [ABSENT] = "not in the mesh now",
-    [KEYLESS] = "has shown no key; its weaved may be too old",
+    [KEYLESS] = "has shown no key",
     [UNPROVED] = "did not show its pinned key",
 };
 

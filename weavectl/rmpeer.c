@@ -140,14 +140,10 @@ query_absences(struct call *call, struct report *report)
 	const struct ctl_ipam_peer *owner;
 	const struct ctl_connection *connection;
 	const struct ctl_remembered *remembered;
-	const char *error = NULL;
 
 	if (!hosts_query(call, report) ||
 	    !call_query(call, CTL_SHOW, &show, sizeof(show), report))
 		return false;
-	if (report->rows[CTL_ABSENCE].count == 0)
-		error =
-		    "the running weaved is too old for that; name the peers";
 	REPORT_FOREACH(owner, report, CTL_IPAM_PEER)
 		add_host(report, owner->peer, owner->nickname);
 	REPORT_FOREACH(connection, report, CTL_CONNECTION)
@@ -156,9 +152,7 @@ query_absences(struct call *call, struct report *report)
 		report->rows[CTL_REMEMBERED].count = 0;
 	REPORT_FOREACH(remembered, report, CTL_REMEMBERED)
 		add_host(report, remembered->peer, "");
-	if (error != NULL)
-		print_error("%s", error);
-	return error == NULL;
+	return true;
 }
 
 /*

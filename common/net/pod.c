@@ -726,7 +726,7 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 
 /*
  * Adds an address to the port label, or removes it, and restores the label if
- * that or the guard fails. The label of a pod that an older release attached
+ * that or the guard fails. The label of a pod that Weave Net attached
  * has no MAC address ("has_mac") and no addresses. It stays empty until the
  * guard records all of the pod's addresses.
  */

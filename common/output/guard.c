@@ -19,7 +19,7 @@ static const struct {
 	"its namespace has the annotation " CTL_GUARD_ANNOTATION},
 };
 
-/* An older daemon has no guard, and sends no such row. */
+/* An answer without the row counts as a guard that is off. */
 static const struct ctl_guard *
 state_of(const struct report *report)
 {

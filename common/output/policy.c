@@ -299,12 +299,11 @@ print_decider(const struct ctl_decider *row, FILE *out)
 }
 
 /*
- * Prints the rule with domainNames, between two texts, if the verdict depends
+ * Prints the rule with domainNames if the verdict depends
  * on whether DNS has given the address ("uncertain").
  */
 static void
-print_domain_rule(const struct report *report, uint32_t position,
-    const char *before, const char *after, FILE *out)
+print_domain_rule(const struct report *report, uint32_t position, FILE *out)
 {
 	const struct ctl_decider *row;
 	char clean[TEXT_CLEAN_MAX];
@@ -312,8 +311,9 @@ print_domain_rule(const struct report *report, uint32_t position,
 	REPORT_FOREACH(row, report, CTL_DOMAIN_RULE)
 		if (row->position == position && row->uncertain)
 			fprintf(out,
-			    "    %s the domainNames of the cluster policy %s%s\n",
-			    before, text_clean(row->policy, clean), after);
+			    "    but allowed while DNS gives this address for the domainNames "
+			    "of the cluster policy %s; ask with the server's name\n",
+			    text_clean(row->policy, clean));
 }
 
 /*
@@ -438,9 +438,7 @@ output_verdicts_text(const struct report *report, FILE *out)
 				fputc('\n', out);
 			}
 		print_selecting(report, row, out);
-		print_domain_rule(report, row->ingress,
-		    "but allowed while DNS gives this address for",
-		    "; ask with the server's name", out);
+		print_domain_rule(report, row->ingress, out);
 		print_notes(report, row->ingress, CTL_NOTE_DNS, "", out);
 		print_notes(report, row->ingress, CTL_NOTE_FAMILY, "", out);
 		/* The client is a pod (NAMESPACE/NAME) without an address. */
@@ -579,7 +577,6 @@ void
 output_denials_text(const struct report *report, FILE *out)
 {
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
-	char note[TEXT_CLEAN_MAX];
 	const struct ctl_decider *decider;
 	const struct ctl_denial *row;
 	uint32_t at_client = 0; /* position of the client */
@@ -611,14 +608,7 @@ output_denials_text(const struct report *report, FILE *out)
 		    "the server is isolated by ", out);
 		print_notes(report, at_server, CTL_NOTE_NAME,
 		    "the client looked up ", out);
-		/* weaved 0.5 sends no notes. */
-		if (note_of(report, at_client, CTL_NOTE_DNS, note) != NULL)
-			fprintf(out, "    %s\n", note);
-		else
-			print_domain_rule(report, at_client,
-			    "no current answer of policy-dns had this address for",
-			    "; if the client caches addresses, raise policy-dns-grace",
-			    out);
+		print_notes(report, at_client, CTL_NOTE_DNS, "", out);
 		at_client += ENDS;
 	}
 }

@@ -5,7 +5,7 @@
 #include "weavectl/client/call.h"
 
 command_run settings_show;
-/* Returns NULL if the daemon is too old, or if the user is not root. */
+/* Returns NULL if the request fails, as for a user who is not root. */
 struct json_t *settings_json(struct call *call);
 /* Converts the daemon's YAML. Each value is a string, or an array of them. */
 struct json_t *settings_parse(const char *text);

@@ -19,8 +19,7 @@
 #include "common/output/findings.h"
 
 /* The parts of CTL_SHOW that doctor_find() needs. */
-#define DOCTOR_PARTS \
-	(FINDINGS_PARTS | CTL_SHOW_PEERS | CTL_SHOW_TARGETS | CTL_SHOW_ROUTES)
+#define DOCTOR_PARTS (FINDINGS_PARTS | CTL_SHOW_PEERS | CTL_SHOW_TARGETS)
 #define DOCTOR_PROBE_MS 2000 /* time limit for all tests of one peer, ms */
 /* discard port; even a refusal proves that a pod has the address */
 #define DOCTOR_DISCARD 9

@@ -526,18 +526,16 @@ search_remote_pods(struct sender *pod, uint64_t peer, const char *host)
 }
 
 /*
- * Returns true if there is a path to the peer, but the peer may run a version
- * that does not answer these pings.
+ * Returns true if there is a path to the peer, but the peer may be a Weave Net
+ * router, which does not answer these pings.
  */
 static bool
-may_be_older(const struct report *report, const struct ctl_path *path)
+may_be_weave_net(const struct report *report, const struct ctl_path *path)
 {
 	const struct ctl_software *row;
 
 	REPORT_FOREACH(row, report, CTL_SOFTWARE)
-		if (row->peer == path->peer &&
-		    (strverscmp(row->version, "0.5") >= 0 ||
-			strcmp(row->version, report->status.version) == 0))
+		if (row->peer == path->peer && row->version[0] != '\0')
 			return false;
 	return path->kind != CTL_PATH_NONE && path->kind != CTL_PATH_BLOCKED;
 }
@@ -562,10 +560,10 @@ try_host(struct sender *pod, const struct ctl_path *path)
 	if (check.verdict != DOCTOR_OK)
 		doctor_advise(&check, "run weavectl doctor %s",
 		    peername_format(path->peer, name));
-	if (!pings.answered && may_be_older(report, path)) {
+	if (!pings.answered && may_be_weave_net(report, path)) {
 		check.verdict = DOCTOR_UNKNOWN;
 		doctor_advise(&check,
-		    "either it runs Weave Net or a weaved before 0.5, or the packets are dropped");
+		    "either it runs Weave Net, or the packets are dropped");
 	}
 	diagnose(pod, (struct endpoint){pings.to, DOCTOR_DISCARD},
 	    doctor_ping_probe_kinds(&pings), true, &check);

@@ -262,13 +262,12 @@ step_link(struct trace *trace, struct doctor_check *check)
 	doctor_advise(check, "undo that, or replace the pod");
 }
 
-/* An older daemon reports no paths, so any peer of its mesh counts. */
 static bool
 is_reachable(const struct doctor *host)
 {
-	if (host->peer == NULL)
+	if (host->path == NULL)
 		return false;
-	return host->path == NULL || doctor_established(host) ||
+	return doctor_established(host) ||
 	    host->path->kind == CTL_PATH_READABLE ||
 	    findings_path_suffices(host->report, host->path, CAUSE_NONE);
 }

@@ -8,10 +8,7 @@
 /* "dns add" and "dns remove"; "dns lookup"; "dns list" */
 command_run names_change, names_find, names_show;
 
-/*
- * Makes a request of common/names.h. Fails with a clear reason if the daemon is
- * too old for it.
- */
+/* Makes a request of common/names.h. */
 int names_query(struct ctlclient *client, uint32_t type,
     const struct ctl_name *request, struct report *report,
     char error[CTLCLIENT_ERROR_MAX]);

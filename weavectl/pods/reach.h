@@ -1,7 +1,4 @@
-/*
- * Tells the operator whom a new address does not reach. Earlier releases
- * differ in that, so a script may expect something else.
- */
+/* Tells the operator whom a new address does not reach. */
 #ifndef WEAVECTL_PODS_REACH_H
 #define WEAVECTL_PODS_REACH_H
 

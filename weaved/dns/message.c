@@ -265,7 +265,7 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 
 /*
  * Ranks the names of a container; higher is better. The primary name is
- * preferred. Older hosts mark none, so any other name ranks above the
+ * preferred. Weave Net marks none, so any other name ranks above the
  * container's id.
  */
 static int

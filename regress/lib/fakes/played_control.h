@@ -19,15 +19,14 @@
 #include "common/imsg.h"
 #include "regress/lib/test.h"
 
-/* Returns the daemon's latest control protocol, or 0 if no daemon listens. */
-static uint32_t daemon_accept(void);
+/* Returns false if no daemon listens. */
+static bool daemon_accept(void);
 /* Sends rows by row(arg, ...). Returns 0, or -1 with a text in "error". */
 static int daemon_answer(uint32_t type, const void *data, size_t len,
     ctlclient_row row, void *arg, char *error);
 
 static struct daemon_end {
 	struct imsgbuf *buf; /* NULL if the entry is free */
-	uint32_t version;
 	uint32_t id; /* of the current request */
 } daemon_ends[8];
 
@@ -68,20 +67,18 @@ daemon_hang_up(void *arg)
 static void
 daemon_take(struct daemon_end *end, const struct imsg *imsg)
 {
-	const struct ctl_hello *hello = imsg->data;
 	char error[CTLCLIENT_ERROR_MAX] = "";
-	struct ctl_end last = {1, "unknown version"};
+	struct ctl_end last = {0};
 
 	ATF_REQUIRE(ctl_valid(imsg->hdr.type, imsg->data, imsg->len));
 	end->id = imsg->hdr.id;
-	if (imsg->hdr.type != CTL_HELLO) {
-		last.status = daemon_answer(imsg->hdr.type, imsg->data,
-		    imsg->len, daemon_send, end, error);
-		strlcpy(last.text, error, sizeof(last.text));
-	} else if (hello->version <= end->version) {
-		daemon_send(end, CTL_HELLO, hello, sizeof(*hello));
+	if (imsg->hdr.type == CTL_HELLO) {
+		daemon_send(end, CTL_HELLO, imsg->data, imsg->len);
 		return;
 	}
+	last.status = daemon_answer(
+	    imsg->hdr.type, imsg->data, imsg->len, daemon_send, end, error);
+	strlcpy(last.text, error, sizeof(last.text));
 	daemon_send(end, CTL_END, &last, sizeof(last));
 }
 
@@ -146,8 +143,7 @@ FAKE(int, connect, int fd, const struct sockaddr *to, socklen_t len)
 		return __real_connect(fd, to, len);
 	while (end->buf != NULL)
 		ATF_REQUIRE(++end < daemon_ends + NROWS(daemon_ends));
-	if (strstr(name->sun_path, "docker") != NULL ||
-	    (end->version = daemon_accept()) == 0) {
+	if (strstr(name->sun_path, "docker") != NULL || !daemon_accept()) {
 		errno = ECONNREFUSED;
 		return -1;
 	}

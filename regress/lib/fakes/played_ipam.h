@@ -21,7 +21,6 @@
 static struct played_ipam {
 	bool off, guard, policies, ranges; /* the settings */
 	struct ip6map ip6map;
-	uint32_t version;
 	bool down; /* connections and requests fail */
 	bool silent; /* answers of IPAM lack their row */
 	uint32_t refuses; /* see refuse(); 0 after the refusal */
@@ -40,7 +39,7 @@ static struct played_ipam {
 static inline void
 new_ipam(void)
 {
-	ipam = (struct played_ipam){.version = CTL_VERSION};
+	ipam = (struct played_ipam){0};
 }
 
 /* The daemon answers "spared" requests of this type, and refuses the next. */
@@ -175,10 +174,10 @@ daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
 	return 0;
 }
 
-static uint32_t
+static bool
 daemon_accept(void)
 {
-	return ipam.down ? 0 : ipam.version;
+	return !ipam.down;
 }
 
 #endif

@@ -93,7 +93,7 @@ add_gone(struct report *report, size_t i)
 void
 sample_report(struct report *report, size_t hosts)
 {
-	const struct ctl_status status = {.version = "0.1.0",
+	const struct ctl_status status = {.version = "1.2.3",
 	    .protocol = "hardened",
 	    .protocol_min = 3,
 	    .protocol_max = 3,
@@ -111,4 +111,28 @@ sample_report(struct report *report, size_t hosts)
 		if (connected(1, i, hosts))
 			add_connection(report, i);
 	add_gone(report, GONE(hosts));
+}
+
+void
+sample_cause(struct report *report, enum cause cause, const char *text)
+{
+	struct ctl_cause row = {cause, CTL_CONNECTION};
+
+	strlcpy(row.text, text, sizeof(row.text));
+	sample_add(report, CTL_CAUSE, &row, sizeof(row));
+}
+
+void
+sample_finding(struct report *report, enum cause cause, bool warning,
+    const char *wrong, const char *advice)
+{
+	struct ctl_cause line = {cause, warning ? CTL_WARNING : CTL_NOTE};
+	struct ctl_finding parts = {.cause = cause, .warning = warning};
+
+	snprintf(line.text, sizeof(line.text), "%s%s%s", wrong,
+	    advice[0] == '\0' ? "" : "; ", advice);
+	strlcpy(parts.wrong, wrong, sizeof(parts.wrong));
+	strlcpy(parts.advice, advice, sizeof(parts.advice));
+	sample_add(report, CTL_CAUSE, &line, sizeof(line));
+	sample_add(report, CTL_FINDING, &parts, sizeof(parts));
 }

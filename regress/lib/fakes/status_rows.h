@@ -18,5 +18,10 @@ void sample_report(struct report *report, size_t hosts);
 /* Adds a row, which must be valid. */
 void sample_add(
     struct report *report, uint32_t type, const void *row, size_t len);
+/* Adds the cause of the connection that was added last. */
+void sample_cause(struct report *report, enum cause cause, const char *text);
+/* Adds a warning or note of the daemon, as the two rows that it sends. */
+void sample_finding(struct report *report, enum cause cause, bool warning,
+    const char *wrong, const char *advice);
 
 #endif

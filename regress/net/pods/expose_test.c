@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/ctl.h"
+#include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/weavectl.h"
@@ -390,16 +391,18 @@ TEST(no_masq_local_shows_client_to_local_pods)
 static bool
 warns(struct host *host, enum cause cause, const char *detail)
 {
-	json_t *root = host_show(host, "status"), *text;
-	json_t *numbers = json_object_get(root, "WarningNumbers");
+	json_t *root = host_show(host, "status"), *finding;
 	bool found = false;
 	size_t i;
 
-	json_array_foreach(json_object_get(root, "Warnings"), i, text)
-		found |= (cause == CAUSE_NONE ||
-			     json_integer_value(json_array_get(numbers, i)) ==
-				 cause) &&
-		    strstr(json_string_value(text), detail) != NULL;
+	json_array_foreach(json_object_get(root, "Findings"), i, finding)
+		found |=
+		    strcmp(cni_text(finding, "Severity"), "warning") == 0 &&
+		    (cause == CAUSE_NONE ||
+			json_integer_value(
+			    json_object_get(finding, "Number")) == cause) &&
+		    (strstr(cni_text(finding, "Text"), detail) != NULL ||
+			strstr(cni_text(finding, "Advice"), detail) != NULL);
 	json_decref(root);
 	return found;
 }

@@ -199,7 +199,7 @@ TEST(warnings_about_other_peers_are_no_problem_of_this_host)
 		struct doctor_checks checks = {0};
 
 		begin();
-		ADD(CTL_CAUSE, ctl_cause, causes[i], CTL_WARNING, "a warning");
+		sample_finding(&report, causes[i], true, "a warning", "");
 		ATF_CHECK_EQ(1, doctor_host(&report, NULL, false));
 		doctor_examine_host(&report, &checks);
 		ATF_CHECK_EQ_MSG(
@@ -221,7 +221,7 @@ TEST(only_problems_of_the_temporary_pods_are_shown)
 	CHECK_HAS(printed.out, "fails");
 
 	tried.count = 0;
-	ADD(CTL_CAUSE, ctl_cause, CAUSE_MTU_MIXED, CTL_NOTE, "a note");
+	sample_finding(&report, CAUSE_MTU_MIXED, false, "a note", "");
 	doctor_examine_host(&report, &tried);
 	ATF_CHECK(tried.count == 1 && tried.list[0].verdict == DOCTOR_OK);
 }
@@ -278,11 +278,11 @@ TEST(pod_is_found_by_its_names_and_keeps_port_and_protocol)
 TEST(only_a_duplicate_of_this_address_is_reported)
 {
 	begin_pod();
-	ADD(CTL_CAUSE, ctl_cause, CAUSE_ADDRESS_TWICE, CTL_WARNING,
-	    "two pods use 10.32.0.77 now");
+	sample_finding(&report, CAUSE_ADDRESS_TWICE, true,
+	    "two pods use 10.32.0.77 now", "");
 	CHECK_HAS(doctor("web", NULL), "ok       address");
-	ADD(CTL_CAUSE, ctl_cause, CAUSE_ADDRESS_TWICE, CTL_WARNING,
-	    "two pods use 10.32.0.7 now");
+	sample_finding(&report, CAUSE_ADDRESS_TWICE, true,
+	    "two pods use 10.32.0.7 now", "");
 	CHECK_HAS(doctor("web", NULL), "problem  address");
 }
 
@@ -404,8 +404,8 @@ TEST(doctor_makes_no_pods_if_they_could_do_harm)
 		if (i == 4)
 			ADD(CTL_NETPOL, ctl_netpol, CTL_NETPOL_ENFORCED);
 		if (i == 5)
-			ADD(CTL_CAUSE, ctl_cause, CAUSE_NOT_ATTACHED,
-			    CTL_WARNING, "no room");
+			sample_finding(
+			    &report, CAUSE_NOT_ATTACHED, true, "no room", "");
 		ATF_CHECK_EQ_MSG(i == 0, makes_pods(), "round %d", i);
 	}
 }

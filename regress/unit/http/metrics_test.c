@@ -335,6 +335,7 @@ TEST(peer_text_cannot_escape_label)
  */
 TEST(own_address_is_no_failure)
 {
+	const struct ctl_cause why = {CAUSE_OURSELF, CTL_CONNECTION};
 	struct report report = report_new();
 	struct ctl_connection row = connection(0, CTL_FAILED);
 	char *text;
@@ -342,8 +343,8 @@ TEST(own_address_is_no_failure)
 	row.has_peer = 0;
 	row.targeted = 1;
 	row.overlay[0] = '\0';
-	strlcpy(row.cause, "cannot connect to ourself", sizeof(row.cause));
 	report_put(&report, CTL_CONNECTION, &row, sizeof(row));
+	report_put(&report, CTL_CAUSE, &why, sizeof(why));
 	text = report_metrics(&report);
 	require_line(text,
 	    "weave_connections{state=\"failed\",type=\"unknown\","
@@ -376,8 +377,10 @@ TEST(ready_needs_peer_and_tap)
 	 * The only target is a name that resolves to our own address and to
 	 * another host's. So there is a peer to dial, and none is connected.
 	 */
-	strlcpy(row.cause, "cannot connect to ourself", sizeof(row.cause));
 	report_put(&report, CTL_CONNECTION, &row, sizeof(row));
+	report_put(&report, CTL_CAUSE,
+	    &(struct ctl_cause){CAUSE_OURSELF, CTL_CONNECTION},
+	    sizeof(struct ctl_cause));
 	ATF_CHECK(!view_ready(&report, why));
 	report.status.targets = 2;
 	ATF_CHECK(!view_ready(&report, why));

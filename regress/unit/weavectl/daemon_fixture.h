@@ -31,7 +31,6 @@
 
 static struct {
 	struct report rows;
-	uint32_t version; /* of the control protocol */
 	bool down; /* connections fail */
 	uint32_t refuses; /* a type of request, or 0 */
 	enum cause refusal;
@@ -47,15 +46,15 @@ static struct {
 	char changes[1024]; /* the requests that change something, in words */
 	struct ctl_removal removal;
 	char *out, *err;
-} played = {.version = CTL_VERSION, .redirected = -1};
+} played = {.redirected = -1};
 
-static uint32_t
+static bool
 daemon_accept(void)
 {
 	played.connects++;
 	if (played.on_connect != NULL)
 		played.on_connect();
-	return played.down ? 0 : played.version;
+	return !played.down;
 }
 
 static void

@@ -100,7 +100,7 @@ TEST(only_hosts_in_the_mesh_with_an_old_key_get_the_password)
 	ATF_CHECK(strstr(played.out, "again") > strstr(played.out, "host6"));
 	check_line("copy FILE to them:\n", "host3", "not in the mesh now");
 	check_line("cut off", "host7", "too new");
-	check_line("cut off", "host8", "may be too old");
+	check_line("cut off", "host8", "has shown no key");
 	check_line("2 hosts have", "host6", "did not show its pinned key");
 	CHECK_LACKS(played.out, "host9");
 	CHECK_LACKS(played.out, "the evicted");

@@ -95,14 +95,9 @@ TEST(refused_takeover_fails_the_removal)
 	ATF_CHECK_STREQ("", played.changes);
 }
 
-TEST(daemon_without_absences_removes_nothing)
+TEST(longer_address_names_no_peer)
 {
 	begin();
-	played.rows.rows[CTL_ABSENCE].count = 0;
-	ATF_CHECK_EQ(EXIT_FAILED, RUN("peer", "remove", "host3"));
-	ATF_CHECK_STREQ("", played.changes);
-	ATF_CHECK_EQ(EXIT_FAILED, RUN("peer", "remove", ABSENT, "0s", "--yes"));
-	ATF_CHECK_STREQ("", played.out);
 	ADD(CTL_CONNECTION, ctl_connection, CTL_FAILED,
 	    .address = "192.0.2.3:6783", .peer = SAMPLE_NAME(3));
 	ATF_CHECK_EQ(EXIT_FAILED, RUN("ip", "reclaim", "192.0.2.33"));

@@ -13,10 +13,10 @@ static const char *const *answer; /* a target; "" fails, NULL ends */
 static unsigned rows = 1; /* of each answer */
 static unsigned short height;
 
-static uint32_t
+static bool
 daemon_accept(void)
 {
-	return CTL_VERSION;
+	return true;
 }
 
 static int

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/golden.h"
 #include "regress/lib/test.h"
 #include "weavectl/doctor/doctor.h"
@@ -49,7 +50,6 @@ report_of(const struct ctl_connection *row)
 	    .address = "192.168.77.13:6790",
 	    .outbound = 1,
 	    .established = 1};
-	const struct ctl_route route = {CTL_ROUTE_UNICAST, 0, NAME3, NAME2};
 	const struct ctl_target target = {"192.168.77.14:6783"};
 	struct report report = {.now = 0};
 
@@ -58,7 +58,6 @@ report_of(const struct ctl_connection *row)
 	ADD(&report, CTL_PEER, relay);
 	ADD(&report, CTL_PEER_CONNECTION, link);
 	ADD(&report, CTL_PEER, far);
-	ADD(&report, CTL_ROUTE, route);
 	ADD(&report, CTL_TARGET, target);
 	if (row != NULL)
 		ADD(&report, CTL_CONNECTION, *row);
@@ -206,6 +205,7 @@ TEST(refused_handshake_is_explained)
 
 	doctor.probe.tried_ports = true;
 	doctor.probe.has_header = true;
+	sample_cause(&report, CAUSE_PASSWORD, row.cause);
 	doctor.probe.version_min = 2;
 	doctor.probe.version_max = 3;
 	doctor.probe.path_mtu = 1500;
@@ -226,13 +226,28 @@ TEST(unreachable_peer_is_explained)
 	report_free(&report);
 }
 
+/* Returns a report in which the relay can read the third host's frames. */
+static struct report
+relayed_report(void)
+{
+	const struct ctl_path path = {.peer = NAME3,
+	    .via = NAME2,
+	    .kind = CTL_PATH_READABLE,
+	    .cause = CAUSE_PATH_OLD,
+	    .why = "the peer does not answer through the relay"};
+	struct report report = report_of(NULL);
+
+	ADD(&report, CTL_PATH, path);
+	return report;
+}
+
 /*
  * The peer is not connected, nobody dials it, and its address is known from
  * gossip only.
  */
 TEST(gossip_only_peer_is_explained)
 {
-	struct report report = report_of(NULL);
+	struct report report = relayed_report();
 	struct doctor doctor = find(&report, "8a:3e:00:00:00:03");
 
 	doctor.probe.tried_ports = true;
@@ -248,7 +263,7 @@ TEST(gossip_only_peer_is_explained)
 TEST(relay_at_limit_is_no_problem)
 {
 	const struct ctl_cause note = {.cause = CAUSE_RELAYED, .of = CTL_NOTE};
-	struct report report = report_of(NULL);
+	struct report report = relayed_report();
 	struct doctor doctor = find(&report, "8a:3e:00:00:00:03");
 
 	ADD(&report, CTL_CAUSE, note);
@@ -288,10 +303,33 @@ TEST(dead_host_is_not_blamed_on_udp)
 	struct report report = report_of(&row);
 	struct doctor doctor = find(&report, "192.168.77.14");
 
+	sample_cause(&report, CAUSE_OVERLAY, row.cause);
 	doctor.probe.tried_icmp = true;
 	doctor.probe.tried_ports = true;
 	doctor.probe.tcp_error = ETIMEDOUT;
 	examine(&doctor, "off");
+	report_free(&report);
+}
+
+TEST(absent_host_is_judged_by_the_number_of_its_cause)
+{
+	const struct ctl_absent absent = {
+	    NAME3 + 1, "192.168.77.20:6783", "any words"};
+	const struct ctl_cause cause = {CAUSE_PASSWORD, CTL_ABSENT};
+	struct report report = report_of(NULL);
+	struct doctor_checks checks;
+	struct doctor doctor;
+	bool blames_password = false;
+
+	ADD(&report, CTL_ABSENT, absent);
+	ADD(&report, CTL_CAUSE, cause);
+	doctor = find(&report, "192.168.77.20");
+	doctor_examine(&doctor, &checks);
+	for (size_t i = 0; i < checks.count; i++)
+		if (strcmp(checks.list[i].name, "password") == 0)
+			blames_password =
+			    checks.list[i].verdict == DOCTOR_PROBLEM;
+	ATF_CHECK(blames_password);
 	report_free(&report);
 }
 
@@ -307,6 +345,7 @@ TEST(duplicate_name_gets_advice)
 	const struct doctor doctor = find(&report, "192.168.77.14");
 	struct doctor_checks checks;
 
+	sample_cause(&report, CAUSE_NAME_HELLO, row.cause);
 	doctor_examine(&doctor, &checks);
 	ATF_CHECK_STREQ("connection", checks.list[1].name);
 	ATF_CHECK_STREQ(cause_format_advice(
