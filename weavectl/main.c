@@ -138,8 +138,6 @@ run(char **args, struct call *call)
 	result = call->command->run(call);
 	if (result != EXIT_DONE)
 		suggest_option(args, call->command);
-	if (call->terminal && call->hint != NULL)
-		print_error("%s", call->hint);
 	ctlclient_close(call->link);
 	return result;
 }

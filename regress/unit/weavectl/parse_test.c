@@ -53,21 +53,16 @@ static const struct {
     {"s", "status", NULL},
     {"st c", "peer connections", NULL},
     {"rep", "report", NULL},
-    {"rel", "config reload", NULL},
     {"connect a b c", "peer add", NULL},
     {"conn a", "peer add", NULL},
-    {"con a", "peer add", NULL},
-    {"po", "policy status", NULL},
-    {"ip c a b", "ip claim", NULL},
-    {"host", "peer keys", NULL},
-    {"log debug", "config log-level", NULL},
+    {"pol", "policy status", NULL},
+    {"ip cl a b", "ip claim", NULL},
     {"ps", "pod list", NULL},
     {"b a 5 100", "bench", NULL},
-    {"ro stag --generate", "password stage", NULL},
+    {"pa stag --generate", "password stage", NULL},
     {"rotate-key --mesh --generate", "password rotate", NULL},
-    {"st m --watch", "peer list", NULL},
+    {"pe l --watch", "peer list", NULL},
     {"connections", "peer connections", NULL},
-    {"peers", "peer topology", NULL},
     {"dns", "dns list", NULL},
     {"reset", "leave", NULL},
     {"rmpeer --unreachable-for 1d --yes", "ip reclaim", NULL},
@@ -80,7 +75,16 @@ static const struct {
     {"ip ls", "ip list", NULL},
     {"policy show", "policy status", NULL},
     {"config", "config show", NULL},
-    {"hosts list", "peer list", NULL},
+    /* The unit, the chart and kubectl weave of 0.10.0 run these. */
+    {"reload", "config reload", NULL},
+    {"claim", "migrate claim", NULL},
+    {"claim --weave-net", "migrate claim --weave-net", NULL},
+    {"status keys", "peer sessions", NULL},
+    {"rotate-key status", "password status", NULL},
+    {"rotate-key finish", "password finish", NULL},
+    {"flows", "policy flows", NULL},
+    {"compliance", "config compliance", NULL},
+    {"guard", "pod guard", NULL},
     {"ping host2", "doctor", NULL},
     {"dns add db 10.32.0.7", "dns add", NULL},
     {"migrate claim --weave-net", "migrate claim --weave-net", NULL},
@@ -90,14 +94,14 @@ static const struct {
     {"bench a 5 100 7", NULL,
 	"bench: unexpected argument: 7; usage: weavectl bench PEER [SECONDS"
 	" [MBITS]]"},
-    {"keys x", NULL,
+    {"peer sessions x", NULL,
 	"peer sessions: unexpected argument: x; usage: weavectl peer "
 	"sessions [--watch]"},
     {"peer remove", NULL,
 	"peer remove: PEER is missing; usage: weavectl peer remove [--yes] "
 	"PEER... | --unreachable-for TIME"},
     {"password st", NULL, "st can mean: password status, password stage"},
-    {"re", NULL, "re can mean: report, leave, config reload"},
+    {"re", NULL, "re can mean: report, leave"},
     {"stauts", NULL,
 	"unknown command: stauts; did you mean \"weavectl status\"?"},
     {"conect a", NULL,
@@ -110,9 +114,8 @@ static const struct {
     {"dns dance", NULL, "dns dance: use one of: list, add, remove, lookup"},
     {"migrate", NULL, "migrate: use one of: claim, claim --weave-net"},
     {"logs", NULL, "to read the log, run: journalctl -u weaved"},
-    {"log", NULL,
-	"config log-level: LEVEL is missing; usage: weavectl config "
-	"log-level LEVEL; to read the log, run: journalctl -u weaved"},
+    {"peers", NULL,
+	"unknown command: peers; did you mean \"weavectl peer topology\"?"},
     {"res", NULL, "leave is never run by an abbreviation: type it in full"},
     {"lea", NULL, "leave is never run by an abbreviation: type it in full"},
     {"peer rem a", NULL,
@@ -122,7 +125,7 @@ static const struct {
 	"ip release is never run by an abbreviation: type it in full"},
     {"ro --mesh", NULL,
 	"password rotate is never run by an abbreviation: type it in full"},
-    {"rotate-key fin", NULL,
+    {"password fin", NULL,
 	"password finish is never run by an abbreviation: type it in full"},
 };
 
@@ -154,11 +157,12 @@ TEST(password_comes_from_file_or_stdin)
 	static const struct {
 		const char *text, *error;
 	} cases[] = {
-	    {"rotate-key stage -", empty},
-	    {"rotate-key stage --file -", empty},
-	    {"rotate-key stage --file", "password stage: FILE is missing"},
-	    {"rotate-key commit --file x",
+	    {"password stage -", empty},
+	    {"password stage --file -", empty},
+	    {"password stage --file", "password stage: FILE is missing"},
+	    {"password commit --file x",
 		"password commit: unexpected argument: --file"},
+	    {"rotate-key abort", "password rotate: unexpected argument: abort"},
 	};
 	char line[64], *args[ARGS_MAX], error[ROTATE_ERROR_MAX];
 	struct ctl_rotate message;

@@ -361,7 +361,7 @@ TEST(absent_host_obeys_with_automatic_rotation)
 	returns();
 }
 
-/* The operator gives this host the new password by "rotate-key stage". */
+/* The operator gives this host the new password by "password stage". */
 TEST(returning_host_drops_staged_password)
 {
 	struct session *thief, *member;
