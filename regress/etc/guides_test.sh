@@ -306,14 +306,14 @@ advice() {		# host words beginning
 # Gives host1 something to lose, and backs it up.
 back_up() {
 	holds host1 'weavectl ip claim vm1 10.32.1.50/12 &&
-	    weavectl expose 10.32.1.100/12 && weavectl hosts range 10.32.1.0/24 >self'
+	    weavectl expose 10.32.1.100/12 && weavectl ip range 10.32.1.0/24 >self'
 	holds host2 'weavectl expose 10.32.2.100/12'
 	follow host-maintenance 'Back up and restore a host' '/^To restore/q'
 }
 
 is_restored() {
 	holds host1 'weavectl ip list vm1 | grep 10.32.1.50 &&
-	    weavectl hosts range 10.32.1.0/24 | cmp - self &&
+	    weavectl ip range 10.32.1.0/24 | cmp - self &&
 	    weavectl ip allocate new && weavectl ip release new'
 	await "the gateway answers" on host2 'ping -c 1 -W 1 10.32.1.100'
 }
@@ -322,7 +322,7 @@ is_restored() {
 # the host that is evicted; it dials only host1.
 restores() {		# [script of sed]
 	holds router 'echo "peers: [192.168.5.2]" >>/etc/weaved/weaved.conf'
-	for event in status 'rotate-key --mesh --generate' 'evict --yes router'; do
+	for event in status 'rotate-key --mesh --generate' 'peer evict --yes router'; do
 		if [ "${event%% *}" = evict ]; then
 			cp -p host1/etc/weaved/password router/etc/weaved/
 			holds router 'systemctl start weaved'
@@ -338,7 +338,7 @@ restores() {		# [script of sed]
 	done
 	holds router 'systemctl restart weaved'
 	await "it is refused" on router 'weavectl status connections | grep "mismatch\|failed hand"'
-	holds host1 'weavectl hosts | grep "^evicted.*router"'
+	holds host1 'weavectl peer keys | grep "^evicted.*router"'
 }
 
 backup_survives_new_machine_head() {
@@ -439,7 +439,7 @@ one_command_removes_replaced_hosts_body() {
 	holds host1 'weavectl status ipam | grep -c unreachable | grep 3'
 	holds host2 'weavectl ip allocate a'
 	holds host1 'echo y | weavectl rmpeer --unreachable-for 1s'
-	holds host1 '! weavectl status ipam | grep unreachable && weavectl hosts | wc -l | grep -x 2'
+	holds host1 '! weavectl status ipam | grep unreachable && weavectl peer keys | wc -l | grep -x 2'
 	# The time counts from a host's departure, not from the daemon's start.
 	begun=$(date +%s)
 	holds host2 'systemctl stop weaved'

@@ -57,11 +57,11 @@ unknown_option_exits_with_2_body() {
 }
 
 netcheck_explains_bad_subnet_head() {
-	atf_set descr "netcheck says what is wrong with a subnet"
+	atf_set descr "ip check says what is wrong with a subnet"
 }
 netcheck_explains_bad_subnet_body() {
 	atf_check -s exit:2 -e match:"10.32.0.1/12 is not .* host bits set" \
-	    "$WEAVED_BUILDDIR/weavectl" netcheck 10.32.0.1/12
+	    "$WEAVED_BUILDDIR/weavectl" ip check 10.32.0.1/12
 }
 
 long_name_is_refused_head() {

@@ -10,12 +10,13 @@ find_root() {
 }
 
 # installed DIRECTORY ARGUMENT...: what "make install" installs, of the programs
-# in the build directory or, with EARLIER=yes, of the first release.
+# in the build directory or, with EARLIER=yes, of the last release.
 installed() {
 	directory=$1 source=$WEAVED_SRCDIR build=$WEAVED_BUILDDIR
 	shift
-	if [ "${EARLIER:-}" = yes ] && [ -e "$build/be8d0bc/Makefile" ]; then
-		source=$build/be8d0bc build=$source/build
+	last=$build/$(grep -oE '\b[0-9a-f]{8}\b' "$source/regress/lib/hosts/releases.h")
+	if [ "${EARLIER:-}" = yes ] && [ -e "$last/Makefile" ]; then
+		source=$last build=$last/build
 	fi
 	env -u MAKEFLAGS -u MAKELEVEL make -s -C "$source" -o all \
 	    BUILD="$build" DESTDIR="$PWD/$directory" "$@" install >install.out ||
@@ -25,13 +26,6 @@ installed() {
 make_package() {	# version
 	rm -rf package
 	installed package PREFIX=/usr
-	# The first release does not install these.
-	if [ "${EARLIER:-}" = yes ]; then
-		install -d package/usr/share/doc/weaved
-		install -D -m 644 -t package/usr/lib/weaved package/etc/weaved/weaved.conf
-		install -D -m 644 "$WEAVED_SRCDIR/etc/systemd/weaved.sysusers" \
-		    package/usr/lib/sysusers.d/weaved.conf
-	fi
 	strip package/usr/sbin/weaved package/usr/bin/weavectl \
 	    package/usr/lib/cni/weave-net
 	# This daemon accepts the configuration, and then does not start.

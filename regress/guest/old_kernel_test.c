@@ -31,8 +31,8 @@ TEST(daemon_runs_with_syscalls_of_5_4)
 	ATF_REQUIRE_EQ(0, seccomp_load(filter));
 	pair_option_all(&pair);
 	pair_start(&pair, PAIR_MTU);
-	ATF_CHECK_EQ(0,
-	    host_ctl(pair.a, out, sizeof(out), "rotate-key stage --generate"));
+	ATF_CHECK_EQ(
+	    0, host_ctl(pair.a, out, sizeof(out), "password stage --generate"));
 	/* No child has inherited the parent's descriptors. */
 	ATF_CHECK_EQ(0,
 	    process_descriptors(

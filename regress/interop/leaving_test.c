@@ -38,7 +38,7 @@ start(const char *release)
 	return net;
 }
 
-/* The older host confirms an rmpeer, and then that it is the heir. */
+/* The first host confirms an rmpeer, and then that it is the heir. */
 static void
 rmpeer_and_reset_are_confirmed_by(const char *release)
 {

@@ -14,8 +14,9 @@ import sys
 
 import yaml
 
-# These fired in healthy meshes.
-WITHDRAWN = re.compile(r'alerts: Weaved(ConnectionLimit|AddressesUsedUp)\b')
+# These repeated WeavedWarning; CHANGES.md has the upgrade step.
+WITHDRAWN = re.compile(r'alerts: Weaved(PeerDown|LaneAtLimit|AddressesUnreachable|AllocationsWait|'
+                       r'AddressConflict|PodFloods|PoliciesOutdated)\b')
 LACKS_ARGUMENT = re.compile('is missing|is not running|use one of --')
 
 
@@ -24,7 +25,6 @@ class Product:
         self.source, self.build = pathlib.Path(source), pathlib.Path(build)
 
     def read(self, pattern):
-        """Returns an empty text if the release is older than these files."""
         return ''.join(path.read_text() for path in self.source.glob(pattern))
 
     def run(self, program, *arguments):
@@ -40,7 +40,7 @@ def alerts(product):
         for rule in group['rules']:
             yield rule['alert']
             yield from (f'{rule["alert"]} {key}={value}' for key, value in rule['labels'].items())
-    for test in yaml.safe_load(product.read('etc/prometheus/weaved.rules.test.yml') or 'tests: []')['tests']:
+    for test in yaml.safe_load(product.read('etc/prometheus/weaved.rules.test.yml'))['tests']:
         for step in test.get('alert_rule_test', []):
             for fired in step.get('exp_alerts') or []:
                 yield from (f'{step["alertname"]} {key}' for key in fired['exp_labels'])
@@ -66,7 +66,7 @@ def schema_paths(schema, prefix):
 
 
 def chart_values(product):
-    return schema_paths(json.loads(product.read('etc/helm/weaved/values.schema.json') or '{}'), '')
+    return schema_paths(json.loads(product.read('etc/helm/weaved/values.schema.json')), '')
 
 
 def options(product):

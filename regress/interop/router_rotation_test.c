@@ -21,7 +21,7 @@ require(struct host *host, const char *arguments)
 {
 	char command[400];
 
-	snprintf(command, sizeof(command), "rotate-key %s", arguments);
+	snprintf(command, sizeof(command), "password %s", arguments);
 	ATF_REQUIRE_EQ_MSG(0, host_ctl(host, out, sizeof(out), command),
 	    "%s: %s", arguments, out);
 }

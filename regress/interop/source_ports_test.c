@@ -1,6 +1,6 @@
 /*
- * A host with four lanes sends from all their ports to the releases and to
- * Weave Net's router, which know only one port. Each side dials once.
+ * A host with four lanes sends from all their ports to the last release and to
+ * Weave Net's router, which knows only one port. Each side dials once.
  */
 #include "regress/lib/hosts/lanes.h"
 #include "regress/lib/hosts/releases.h"

@@ -20,7 +20,7 @@
 #define RESTART_ROTATE 2
 #define RELOAD 3
 #define RELOAD_ROTATE 4
-#define BY_STEPS 5	/* rotate-key stage, without --mesh */
+#define BY_STEPS 5	/* password stage, without --mesh */
 #ifdef WAY
 #define way(n) (WAY == n)
 #else

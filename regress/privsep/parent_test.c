@@ -153,12 +153,12 @@ TEST(daemon_is_confined)
 	    strstr(out, "six capabilities, landlock") != NULL, "%s", out);
 	net_run(host->ns, "ln -sfn b link");
 	ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "reload"));
-	net_run(host->ns, "%s -s %s/ctl rotate-key stage --file new",
+	net_run(host->ns, "%s -s %s/ctl password stage --file new",
 	    net_program("weavectl"), host->directory);
 	ATF_CHECK(access("b/password.next", F_OK) == -1);
 	host_stop(host);
 	host_start(host);
-	net_run(host->ns, "%s -s %s/ctl rotate-key stage --file new",
+	net_run(host->ns, "%s -s %s/ctl password stage --file new",
 	    net_program("weavectl"), host->directory);
 	ATF_CHECK(access("b/password.next", F_OK) == 0);
 }

@@ -290,9 +290,8 @@ live(struct pair *pair)
 	pair_require(pair);
 	ATF_CHECK(pod_exchanges_tcp(pair->x, pair->y, 1 << 20));
 	ATF_CHECK_EQ(0,
-	    host_ctl(pair->a, out, sizeof(out), "rotate-key stage --generate"));
-	ATF_CHECK_EQ(
-	    0, host_ctl(pair->a, out, sizeof(out), "rotate-key abort"));
+	    host_ctl(pair->a, out, sizeof(out), "password stage --generate"));
+	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "password abort"));
 	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "reload"));
 	clients(pair);
 	host_ctl(pair->a, out, sizeof(out), "connect nowhere.invalid");

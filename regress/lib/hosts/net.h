@@ -221,7 +221,7 @@ void host_peer(struct host *host, const char *address);
  */
 void host_launch(struct host *host);
 void host_start(struct host *host);
-/* Starts the daemon of a release, such as "173ffb0b"; see releases.h. */
+/* Starts the daemon of a release; see releases.h. */
 void host_start_release(struct host *host, const char *commit);
 /* Sends SIGTERM and waits until the daemon has ended. */
 void host_stop(struct host *host);

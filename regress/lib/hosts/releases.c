@@ -1,4 +1,5 @@
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/hosts/net.h"
@@ -19,4 +20,11 @@ release_build(const char *commit)
 	if (access(build, X_OK) != 0)
 		atf_tc_skip("git cannot read the commit %s", commit);
 	return build;
+}
+
+bool
+release_key_is_dropped(const char *key)
+{
+	return strcmp(key, "Warning") == 0 ||
+	    strcmp(key, "WarningNumbers") == 0 || strcmp(key, "Notes") == 0;
 }

@@ -131,7 +131,7 @@ relay(enum net_cipher cipher)
 	struct load *load = load_start(&net->pods[1], &net->pods[2]);
 
 	if (cipher == NET_ENCRYPTED)
-		NET_WAIT(says(&net->hosts[1], "status mesh",
+		NET_WAIT(says(&net->hosts[1], "peer list",
 		    "host3  sealed through host1"));
 	NET_WAIT(lanes_send_from(&net->hosts[1], load, LANES_FOUR));
 	NET_WAIT(lanes_send_from(&net->hosts[2], load, LANES_FOUR));

@@ -53,11 +53,11 @@ sends_to(struct host *from, const struct host *to, const char *address)
 	return strncmp(path(from, to).address, address, strlen(address)) == 0;
 }
 
-/* Returns a figure of "status mesh" about the other host, or -1. */
+/* Returns a figure of "peer list" about the other host, or -1. */
 static long long
 figure(struct host *from, const struct host *to, const char *key)
 {
-	json_t *root = host_show(from, "status mesh"), *host, *value;
+	json_t *root = host_show(from, "peer list"), *host, *value;
 	long long result = -1;
 	size_t i;
 

@@ -25,7 +25,7 @@ is_well(struct host *host)
 static void
 grant(struct host *host, const char *subnet)
 {
-	net_run(host->ns, "%s -s %s/ctl hosts range %s >>%s",
+	net_run(host->ns, "%s -s %s/ctl ip range %s >>%s",
 	    net_program("weavectl"), host->directory, subnet, file);
 }
 

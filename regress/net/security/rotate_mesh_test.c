@@ -85,7 +85,7 @@ begin(struct host *host, const char *arguments)
 	char command[400];
 	pid_t pid;
 
-	snprintf(command, sizeof(command), "rotate-key %s", arguments);
+	snprintf(command, sizeof(command), "password %s", arguments);
 	if ((pid = net_fork()) == 0) {
 		int status = host_ctl(host, out, sizeof(out), command);
 
@@ -222,7 +222,7 @@ has_password(struct host *host, const char *password)
 static bool
 is_at(struct host *host, const char *step)
 {
-	json_t *root = host_show(host, "rotate-key status");
+	json_t *root = host_show(host, "password status");
 	bool is = root != NULL &&
 	    strcmp(step,
 		json_string_value(
@@ -244,7 +244,7 @@ TEST(rotation_ends_no_connection)
 	for (size_t i = 0; i < HOSTS; i++)
 		before[i] = host_counter(&net->hosts[i], "mesh.terminations");
 	net_write_file(path_of(&net->hosts[2], "wanted"), NEW "\n");
-	snprintf(arguments, sizeof(arguments), "--mesh --file %s",
+	snprintf(arguments, sizeof(arguments), "rotate --mesh --file %s",
 	    path_of(&net->hosts[2], "wanted"));
 	flows_open(net);
 	for (int i = 0; i < 500; i++) {
@@ -313,7 +313,7 @@ killed(unsigned seed)
 
 	srandom(seed);
 	net_write_file(path_of(&net->hosts[0], "wanted"), NEW "\n");
-	snprintf(arguments, sizeof(arguments), "--mesh --file %s",
+	snprintf(arguments, sizeof(arguments), "rotate --mesh --file %s",
 	    path_of(&net->hosts[0], "wanted"));
 	pid = begin(&net->hosts[0], arguments);
 	for (int i = 0; i < 4; i++) {
@@ -345,7 +345,7 @@ killed(unsigned seed)
 			break;
 		if (host_ctl(host, out, sizeof(out),
 			seed % 2 == 0 ? "rotate-key --mesh"
-				      : "rotate-key abort --mesh") != 0)
+				      : "password abort --mesh") != 0)
 			fprintf(stderr, "%s\n", out);
 		ATF_REQUIRE(tries < 5);
 	}
@@ -378,14 +378,14 @@ TEST(missing_host_is_named_and_force_skips_it)
 	host_stop(&net->hosts[4]);
 	ATF_CHECK_EQ(1,
 	    host_ctl(
-		&net->hosts[1], out, sizeof(out), "rotate-key status --mesh"));
+		&net->hosts[1], out, sizeof(out), "password status --mesh"));
 	ATF_CHECK_MSG(strstr(out, "(host5)") != NULL, "%s", out);
 	ATF_CHECK_MSG(strstr(out, cause_words(CAUSE_MESH_FORCE)) != NULL &&
 		strstr(out, net->hosts[4].name) != NULL,
 	    "%s", out);
 	ATF_CHECK_EQ_MSG(0,
 	    host_ctl(&net->hosts[1], out, sizeof(out),
-		"rotate-key stage --mesh --force --generate"),
+		"password stage --mesh --force --generate"),
 	    "%s", out);
 	ATF_CHECK_MSG(strstr(out, "(host5): left out") != NULL, "%s", out);
 	for (size_t i = 0; i < HOSTS - 1; i++)
@@ -421,8 +421,7 @@ TEST(departed_host_is_not_awaited)
 	NET_WAIT(host_ended(c) != -1);
 	NET_WAIT(host_connections(b, "established", NULL) == 1);
 	ATF_CHECK_EQ_MSG(0,
-	    host_ctl(a, out, sizeof(out), "rotate-key status --mesh"), "%s",
-	    out);
+	    host_ctl(a, out, sizeof(out), "password status --mesh"), "%s", out);
 	ATF_CHECK_MSG(strstr(out, c->name) == NULL, "%s", out);
 	ATF_CHECK_MSG(strstr(out, "(host2) before") != NULL, "%s", out);
 	ATF_CHECK_EQ_MSG(0,

@@ -45,7 +45,7 @@ rotate(struct host *host, const char *step)
 {
 	char command[512];
 
-	snprintf(command, sizeof(command), "rotate-key %s", step);
+	snprintf(command, sizeof(command), "password %s", step);
 	return host_ctl(host, out, sizeof(out), command);
 }
 
@@ -84,7 +84,7 @@ refuse(struct host *host, const char *step, const char *why)
 static bool
 is_at(struct host *host, const char *step)
 {
-	json_t *root = host_show(host, "rotate-key status");
+	json_t *root = host_show(host, "password status");
 	bool is = root != NULL &&
 	    strcmp(step,
 		json_string_value(

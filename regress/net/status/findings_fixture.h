@@ -176,7 +176,7 @@ begin(const struct fault *fault)
 	}
 	if (scene == RANGES)
 		net_run(a->ns,
-		    "cd %s && for n in 1 2; do %s -s $n/ctl hosts range 10.32.$n.0/24; done >ranges",
+		    "cd %s && for n in 1 2; do %s -s $n/ctl ip range 10.32.$n.0/24; done >ranges",
 		    net->directory, net_program("weavectl"));
 	for (struct host *host = a; scene == RANGES && host <= b; host++)
 		weavectl_await(host, "reload");

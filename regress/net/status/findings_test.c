@@ -23,7 +23,6 @@
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/quota.h"
-#include "regress/lib/hosts/releases.h"
 #include "regress/lib/test.h"
 #include "regress/net/status/findings_fixture.h"
 #include "weaved/engine/connection/reauth.h"
@@ -167,7 +166,7 @@ eviction_fails(bool on)
 	    (host_ctl(a, out, sizeof(out), "status peers") == 0 &&
 		strstr(out, "host3") != NULL));
 	ATF_REQUIRE_EQ_MSG(on,
-	    host_ctl(a, out, sizeof(out), "evict --yes 5a:00:00:00:00:03"),
+	    host_ctl(a, out, sizeof(out), "peer evict --yes 5a:00:00:00:00:03"),
 	    "%s", out);
 }
 
@@ -175,7 +174,7 @@ static void
 peer_is_reinstalled(bool on)
 {
 	if (!on) {
-		weavectl_await(a, "hosts forget host2");
+		weavectl_await(a, "peer trust host2");
 		return;
 	}
 	host_stop(b);
@@ -380,35 +379,31 @@ range_is_missing(bool on)
 	restart(on ? b : a, "ipalloc-range=10.32.0.0/16");
 }
 
-/* The first release can neither seal frames nor send them by TCP. */
+/* Weave Net's protocol can neither seal frames nor send them by TCP. */
 static void
-far_host_is_old(bool on)
+far_host_cannot_seal(bool on)
 {
 	static struct pod *x, *z;
 
-	host_stop(c);
+	restart(c, on ? "protocol=weave" : "protocol=mixed");
 	if (on) {
-		host_start_release(c, "be8d0bc");
 		x = net_pod(a, PAIR_MTU);
 		z = net_pod(c, PAIR_MTU);
 		if (net_fork() == 0)
 			for (;; net_pause())
 				pod_pings(x, z, 56);
-	} else
-		host_start(c);
+	}
 }
 
 static void
 far_host_missing_udp(bool on)
 {
 	host_stop(c);
-	if (on) {
+	if (on)
 		net_cut_udp(b, c);
-		host_start_release(c, "be8d0bc");
-	} else {
+	else
 		net_heal(net);
-		host_start(c);
-	}
+	host_start(c);
 }
 
 static void
@@ -637,7 +632,7 @@ attachment_fails(bool on)
 	    "cp good ../ranges && ctl reload"}
 #define UNOWNED_RANGE(ping)                  \
 	{"ctl expose 10.32.1.1/16 && " ping, \
-	    "ctl hosts range 192.168.5.0/24 >>../ranges && ctl reload"}
+	    "ctl ip range 192.168.5.0/24 >>../ranges && ctl reload"}
 #define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
 #define READY(status, message)                                                  \
 	"{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"" status \
@@ -764,7 +759,7 @@ static const struct fault faults[] = {
 	.change = peer_has_other_password},
     {"stranger_password", CAUSE_NOT_ESTABLISHED, ALONE,
 	.change = new_host_has_other_password},
-    {"no_path_be8d0bc", CAUSE_NO_PATH, LINE, .change = far_host_missing_udp},
+    {"no_path", CAUSE_NO_PATH, LINE, "protocol=weave", .change = far_host_missing_udp},
     {"path_narrow", CAUSE_PATH_NARROW, PAIR, .change = network_is_narrow},
     {"password_changes", CAUSE_PASSWORD_PREVIOUS, PAIR,
 	.change = we_change_password},
@@ -815,7 +810,7 @@ static const struct fault faults[] = {
 	.shell = {"ip address flush u0", "ip address add 10.77.0.1/24 dev u0"}},
     {"key_changed", CAUSE_KEY_CHANGED, PAIR, .change = peer_is_reinstalled},
     {"password_stolen", CAUSE_PASSWORD_STOLEN, LINE, .change = eviction_fails},
-    {"sealed_only_be8d0bc", CAUSE_SEALED_ONLY, LINE, .change = far_host_is_old,
+    {"sealed_only", CAUSE_SEALED_ONLY, LINE, "protocol=mixed", .change = far_host_cannot_seal,
 	.options = {"sealed-only=yes", ""}},
     {"tiers_doubted", CAUSE_TIERS_UNSUPPORTED, POLICIES,
 	.change = policy_has_domain},
@@ -833,7 +828,7 @@ static const struct fault faults[] = {
 	    "&& ! ctl -w 1 ip allocate z 10.32.7.0/30", "ctl ip release y"}},
     {"no_address_in_ranges", CAUSE_NO_ADDRESS, RANGES,
 	.shell = {"! ctl -w 1 ip allocate x 10.32.7.0/24",
-	    "ctl hosts range 10.32.7.0/24 >>../ranges && ctl reload"}},
+	    "ctl ip range 10.32.7.0/24 >>../ranges && ctl reload"}},
     {"not_attached", CAUSE_NOT_ATTACHED, ALONE, RANGE,
 	.change = attachment_fails},
     {"path_loses", CAUSE_PATH_LOSES, PAIR, .change = link_loses,
@@ -850,7 +845,7 @@ static const struct fault faults[] = {
     {"identity_stale", CAUSE_IDENTITY_STALE, ALONE,
 	.shell = {"mv state/host-key key", "mv key state/host-key"}},
     {"ranges_stale", CAUSE_RELOAD_DUE, RANGES,
-	.shell = {"ctl hosts range 10.32.7.0/24 >>../ranges", "ctl reload"}},
+	.shell = {"ctl ip range 10.32.7.0/24 >>../ranges", "ctl reload"}},
     {"ranges_unread", CAUSE_RANGES_UNREAD, RANGES, .shell = EDIT("rm ../ranges")},
     {"ranges_too_many", CAUSE_RANGES_TOO_MANY, RANGES,
 	.shell = CORRUPT("awk 'NR == 1 { for (i = 0; i < 17000; i++) "
@@ -865,7 +860,7 @@ static const struct fault faults[] = {
     {"no_pod_cidr", CAUSE_RANGES_NO_POD_CIDR, NODE, "host-ranges=kubernetes",
 	.node = {CIDRS("\"10.244.1.0/24\""), CIDRS("\"10.32.1.0/24\"")}},
     {"ranges_other_key", CAUSE_RANGES_OTHER_KEY, RANGES,
-	.shell = EDIT("sed -i 2d ../ranges && ctl hosts range 10.32.2.0/24 | "
+	.shell = EDIT("sed -i 2d ../ranges && ctl ip range 10.32.2.0/24 | "
 	    "sed 's/:01 /:02 /' >>../ranges")},
     {"ranges_source", CAUSE_RANGES_SOURCE, RANGES, .change = peer_sends,
 	.shell = EDIT("ctl expose 10.32.1.1/16 && "

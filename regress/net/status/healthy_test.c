@@ -143,14 +143,14 @@ draw_firewall(const struct host *host)
 		deny_forward(host);
 }
 
-/* "hosts range" prints a host's line, which needs a running daemon. */
+/* "ip range" prints a host's line, which needs a running daemon. */
 static void
 grant_ranges(void)
 {
 	for (struct host *host = a; host <= b; host++) {
 		host_start(host);
 		net_run(host->ns,
-		    "%s -s %s/ctl hosts range 10.32.%d.0/24 >>%s/ranges",
+		    "%s -s %s/ctl ip range 10.32.%d.0/24 >>%s/ranges",
 		    net_program("weavectl"), host->directory, host->number,
 		    net->directory);
 		host_stop(host);

@@ -1,5 +1,5 @@
 /*
- * Tests the two views of the whole mesh: "weavectl status mesh", and the page
+ * Tests the two views of the whole mesh: "weavectl peer list", and the page
  * at / of the status endpoint. Most cases invent the report of a mesh and have
  * the real http process serve it.
  */
@@ -330,7 +330,7 @@ static const char *
 path(struct host *a, const struct host *other)
 {
 	static char text[32];
-	json_t *mesh = host_show(a, "status mesh"), *host;
+	json_t *mesh = host_show(a, "peer list"), *host;
 	size_t i;
 
 	text[0] = '\0';
@@ -359,7 +359,7 @@ file_has(const char *path, const char *text)
 
 /*
  * Three daemons in a line. The first one reports that the second relays for the
- * third, and later that the third is gone. "weavectl status mesh --watch" shows
+ * third, and later that the third is gone. "weavectl peer list --watch" shows
  * both changes.
  */
 TEST(page_follows_mesh_changes)
@@ -384,7 +384,7 @@ TEST(page_follows_mesh_changes)
 	if (net_fork() == 0) {
 		if (freopen("watched", "w", stdout) != NULL)
 			execl(net_program("weavectl"), "weavectl", "-s", socket,
-			    "status", "mesh", "--watch", (char *)NULL);
+			    "peer", "list", "--watch", (char *)NULL);
 		_exit(127);
 	}
 	NET_WAIT(file_has("watched", "host1 - host3: by host2\n"));
