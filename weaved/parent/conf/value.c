@@ -1,6 +1,8 @@
 /* Reads and prints common values: numbers, words, texts and paths. */
 #include <ctype.h>
+#include <iconv.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,9 +12,6 @@
 #include "weaved/parent/conf/key.h"
 
 #define UNICODE_MAX 0x10ffff
-/* the code points of UTF-16's surrogates, which UTF-8 must not encode */
-#define SURROGATE_FIRST 0xd800
-#define SURROGATE_LAST 0xdfff
 
 bool
 conf_cause(char cause[CONF_CAUSE_MAX], const char *fmt, ...)
@@ -37,60 +36,39 @@ conf_field_const(const struct conf_key *key, const struct conf *conf)
 	return (const char *)conf + key->offset;
 }
 
-/*
- * Returns the code point at *text and moves *text past it. If the bytes at
- * *text are not valid UTF-8, returns -1.
- */
-static int
-utf8_next(const char **text)
+/* Returns false if the text is not UTF-8, or longer than any value. */
+static bool
+decode(const char *text, wchar_t points[PATH_MAX])
 {
-	/* lowest code point that needs "more" continuation bytes */
-	static const int least[] = {0, 0x80, 0x800, 0x10000};
-	const unsigned char *s = (const unsigned char *)*text;
-	int more, point;
+	size_t left = strlen(text) + 1, room = PATH_MAX * sizeof(wchar_t);
+	iconv_t decoder = iconv_open("WCHAR_T", "UTF-8");
+	char *in = (char *)(uintptr_t)text, *out = (char *)points;
+	const bool decoded = iconv(decoder, &in, &left, &out, &room) == 0;
 
-	if (s[0] < 0x80)
-		more = 0, point = s[0];
-	else if (s[0] >= 0xc2 && s[0] < 0xe0)
-		more = 1, point = s[0] & 0x1f;
-	else if (s[0] >= 0xe0 && s[0] < 0xf0)
-		more = 2, point = s[0] & 0x0f;
-	else if (s[0] >= 0xf0 && s[0] < 0xf5)
-		more = 3, point = s[0] & 0x07;
-	else
-		return -1;
-	for (int i = 1; i <= more; i++) {
-		if ((s[i] & 0xc0) != 0x80)
-			return -1;
-		point = point << 6 | (s[i] & 0x3f);
-	}
-	if (point < least[more] || point > UNICODE_MAX ||
-	    (point >= SURROGATE_FIRST && point <= SURROGATE_LAST))
-		return -1;
-	*text += more + 1;
-	return point;
+	iconv_close(decoder);
+	return decoded;
 }
 
-/* Returns true for Unicode's control characters: C0, DEL and C1. */
+/* Returns false for Unicode's control characters: C0, DEL and C1. */
 static bool
-is_control(int point)
+is_printable(wchar_t point)
 {
-	return point < 0x20 || (point >= 0x7f && point < 0xa0);
+	return (point >= ' ' && point <= '~') ||
+	    (point >= 0xa0 && point <= UNICODE_MAX);
 }
 
 bool
 conf_text_check(const char *text, char cause[CONF_CAUSE_MAX])
 {
-	while (*text != '\0') {
-		int point = utf8_next(&text);
+	wchar_t points[PATH_MAX];
 
-		if (point == -1)
-			return conf_cause(cause, "not valid UTF-8");
-		if (is_control(point))
+	if (!decode(text, points))
+		return conf_cause(cause, "not valid UTF-8");
+	for (const wchar_t *at = points; *at != 0; at++)
+		if (!is_printable(*at))
 			return conf_cause(cause,
 			    "control character, such as a tab or a newline; "
 			    "remove it");
-	}
 	return true;
 }
 
@@ -183,22 +161,21 @@ text_is_plain(const char *text)
 void
 conf_text_print(const char *text, FILE *out)
 {
-	if (text_is_plain(text)) {
+	wchar_t points[PATH_MAX];
+
+	if (text_is_plain(text) || !decode(text, points)) {
 		fputs(text, out);
 		return;
 	}
 	putc('"', out);
-	while (*text != '\0') {
-		int point = utf8_next(&text);
-
-		if (point == '"' || point == '\\')
-			fprintf(out, "\\%c", point);
-		else if (point < 0x7f)
-			putc(point, out);
+	for (const wchar_t *at = points; *at != 0; at++)
+		if (*at == '"' || *at == '\\')
+			fprintf(out, "\\%c", (char)*at);
+		else if (*at < 0x7f)
+			putc((char)*at, out);
 		else
-			fprintf(out, point <= 0xffff ? "\\u%04x" : "\\U%08x",
-			    (unsigned int)point);
-	}
+			fprintf(out, *at <= 0xffff ? "\\u%04x" : "\\U%08x",
+			    (unsigned int)*at);
 	putc('"', out);
 }
 
@@ -206,7 +183,7 @@ static bool
 text_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	if (!conf_text_check(text, cause) || !length_check(key, text, cause) ||
+	if (!length_check(key, text, cause) || !conf_text_check(text, cause) ||
 	    (key->check != NULL && !key->check(text, cause)))
 		return false;
 	strlcpy(conf_field(key, conf), text, key->size);
@@ -229,7 +206,7 @@ path_parse(const struct conf_key *key, struct conf *conf, const char *text,
 {
 	char **path = conf_field(key, conf), *copy = NULL;
 
-	if (!conf_text_check(text, cause) || !length_check(key, text, cause))
+	if (!length_check(key, text, cause) || !conf_text_check(text, cause))
 		return false;
 	if (text[0] != '\0') {
 		if (text[0] != '/')

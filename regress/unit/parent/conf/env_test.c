@@ -283,6 +283,7 @@ TEST(bad_option_or_peer_is_named)
 		"-o prot: unknown setting \"prot\", did you mean \"port\"?"},
 	    {"=1", "-o : unknown setting \"\""},
 	    {"mesh=\xff", "-o mesh: not valid UTF-8"},
+	    {"mesh=\xed\xa0\x80", "-o mesh: not valid UTF-8"},
 	    {"mesh=a\nb",
 		"-o mesh: control character, such as a tab or a newline; "
 		"remove it"},
