@@ -56,8 +56,7 @@ TEST(carriage_return_is_reported)
 	password_start(&pair);
 	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD));
 	ATF_CHECK_EQ(1, host_ctl(pair.b, output, sizeof(output), "doctor"));
-	ATF_CHECK_MSG(strstr(output,
-			  "the password ends with a carriage return") != NULL &&
+	ATF_CHECK_MSG(strstr(output, "such as a carriage return") != NULL &&
 		strstr(output, "sed -i") != NULL,
 	    "%s", output);
 	password_apart(&pair);

@@ -28,8 +28,6 @@ enum {
 	CLASS_OTHER = 8
 };
 
-static const char *whitespace_byte(char);
-
 #define GENERATED_LEN 32 /* random bytes in a generated password */
 #define DISTINCT_MIN 5 /* see password_bits() */
 #define WHITESPACE_REMOVE_COMMAND                                       \
@@ -161,7 +159,7 @@ password_read_fd(int fd, const char *path, char *error)
 		    error, path, "password is longer than 1024 bytes");
 	else if (memchr(password->bytes, '\0', (size_t)n) != NULL)
 		password_error(error, path,
-		    "has a NUL byte; save the file as UTF-8, not as UTF-16");
+		    "has a NUL byte; save the file as plain text in UTF-8");
 	else {
 		password->len = (size_t)n;
 		return password;
@@ -278,44 +276,21 @@ password_equal(const struct password *a, const struct password *b)
 	    sodium_memcmp(a->bytes, b->bytes, a->len) == 0;
 }
 
-static const char *
-stray_prefix(const struct password *password)
-{
-	const char *bytes = password->bytes;
-
-	if (password->len >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0)
-		return "a byte-order mark";
-	return whitespace_byte(bytes[0]);
-}
-
-static const char *
-whitespace_byte(char byte)
-{
-	switch (byte) {
-	case '\r':
-		return "a carriage return";
-	case '\n':
-		return "an empty line";
-	case ' ':
-	case '\t':
-		return "a blank";
-	default:
-		return NULL;
-	}
-}
-
-/* Names text in a password file that is hardly meant as the password. */
+/* Names what a password has, but is hardly meant to have. Or returns NULL. */
 static const char *
 stray_text(const struct password *password)
 {
 	static const char variable[] = "WEAVE_PASSWORD=";
+	const char *bytes = password->bytes;
 
-	if (memmem(password->bytes, password->len, variable, strlen(variable)))
+	if (memmem(bytes, password->len, variable, strlen(variable)) != NULL)
 		return "the text WEAVE_PASSWORD=";
-	if (memmem(password->bytes, password->len, "\xc2\xa0", 2))
-		return "a no-break space";
-	if (memchr(password->bytes, '\n', password->len))
-		return "a second line";
+	for (size_t i = 0; i < password->len; i++)
+		if (bytes[i] < ' ' || bytes[i] > '~')
+			return "a byte that is not printable ASCII, such as a "
+			       "carriage return";
+	if (bytes[0] == ' ' || bytes[password->len - 1] == ' ')
+		return "a blank at its beginning or end";
 	return NULL;
 }
 
@@ -323,31 +298,18 @@ bool
 password_warn_of_stray_text(const struct password *password,
     const struct password_source *source, struct reason *warning)
 {
-	const char *first = stray_prefix(password);
-	const char *last = whitespace_byte(password->bytes[password->len - 1]);
 	const char *stray = stray_text(password);
-	char where[80];
 
-	if (first == NULL && last == NULL) {
-		if (stray != NULL)
-			reason_set(warning, CAUSE_PASSWORD_STRAY, source->path,
-			    DETAIL("has %s", stray),
-			    "keep only the password itself, on every host");
-		return stray != NULL;
-	}
-	if (last == NULL)
-		snprintf(where, sizeof(where), "begins with %s", first);
-	else if (first == NULL)
-		snprintf(where, sizeof(where), "ends with %s", last);
-	else
-		snprintf(where, sizeof(where),
-		    "begins with %s and ends with %s", first, last);
+	if (stray == NULL)
+		return false;
 	reason_set(warning, CAUSE_PASSWORD_STRAY, source->path,
-	    DETAIL("the password %s", where),
-	    DETAIL("to correct this on every host: %s",
+	    DETAIL("has %s", stray),
+	    DETAIL("use only the password itself, in printable ASCII, on every "
+		   "host%s",
 		source->origin == PASSWORD_FILE
-		    ? DETAIL("%s%s", WHITESPACE_REMOVE_COMMAND, source->path)
-		    : "set the password again"));
+		    ? DETAIL("; this removes what an editor has added: %s%s",
+			  WHITESPACE_REMOVE_COMMAND, source->path)
+		    : ""));
 	return true;
 }
 

@@ -86,9 +86,8 @@ void password_free(struct password *password);
 bool password_exists(const struct conf *conf);
 bool password_equal(const struct password *a, const struct password *b);
 /*
- * Returns true and sets *warning if the password begins or ends with something
- * that an editor may have left there, such as a carriage return, or if it has a
- * second line, a no-break space or the name of the variable.
+ * Returns true and sets *warning if the password has a byte that is not
+ * printable ASCII, a blank at one end, or the name of the variable.
  */
 bool password_warn_of_stray_text(const struct password *password,
     const struct password_source *source, struct reason *warning);

@@ -67,7 +67,7 @@ TEST_WITH(unsafe_or_invalid_files_are_refused, "require.user", "root")
 	check_file("secret\n", 7, 0640, "open to other users");
 	check_file("", 0, 0600, "empty");
 	check_file("\n", 1, 0600, "empty");
-	check_file("a\0b\0", 4, 0600, "not as UTF-16");
+	check_file("a\0b\0", 4, 0600, "has a NUL byte");
 	check_file(longest, PASSWORD_MAX, 0600, NULL);
 	check_file(longest, PASSWORD_MAX + 1, 0600, "longer than 1024");
 	longest[PASSWORD_MAX] = '\n';
@@ -141,23 +141,23 @@ TEST(sources_have_documented_precedence)
 }
 
 /*
- * The warning says which stray characters an editor left in the password file,
- * and gives a command that removes them.
+ * What an editor left in the file counts as part of the password. The warning
+ * gives a command that removes it.
  */
-TEST(stray_characters_are_named)
+TEST(stray_characters_are_kept_and_reported)
 {
 	static const struct {
 		const char *content;
 		const char *named;
 	} cases[] = {
-	    {"s3cr3t\r\n", "the password ends with a carriage return,"},
-	    {"s3cr3t\n\n", "the password ends with an empty line,"},
-	    {"s3cr3t \n", "the password ends with a blank,"},
-	    {"\ts3cr3t", "the password begins with a blank,"},
-	    {"\ns3cr3t", "the password begins with an empty line,"},
-	    {"\xef\xbb\xbfs3cr3t\r\n",
-		"the password begins with a byte-order mark and ends with a "
-		"carriage return,"},
+	    {"s3cr3t\r\n", "not printable ASCII"},
+	    {"s3cr3t\n\n", "not printable ASCII"},
+	    {"s3cr3t \n", "a blank"},
+	    {" s3cr3t\n", "a blank"},
+	    {"\ts3cr3t\n", "not printable ASCII"},
+	    {"\ns3cr3t\n", "not printable ASCII"},
+	    {"\xef\xbb\xbfs3cr3t\n", "not printable ASCII"},
+	    {"\xef\xbb\xbfs3cr3t\r\n", "not printable ASCII"},
 	};
 	char warning[CAUSE_TEXT_MAX], error[CONF_ERROR_MAX];
 	struct reason why;
@@ -172,6 +172,8 @@ TEST(stray_characters_are_named)
 
 		strlcpy(from.path, path, sizeof(from.path));
 		ATF_REQUIRE_MSG(password != NULL, "%s", error);
+		ATF_REQUIRE_EQ(strlen(content) - 1, password->len);
+		ATF_CHECK(memcmp(content, password->bytes, password->len) == 0);
 		ATF_REQUIRE(password_warn_of_stray_text(password, &from, &why));
 		reason_text(&why, warning);
 		ATF_CHECK_MSG(strstr(warning, cases[i].named) != NULL,
@@ -294,10 +296,9 @@ TEST(placeholders_are_recognized)
 TEST(stray_text_is_named)
 {
 	static const char *const cases[][2] = {
-	    {"# the password\ns3cr3t", "a second line"},
-	    {"s3cr3t\ns3cr3t", "a second line"},
+	    {"# the password\ns3cr3t", "not printable ASCII"},
 	    {"export WEAVE_PASSWORD=s3cr3t", "WEAVE_PASSWORD="},
-	    {"s3cr3t\xc2\xa0", "a no-break space"},
+	    {"s3cr3t\xc2\xa0", "not printable ASCII"},
 	};
 	const struct password_source from = {PASSWORD_FILE, "file"};
 	char warning[CAUSE_TEXT_MAX];
