@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/vis.h"
 #include "weave-net/error.h"
 
 int
@@ -22,18 +23,13 @@ cni_fail(struct cni_error *error, int code, const char *details,
 json_t *
 cni_error_json(const struct cni_error *error, const char *version)
 {
-	/*
-	 * json_pack() fails if msg is not valid UTF-8, for example because msg
-	 * was cut in the middle of a character.
-	 */
-	json_t *root = json_pack("{s:s, s:i, s:s}", "cniVersion", version,
-	    "code", error->code, "msg", error->msg);
+	char msg[4 * sizeof(error->msg)], details[4 * sizeof(error->details)];
 
-	if (root == NULL)
-		root = json_pack("{s:s, s:i, s:s}", "cniVersion", version,
-		    "code", error->code, "msg", "(not printable)");
-	if (error->details[0] != '\0')
-		json_object_set_new(
-		    root, "details", json_string(error->details));
-	return root;
+	/* JSON must be UTF-8, but these texts can quote any bytes. */
+	encode_text(msg, sizeof(msg), error->msg, VIS_NOSLASH | VIS_OCTAL);
+	encode_text(
+	    details, sizeof(details), error->details, VIS_NOSLASH | VIS_OCTAL);
+	return json_pack("{s:s, s:i, s:s, s:s*}", "cniVersion", version, "code",
+	    error->code, "msg", msg, "details",
+	    details[0] != '\0' ? details : NULL);
 }
