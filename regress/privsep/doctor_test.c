@@ -2,6 +2,7 @@
  * Doctor reads rules that a pod has written. Scripts stand in for the programs
  * that it runs on them, and the kernel says what these may do.
  */
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -11,10 +12,14 @@
 #include "regress/lib/hosts/process.h"
 #include "regress/net/status/diagnose_fixture.h"
 
+#define LOCAL "/usr/local/sbin"
 #define NET_ADMIN "0000000000001000"
 #define NET_ADMIN_AND_RAW "0000000000003000"
 
-/* The server has a rule of each kind. The script comes first in PATH. */
+/*
+ * The server has a rule of each kind. The script comes first in doctor's PATH,
+ * on a mount that only this test sees.
+ */
 static void
 replace_program(const char *program, const char *script)
 {
@@ -24,12 +29,11 @@ replace_program(const char *program, const char *script)
 	net_run(cache->ns,
 	    "iptables-legacy -A INPUT -s 192.0.2.1 -j DROP && " RULE(
 		"ip", "input", "tcp dport 80 drop"));
-	snprintf(path, sizeof(path), "%s/%s", net->directory, program);
+	ATF_REQUIRE(mount("tmpfs", LOCAL, "tmpfs", 0, "mode=0755") == 0);
+	snprintf(path, sizeof(path), LOCAL "/%s", program);
 	snprintf(text, sizeof(text), "#!/bin/sh\n%s\n", script);
 	net_write_file(path, text);
 	ATF_REQUIRE(chmod(path, 0755) == 0);
-	snprintf(path, sizeof(path), "%s:%s", net->directory, getenv("PATH"));
-	setenv("PATH", path, 1);
 }
 
 /* Returns the last child of the last child, and so on. */

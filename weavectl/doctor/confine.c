@@ -16,7 +16,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <limits.h>
 #include <linux/capability.h>
 #include <poll.h>
 #include <sched.h>
@@ -33,8 +32,10 @@
 #define NOBODY 65534
 #define PROGRAM_MEMORY (UINT64_C(1) << 30) /* bytes */
 
-static const char *const programs[] = {
-    "nft", "iptables-legacy-save", "ip6tables-legacy-save", NULL};
+/* All in "directories"; the last one has NixOS's links into /nix/store. */
+#define FIXED_PATH                                                      \
+	"/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:" \
+	"/run/current-system/sw/bin"
 
 /* Software, and the files by which nft names protocols and ports. */
 static const char *const directories[] = {
@@ -74,17 +75,12 @@ confine_isolate(int ns, int fd)
 }
 
 /* In the DaemonSet, the environment may have the password. */
-static void
-wipe_environment(void)
+static bool
+replace_environment(void)
 {
-	static char *kept[2];
-
 	for (char **at = environ; *at != NULL; at++)
-		if (strncmp(*at, "PATH=", 5) == 0)
-			kept[0] = *at;
-		else
-			explicit_bzero(*at, strlen(*at));
-	environ = kept;
+		explicit_bzero(*at, strlen(*at));
+	return clearenv() == 0 && setenv("PATH", FIXED_PATH, 1) == 0;
 }
 
 /*
@@ -114,27 +110,6 @@ drop_root(uint32_t caps)
 	return true;
 }
 
-/* Allows running "programs" from each directory of the operator's PATH. */
-static void
-allow_programs(int rules)
-{
-	const char *path = getenv("PATH");
-	char file[PATH_MAX];
-
-	while (path != NULL && *path != '\0') {
-		const int len = (int)strcspn(path, ":");
-
-		for (const char *const *name = programs; *name != NULL;
-		    name++) {
-			snprintf(
-			    file, sizeof(file), "%.*s/%s", len, path, *name);
-			landlock_allow(
-			    rules, file, LANDLOCK_READ_FILE | LANDLOCK_EXECUTE);
-		}
-		path += len + (path[len] == ':');
-	}
-}
-
 /* Without Landlock, only the permissions of nobody apply. */
 static bool
 apply_landlock(enum confine_job job)
@@ -155,8 +130,7 @@ apply_landlock(enum confine_job job)
 	if (job == CONFINE_LOOKUP) {
 		landlock_allow(rules, "/etc/resolv.conf", LANDLOCK_READ_FILE);
 		landlock_allow(rules, "/etc/hosts", LANDLOCK_READ_FILE);
-	} else
-		allow_programs(rules);
+	}
 	return landlock_enforce(rules) == 0;
 }
 
@@ -192,9 +166,9 @@ confine_enter(enum confine_job job)
 	    [CONFINE_LOOKUP] = 0,
 	};
 
-	wipe_environment();
 	/* Change the user first, because that would clear the death signal. */
-	return drop_root(caps[job]) && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
+	return replace_environment() && drop_root(caps[job]) &&
+	    prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
 	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
 	    apply_landlock(job) && limit_calls();
 }

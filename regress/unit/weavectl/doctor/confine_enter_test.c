@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <seccomp.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -25,7 +26,6 @@ static int granted = INT_MAX;
 static uid_t uid;
 static int abi = 5; /* of Landlock */
 static uint32_t permitted = UINT32_MAX, kept, ambient;
-static bool allows_nft;
 
 /* The kernel grants "granted" requests, and refuses the next one. */
 static int
@@ -80,7 +80,6 @@ FAKE(long, syscall, long number, void *header,
 
 FAKE(void, landlock_allow, int rules, const char *path, uint64_t files)
 {
-	allows_nft |= strcmp(path, "/second/nft") == 0;
 }
 
 FAKE(scmp_filter_ctx, seccomp_init, uint32_t action)
@@ -115,7 +114,7 @@ TEST(any_failed_step_fails_the_sandbox)
 	ATF_CHECK(uid != 0);
 }
 
-TEST(witness_keeps_only_its_capabilities_and_the_path)
+TEST(witness_has_only_its_capabilities_and_a_fixed_path)
 {
 	static char secret[] = "WEAVE_PASSWORD=secret",
 		    path[] = "PATH=/first:/second";
@@ -124,7 +123,8 @@ TEST(witness_keeps_only_its_capabilities_and_the_path)
 	ATF_CHECK(confine_enter(CONFINE_NFTABLES));
 	ATF_CHECK(kept == ADMIN && ambient == ADMIN);
 	ATF_CHECK(memchr(secret, 's', sizeof(secret)) == NULL);
-	ATF_CHECK(allows_nft);
+	CHECK_HAS(getenv("PATH"), ":/usr/sbin:");
+	CHECK_LACKS(getenv("PATH"), "/first");
 	ATF_CHECK(confine_enter(CONFINE_LEGACY));
 	ATF_CHECK_EQ(ADMIN | RAW, kept);
 	ATF_CHECK(confine_enter(CONFINE_LOOKUP));
