@@ -24,7 +24,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "common/files/membership.h"
 #include "common/log.h"
 #include "common/net/netcheck.h"
 #include "weaved/parent/parent_internal.h"
@@ -73,26 +72,6 @@ static struct {
 static void list_put(struct list *, const struct ctl_expose *);
 
 /*
- * Hosts had no range route before 0.8, and must go on reaching their machines
- * in the range. Only later releases save their range, so this must be saved
- * first.
- */
-static void
-keep_reach_of_old_host(void)
-{
-	struct membership_range saved;
-
-	if (host.current.n == 0 || !state_has_ipam(parent.state) ||
-	    membership_load_range(parent.conf->state_directory, &saved))
-		return;
-	for (size_t i = 0; i < host.current.n; i++)
-		host.current.exposed[i].subnet_only = true;
-	if (state_save_exposed(
-		parent.state, host.current.exposed, host.current.n) == -1)
-		log_warn_errno("cannot save the addresses of this host");
-}
-
-/*
  * A host's first address decides for all further ones. It may do without the
  * range route only if the operator has divided the range.
  */
@@ -118,7 +97,6 @@ exposed_load(void)
 	host.adopt = state_load_exposed(parent.state, host.current.exposed,
 			 &host.current.n) == -1;
 	host.has_file = !host.adopt;
-	keep_reach_of_old_host();
 	host.saved = host.current;
 	/*
 	 * An assigned address that no longer fits belongs to a previous range.
