@@ -567,7 +567,7 @@ TEST(saved_record_loads_unchanged)
 	ATF_REQUIRE((out = open_memstream(&first, &len)) != NULL);
 	flows_save(flows, FLOW_SAVED, out);
 	fclose(out);
-	for (size_t cut = 0; cut <= len; cut += cut < len - 40 ? 137 : 1) {
+	for (size_t cut = 0; cut <= len; cut += cut + 137 < len ? 137 : 1) {
 		flows_free(flows);
 		flows = flows_new(cluster, RANGE, NOW);
 		ATF_REQUIRE_EQ(cut == len, flows_load(flows, first, cut));
