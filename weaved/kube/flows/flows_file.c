@@ -1,7 +1,7 @@
 /*
  * The saved record of flows, as lines of JSON:
  *
- *	{"Version": 1, "Since": TIME, "Lost": N, "LostAt": TIME, "Ends": N,
+ *	{"Version": 1, "Since": TIME, "Lost": 0, "LostAt": 0, "Ends": N,
  *	    "Id": N, "Losses": {...}}
  *	[SHOWN, POD]		for each end; see struct end
  *	[CLIENT, SERVER, CLIENT-FURTHER, SERVER-FURTHER, PROTOCOL, PORT, PASSED,
@@ -10,9 +10,10 @@
  *	{}
  *
  * CLIENT and SERVER count the ends from 0. LOW and HIGH are empty unless the
- * flow has a range of addresses in one zone. weaved 0.3 neither writes nor
- * reads the fields from "Id" on, and from END-PORT on. It has an end for each
- * address, and only that version needs Lost and LostAt, which sum up Losses.
+ * flow has a range of addresses in one zone. Format 4 lacks the fields from
+ * "Id" on, and from END-PORT on. It has an end for each address, and Lost and
+ * LostAt in place of Losses. We write these two as 0, because the reader of
+ * 0.10.0 refuses a record without them.
  *
  * A node's text is such a record, followed by further ones with only the flows
  * and losses that have changed since. So the text grows only at its end.
@@ -20,8 +21,7 @@
  * The file begins with our first record. Pieces follow, each a line
  * [NODE, ID, HEARD, SIZE, OFFSET] and SIZE bytes, which replace that node's
  * text from OFFSET on. HEARD is when that node last sent a part of its text.
- * Our own NODE is empty. weaved 0.6 has no OFFSET; it reads only first records,
- * and stops at the first piece that extends a text.
+ * Our own NODE is empty. Formats 5 to 7 have no OFFSET.
  *
  * The reader has two modes. flows_load() reads our own file: the first record,
  * and then the records in our own pieces. flows_adopt() merges another node's
@@ -41,13 +41,13 @@
 #define TIME_MAX ((json_int_t)1 << 40)
 #define CULPRIT_LEN_MAX 1024 /* longest "By" of a loss, bytes */
 #define NAMESPACE_LEN_MAX 63 /* longest name that Kubernetes allows, bytes */
-#define FLOW_FIELDS_V03 11 /* fields in a flow's line from weaved 0.3 */
-#define PIECE_FIELDS_V06 4 /* fields in a piece's line from weaved 0.6 */
+#define FLOW_FIELDS_FORMAT_4 11 /* fields in a flow's line */
+#define PIECE_FIELDS_FORMAT_7 4 /* fields in a piece's line */
 
 struct loaded_end {
 	struct end *end;
-	bool single_address; /* weaved 0.3 wrote an end for each address */
-	bool our_node; /* replaces OWN-NODE in a record of weaved 0.3 */
+	bool single_address; /* format 4 has an end for each address */
+	bool our_node; /* replaces OWN-NODE in format 4 */
 };
 
 struct reader {
@@ -123,21 +123,12 @@ save_record(
     struct flows *flows, enum flow_delta least, json_t *losses, FILE *file)
 {
 	const size_t nends = number_ends(flows, least);
-	json_int_t lost = 0, lost_at = 0;
 	struct flow *flow;
 	struct end *end;
-	const char *key;
-	json_t *loss;
 
-	json_object_foreach(flows->losses, key, loss) {
-		lost += json_integer_value(json_object_get(loss, "Lost"));
-		lost_at = MAX(
-		    lost_at, json_integer_value(json_object_get(loss, "At")));
-	}
 	fprintf(file,
-	    "{\"Version\":1,\"Since\":%lld,\"Lost\":%lld,\"LostAt\":%lld,\"Ends\":%zu,\"Id\":%u,\"Losses\":",
-	    (long long)flows->since, MIN(lost, UINT32_MAX), lost_at, nends,
-	    flows->id);
+	    "{\"Version\":1,\"Since\":%lld,\"Lost\":0,\"LostAt\":0,\"Ends\":%zu,\"Id\":%u,\"Losses\":",
+	    (long long)flows->since, nends, flows->id);
 	json_dumpf(losses, file, JSON_COMPACT);
 	fputs("}\n", file);
 	RB_FOREACH(end, end_tree, &flows->ends)
@@ -180,8 +171,8 @@ flows_read_piece(const char **text, size_t *len, struct flows_piece *piece)
 	json_t *line = next_line(&reader);
 	json_int_t id, last_rx, size, offset = 0;
 	const char *node;
-	const bool version_06 = json_array_size(line) == PIECE_FIELDS_V06;
-	bool good = json_unpack(line, version_06 ? "[sIII]" : "[sIIII]", &node,
+	const bool no_offset = json_array_size(line) == PIECE_FIELDS_FORMAT_7;
+	bool good = json_unpack(line, no_offset ? "[sIII]" : "[sIIII]", &node,
 			&id, &last_rx, &size, &offset) == 0;
 
 	good = good && (node[0] == '\0' || node_name_valid(node));
@@ -264,10 +255,10 @@ static bool
 load_header(struct reader *reader, json_t *line, json_int_t *nends)
 {
 	struct flows *flows = reader->flows;
-	json_int_t version, since, lost, lost_at, id = 0;
+	json_int_t version, since, lost = 0, lost_at = 0, id = 0;
 	json_t *losses = NULL;
 
-	if (json_unpack(line, "{s:I, s:I, s:I, s:I, s:I, s?I, s?o}", "Version",
+	if (json_unpack(line, "{s:I, s:I, s?I, s?I, s:I, s?I, s?o}", "Version",
 		&version, "Since", &since, "Lost", &lost, "LostAt", &lost_at,
 		"Ends", nends, "Id", &id, "Losses", &losses) == -1)
 		return false;
@@ -354,15 +345,14 @@ load_flow(struct reader *reader, json_t *line)
 	    own_node;
 	int port, end_port, last_port;
 	const char *addrs[DIRECTIONS], *bounds[2] = {"", ""};
-	const bool version_03 = json_array_size(line) == FLOW_FIELDS_V03;
+	const bool format_4 = json_array_size(line) == FLOW_FIELDS_FORMAT_4;
 	/* The flows of our own first record are folded already. */
 	const bool fold = is_adopting(reader) || reader->records > 0;
 	json_int_t first, last;
 	struct flow flow = {0};
 	enum direction outside;
 
-	if (json_unpack(line,
-		version_03 ? "[iiiiiiiIIss]" : "[iiiiiiiIIssiiiss]",
+	if (json_unpack(line, format_4 ? "[iiiiiiiIIss]" : "[iiiiiiiIIssiiiss]",
 		&end_index[EGRESS], &end_index[INGRESS], &further[EGRESS],
 		&further[INGRESS], &protocol, &port, &passed, &first, &last,
 		&addrs[EGRESS], &addrs[INGRESS], &end_port, &last_port,
@@ -380,7 +370,7 @@ load_flow(struct reader *reader, json_t *line)
 	flow.is.protocol = (uint8_t)protocol;
 	flow.is.ipv6 = ipaddr_is_ipv6(flow.last_addrs[INGRESS]);
 	flow.is.passed = passed != 0;
-	if (version_03) {
+	if (format_4) {
 		own_node = reader->ends[end_index[INGRESS]].our_node;
 		end_port = last_port = port;
 	}
