@@ -15,9 +15,10 @@
  *
  * 128 is added to the prefix of an address that must never be reclaimed. Each
  * fixed address (space.h) has a second entry, with the id
- * "weave/fixed/address". Earlier releases treat such an entry as a container
- * that is gone, and they ignore what they do not know after the gossiped state,
- * so they can read the file, too.
+ * "weave/fixed/address".
+ *
+ * Formats 1 to 4 have nothing after the gossiped state, and formats 5 to 10 no
+ * released addresses.
  */
 #ifndef ENGINE_IPAM_STORE_H
 #define ENGINE_IPAM_STORE_H

@@ -17,7 +17,7 @@ struct addr_range {
 
 enum zone {
 	ZONE_PUBLIC,
-	ZONE_ANY, /* "other addresses" in a record of weaved 0.3 */
+	ZONE_ANY, /* "other addresses" in a record of format 4 */
 	ZONE_PODS /* higher numbers are private networks */
 };
 

@@ -7,7 +7,7 @@
 
 /*
  * Labels that change between pods or releases of one workload. Records of
- * weaved 0.3 omit them.
+ * format 4 omit them.
  */
 static const char *const volatile_labels[] = {"pod-template-hash",
     "pod-template-generation", "controller-revision-hash",
@@ -160,7 +160,7 @@ has_owner(const struct pod *pod, const char *kind, const char *name)
 /*
  * A workload with an owner has that owner's pods. Any other workload has the
  * pods that have all its labels, and only volatile ones besides. Those pods
- * must have no owner, except in a record of weaved 0.3, which has no Kind.
+ * must have no owner, except in a record of format 4, which has no Kind.
  */
 bool
 workload_has(const json_t *workload, const struct pod *pod)

@@ -183,8 +183,8 @@ is_in_pair_file(const struct password_files *files, enum password_file which)
 
 /*
  * A second file is obsolete if FILE.pair lists it but no longer lists FILE. One
- * that FILE.pair does not list is accepted, because an older release or the
- * operator writes no FILE.pair.
+ * that FILE.pair does not list is accepted, because the operator writes no
+ * FILE.pair, and formats 1 to 4 have none.
  */
 const struct password *
 password_files_second(

@@ -45,7 +45,7 @@ int state_save_name(const struct state *state, uint64_t name);
 /*
  * Load and save a hash that identifies the machine to which the saved peer name
  * belongs. state_load_machine() returns false if there is no hash, as in
- * directories of older versions.
+ * format 1, or on a machine without a UUID.
  */
 bool state_load_machine(
     const struct state *state, uint8_t machine[STATE_MACHINE_LEN]);

@@ -26,7 +26,7 @@
 /* a line of STATE_MEMBERS: peer ID, blank, 64-bit time and newline, bytes */
 #define MEMBER_LINE_MAX 40
 
-/* The file STATE_HOST_KEY. Version 0.3.0 neither writes nor reads "check". */
+/* The file STATE_HOST_KEY. In format 4 it ends before "check". */
 struct host_key_file {
 	uint8_t name[PEERNAME_LEN];
 	uint8_t seed[KX3_KEY_LEN];
@@ -110,7 +110,7 @@ host_key_is_intact(const struct host_key_file *file, ssize_t len)
 {
 	uint8_t check[sizeof(file->check)];
 
-	/* A file of version 0.3.0 ends before the checksum. */
+	/* Format 4 has no checksum. */
 	if (len == (ssize_t)HOST_KEY_CHECKED_LEN)
 		return peername_get(file->name) != 0;
 	crypto_generichash(check, sizeof(check), (const uint8_t *)file,

@@ -10,7 +10,7 @@
 #define STATE_TARGETS "targets"
 #define STATE_NEIGHBOURS "neighbours"
 #define STATE_EXPOSED "exposed"
-/* Empty. A word in STATE_EXPOSED would not survive a rollback. */
+/* Empty. It applies to all addresses in STATE_EXPOSED. */
 #define STATE_SUBNETS_ONLY "subnets-only"
 #define STATE_LOCK "lock"
 #define STATE_ROTATION "rotation"

@@ -764,8 +764,7 @@ TEST(cluster_policy_may_have_selected_a_deleted_namespace)
 	end();
 }
 
-/* The file has the format of weaved 0.3.0. */
-TEST(file_of_0_3_opens)
+TEST(file_of_format_4_opens)
 {
 	static const char older[] =
 	    "{'Version':1,'Since':1799990000,'Lost':2,'LostAt':1799999000,'Ends':4}\n"

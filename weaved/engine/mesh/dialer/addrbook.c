@@ -260,7 +260,7 @@ addrbook_parse(
 		}
 	}
 	/*
-	 * The files of 0.6 and 0.7 have no joined entries. A host without
+	 * Files of formats 7 and 8 have no joined entries. A host without
 	 * configured peers has joined at its oldest entry, unless that peer has
 	 * moved since.
 	 */
