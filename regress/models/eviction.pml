@@ -11,8 +11,8 @@
  * Checked: a host that has met a member with the new password keeps that
  * password, has no connection to the thief, and accepts no password of his.
  *
- * FORGETS  members do not tell of a finished eviction, as in 0.3.0
- * UNTIED   a second password file belongs to any password, as in 0.3.0
+ * FORGETS  members do not tell of a finished eviction
+ * UNTIED   a second password file belongs to any password
  * WAY      tries only this way of giving the password
  * REACHES  must fail, to show that host 2 does return
  */

@@ -85,7 +85,7 @@ TEST(seccomp_failure_in_parent_stops_start)
 	parent_unconfined("missing: seccomp");
 }
 
-/* The unit of 0.9.0 has such a filter. */
+/* An operator's own unit can have such a filter. */
 TEST(daemon_starts_if_short_time_slices_are_refused)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
