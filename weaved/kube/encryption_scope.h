@@ -23,14 +23,11 @@ void encryption_scope_set_ready(bool ready);
 bool encryption_scope_is_settled(void);
 /* Returns the enum encryption_scope that belongs into our Node's annotation. */
 uint32_t encryption_scope_to_publish(void);
-/* Returns true if NODE_COVERS_ANNOTATION belongs into our Node, too. */
-bool encryption_scope_covers_first(void);
 /* Returns the text for NODE_EXEMPT_ANNOTATION, or "" for none. */
 const char *encryption_scope_exempt_ports(void);
 /*
  * Returns one of the node's addresses, by an index of "own" in struct
- * policy_nodes. It is unset if the overlay cannot carry it under our settings,
- * and if a last address is the first one, too.
+ * policy_nodes. It is unset if the overlay cannot carry it under our settings.
  */
 struct ipaddr encryption_scope_address(
     const struct node_info *node, size_t index);

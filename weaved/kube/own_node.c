@@ -133,10 +133,11 @@ static bool
 scope_is_due(void)
 {
 	const struct node_info *own = nodes_own(own_node.nodes);
+	const uint32_t scope = encryption_scope_to_publish();
 
 	return own != NULL &&
-	    (own->scope != encryption_scope_to_publish() ||
-		own->covers_first != encryption_scope_covers_first() ||
+	    (own->scope != scope ||
+		own->covers_first != (scope != SCOPE_POD_TO_POD) ||
 		strcmp(own->exempt, encryption_scope_exempt_ports()) != 0);
 }
 
@@ -168,7 +169,7 @@ add_scope(char list[ANNOTATIONS_MAX])
 	add_annotation(list, NODE_SCOPE_ANNOTATION,
 	    scope == SCOPE_POD_TO_POD ? NULL : ctl_scope_name(scope));
 	add_annotation(list, NODE_COVERS_ANNOTATION,
-	    encryption_scope_covers_first() ? NODE_COVERS_FIRST : NULL);
+	    scope == SCOPE_POD_TO_POD ? NULL : NODE_COVERS_FIRST);
 	add_annotation(
 	    list, NODE_EXEMPT_ANNOTATION, exempt[0] == '\0' ? NULL : exempt);
 }

@@ -84,8 +84,6 @@ void nodes_guard(void);
  */
 void node_enforce(struct node *node);
 void node_cease(struct node *node);
-/* Like node_cease(), but lets the process end as it does when weaved stops. */
-void node_finish(struct node *node);
 
 void node_send(struct node *node, uint32_t type, const void *data, size_t len);
 /*

@@ -36,7 +36,7 @@ kube_has_target(struct host *host, const char *address)
 	char line[32];
 
 	snprintf(line, sizeof(line), "%s\n", address);
-	return host_ctl(host, output, sizeof(output), "status targets") == 0 &&
+	return host_ctl(host, output, sizeof(output), "peer targets") == 0 &&
 	    strstr(output, line) != NULL;
 }
 

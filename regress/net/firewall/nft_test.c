@@ -154,7 +154,7 @@ TEST(set_elements_match_those_of_nft)
 {
 	static const char name[IFNAMSIZ] = "weave";
 	const uint32_t index = 77, class = 0x10002;
-	struct nft_element pod = {.comment = "old"}, port = {.value = &class};
+	struct nft_element pod = {0}, port = {.value = &class};
 	struct nft_element link = {0};
 	struct nft_batch batch;
 
@@ -184,7 +184,7 @@ TEST(set_elements_match_those_of_nft)
 	    "set ranges { type ipv4_addr; flags interval; elements = { "
 	    "0.0.0.0/24, 0.0.1.0, 10.0.0.1-255.255.255.255 }; }\n"
 	    "set pods { type iface_index . ether_addr; elements = { "
-	    "77 . 02:00:00:00:00:0a comment \"old\" }; }\n"
+	    "77 . 02:00:00:00:00:0a }; }\n"
 	    "set names { type ifname; elements = { \"weave\" }; }\n"
 	    "map class { type iface_index : classid; elements = { "
 	    "77 : 1:2 }; }\n"

@@ -23,11 +23,13 @@
 #define TRACKED "grep -q 'src=%s .*dport=1 ' /proc/net/nf_conntrack"
 /*
  * Lists all rules, and the elements that no packet has added. Leaves out the
- * numbers that a new table gives to itself, its sets and its chains.
+ * numbers that a new table gives to itself, its sets and its chains, and the
+ * element by which the scope remembers that its table was missing.
  */
-#define LIST_TABLES                                                        \
-	"nft -sj list ruleset | jq -c '.nftables[] | del(.[].handle) | "   \
-	"del(.set | select(.size).elem) | (.[].elem | arrays) |= sort' | " \
+#define LIST_TABLES                                                      \
+	"nft -sj list ruleset | jq -c '.nftables[] | del(.[].handle) | " \
+	"del(.set | select(.size or .name == \"lookalikes\").elem) | "   \
+	"(.[].elem | arrays) |= sort' | "                                \
 	"sed 's/policy-[12]/policy/' | sort"
 
 static struct kubeapi *api;

@@ -425,7 +425,7 @@ TEST(running_pods_are_claimed)
 		net_run(host->ns,
 		    "unshare -m sh -ec 'mount -t tmpfs none /var/lib; "
 		    "mkdir -p /var/lib/cni/%s; "
-		    "mount --bind %s /var/lib/cni/%s; %s -s %s/ctl claim' | "
+		    "mount --bind %s /var/lib/cni/%s; %s -s %s/ctl migrate claim' | "
 		    "grep -q 'kubelet 10.32.0.77$'",
 		    bindings[i], host->directory, bindings[i],
 		    net_program("weavectl"), host->directory);

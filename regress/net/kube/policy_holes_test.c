@@ -377,10 +377,7 @@ require_isolated(int s)
 	ATF_CHECK_EQ(1, traffic_drain(s));
 }
 
-/*
- * "flush ruleset" removes other tables, but not ours. These outlive a crash.
- * After an orderly end, an older weaved can remove them as it always did.
- */
+/* "flush ruleset" removes other tables, but not ours. These outlive a crash. */
 TEST(tables_survive_flush_ruleset)
 {
 	int s;
@@ -400,13 +397,6 @@ TEST(tables_survive_flush_ruleset)
 	require_isolated(s);
 	node_cease(one);
 	require_isolated(s);
-	node_enforce(one);
-	admit(c);
-	node_finish(one);
-	require_isolated(s);
-	net_run(one->self.ns,
-	    "test $(nft list tables | wc -l) = 2 && nft list tables | "
-	    "sed 's/.*/add &; delete &/' | nft -f -");
 }
 
 /* Prints the rules, without what tells whether the tables are owned. */
@@ -416,7 +406,7 @@ TEST(tables_survive_flush_ruleset)
 
 /*
  * A new process owns the tables at once, without the kube process, and they
- * stay the same. It makes no difference how the former process ended.
+ * stay the same.
  */
 TEST(new_process_adopts_tables_unchanged)
 {
@@ -449,19 +439,11 @@ TEST(new_process_adopts_tables_unchanged)
 	node_isolate(one, a->addr, 1, 0);
 	ATF_REQUIRE_EQ(0, node_commit(one));
 	net_run(one->self.ns, LIST_RULES " >before");
-	for (int crash = 0; crash < 2; crash++) {
-		if (crash)
-			node_cease(one);
-		else
-			node_finish(one);
-		node_enforce(one);
-		node_request_denied(one);
-		net_run(one->self.ns,
-		    "nft flush ruleset && " LIST_RULES " | diff before -");
-		require_isolated(s);
-	}
-	node_finish(one);
-	unlink("before");
+	node_cease(one);
+	node_enforce(one);
+	node_request_denied(one);
 	net_run(one->self.ns,
-	    "nft list tables | sed 's/.*/add &; delete &/' | nft -f -");
+	    "nft flush ruleset && " LIST_RULES " | diff before -");
+	require_isolated(s);
+	unlink("before");
 }

@@ -44,7 +44,7 @@ node(struct net *net)
 static json_t *
 rotation(struct host *host, const char *key)
 {
-	json_t *root = host_show(host, "rotate-key status"), *value;
+	json_t *root = host_show(host, "password status"), *value;
 
 	ATF_REQUIRE(root != NULL);
 	value = json_incref(json_object_get(json_array_get(root, 0), key));
@@ -153,7 +153,7 @@ TEST(wrong_password_does_not_cut_node_off)
 	left = ends_in(b);
 	ATF_CHECK_MSG(
 	    left > 86000 && left <= 86400, "ends in %lld s", (long long)left);
-	ATF_CHECK_EQ(0, host_ctl(b, out, sizeof(out), "rotate-key status"));
+	ATF_CHECK_EQ(0, host_ctl(b, out, sizeof(out), "password status"));
 	ATF_CHECK_MSG(
 	    strstr(out, "Old: ") != NULL && strstr(out, "Warning") == NULL,
 	    "%s", out);
@@ -161,7 +161,7 @@ TEST(wrong_password_does_not_cut_node_off)
 	 * An abort is refused. Peers can request one, too, and a peer that has
 	 * only the old password could otherwise keep that password in use.
 	 */
-	ATF_CHECK_EQ(1, host_ctl(b, out, sizeof(out), "rotate-key abort"));
+	ATF_CHECK_EQ(1, host_ctl(b, out, sizeof(out), "password abort"));
 	NET_WAIT(ends_in(b) < left);
 	restart(b, "a mistake");
 	NET_WAIT(net_full_mesh(net));
@@ -188,7 +188,7 @@ TEST(old_password_can_be_revoked_early)
 	restart(b, NEW);
 	NET_WAIT(net_full_mesh(net));
 	ATF_CHECK_EQ_MSG(
-	    0, host_ctl(b, out, sizeof(out), "rotate-key finish"), "%s", out);
+	    0, host_ctl(b, out, sizeof(out), "password finish"), "%s", out);
 	ATF_CHECK(is_at(b, "before"));
 	ATF_CHECK(!has_file(b));
 	kill(host_process(b, "engine"), SIGKILL);
@@ -263,7 +263,7 @@ TEST(mesh_cannot_return_to_placeholder)
 	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
 	ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));
 	net_run(a->ns,
-	    "%s -s %s/ctl rotate-key stage --file %s 2>&1 | grep -qF '%s'",
+	    "%s -s %s/ctl password stage --file %s 2>&1 | grep -qF '%s'",
 	    net_program("weavectl"), a->directory, path,
 	    cause_words(CAUSE_ROTATION_PUBLIC));
 	net_write_file(path, NEW);

@@ -387,21 +387,6 @@ nft_dump(uint16_t type, uint8_t family, const char *table, const char *chain,
 	return answer.succeeded && !answer.interrupted;
 }
 
-/* Returns the element's comment, or NULL. */
-static const char *
-comment_of(struct nftnl_set_elem *elem)
-{
-	const size_t head = 2; /* user data begins with a type and a length */
-	uint32_t len;
-	const char *data =
-	    nftnl_set_elem_get(elem, NFTNL_SET_ELEM_USERDATA, &len);
-
-	if (data == NULL || len <= head || data[0] != NFT_COMMENT)
-		return NULL;
-	return memchr(data + head, '\0', len - head) != NULL ? data + head
-							     : NULL;
-}
-
 static int
 report_element(struct nftnl_set_elem *elem, void *arg)
 {
@@ -415,7 +400,6 @@ report_element(struct nftnl_set_elem *elem, void *arg)
 	if (data == NULL || len > sizeof(element.key.data))
 		return 0;
 	nft_key_add(&element.key, data, len);
-	element.comment = comment_of(elem);
 	counter = nftnl_set_elem_get(elem, NFTNL_SET_ELEM_EXPR, &len);
 	if (counter != NULL &&
 	    strcmp(nftnl_expr_get_str(counter, NFTNL_EXPR_NAME), "counter") ==

@@ -56,7 +56,6 @@ struct nft_element {
 	struct nft_key key;
 	const char *jump; /* in a map of verdicts: the chain to jump to */
 	const uint32_t *value; /* in a map of marks or classids */
-	const char *comment;
 	/* The kernel sets these two, in sets that rules update. */
 	uint64_t packets;
 	uint64_t expires; /* ms */

@@ -26,7 +26,7 @@
  */
 #define MESSAGE_MAX 65536
 #define ELEMENTS_MAX 128
-#define NAME_MAX_LEN 127 /* longest comment or chain name in an element */
+#define NAME_MAX_LEN 127 /* longest chain name in an element */
 /* NFT_TABLE_F_OWNER and NFT_TABLE_F_PERSIST, missing in older headers */
 #define TABLE_OWNED (0x2 | 0x4)
 #define TYPE_BITS 6 /* bits per part in a concatenated key's type */
@@ -493,24 +493,6 @@ new_element(struct nft_batch *batch, uint16_t type, const char *name,
 	return elem;
 }
 
-static void
-set_comment(
-    struct nft_batch *batch, struct nftnl_set_elem *elem, const char *text)
-{
-	struct user_data {
-		uint8_t type, len;
-		char text[NAME_MAX_LEN + 1];
-	} data = {NFT_COMMENT};
-	uint32_t size;
-
-	strlcpy(data.text, text, sizeof(data.text));
-	data.len = (uint8_t)(strlen(data.text) + 1);
-	size = offsetof(struct user_data, text) + data.len;
-	check_alloc(batch,
-	    nftnl_set_elem_set(elem, NFTNL_SET_ELEM_USERDATA, &data, size) ==
-		0);
-}
-
 void
 nft_add_element(
     struct nft_batch *batch, const char *set, const struct nft_element *element)
@@ -537,8 +519,6 @@ nft_add_element(
 	if (element->value != NULL)
 		nftnl_set_elem_set(elem, NFTNL_SET_ELEM_DATA, element->value,
 		    sizeof(*element->value));
-	if (element->comment != NULL)
-		set_comment(batch, elem, element->comment);
 }
 
 /*

@@ -188,16 +188,13 @@ copy_elements(struct copy *copy, const struct set *set)
 }
 
 bool
-nft_copy(uint8_t family, const char *table, bool owned, struct reason *why)
+nft_copy(uint8_t family, const char *table, struct reason *why)
 {
 	struct copy copy = {0};
 	bool whole;
 
 	nft_begin(&copy.batch, family, table);
-	if (owned)
-		nft_replace_owned_table(&copy.batch);
-	else
-		nft_replace_table(&copy.batch);
+	nft_replace_owned_table(&copy.batch);
 	whole = nft_dump(NFT_MSG_GETCHAIN, family, table, NULL, copy_object,
 		    &copy) &&
 	    nft_dump(NFT_MSG_GETSET, family, table, NULL, copy_object, &copy);

@@ -1,4 +1,4 @@
-/* Copies one of our tables, to change whether this process owns it. */
+/* Copies one of our tables, so that this process owns it. */
 #ifndef NETCFG_NFT_NFT_COPY_H
 #define NETCFG_NFT_NFT_COPY_H
 
@@ -10,12 +10,11 @@
 #define NFT_FRESH "name_"
 
 /*
- * Makes a table that nft.h has written an owned one, or an ordinary one; see
+ * Makes a table that nft.h has written an owned one; see
  * nft_replace_owned_table(). The kernel cannot change that, so one transaction
  * replaces the table by a copy. Other sets that rules fill begin empty. On
  * failure, changes nothing and returns false with the reason in "why".
  */
-bool nft_copy(
-    uint8_t family, const char *table, bool owned, struct reason *why);
+bool nft_copy(uint8_t family, const char *table, struct reason *why);
 
 #endif

@@ -6,8 +6,6 @@
 
 /* The name of each set that belongs to one rule. The kernel fills in "%d". */
 #define NFT_ANONYMOUS "__set%d"
-/* marks the comment in the user data of an element */
-#define NFT_COMMENT 0
 
 struct nftnl_rule;
 

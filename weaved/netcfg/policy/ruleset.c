@@ -345,10 +345,6 @@ ruleset_enforce_node(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_rule(batch, RULESET_NODE, "meta priority vmap @egress_from");
 }
 
-/*
- * This table never has an owner, so that an older weaved can remove it if the
- * operator goes back to one.
- */
 void
 ruleset_block_all(struct nft_batch *batch, const char *bridge)
 {

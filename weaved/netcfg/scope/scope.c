@@ -51,7 +51,7 @@
 #define CHECK_ROUTES 50 /* routes in one check */
 #define REFRESH_MS 120000 /* a bridge forgets a MAC address after 300 s */
 
-/* Indexes of this node's first addresses in the field "own" of a list. */
+/* Indexes of this node's addresses in the field "own" of a list. */
 enum {
 	OWN_IPV4,
 	OWN_IPV6,
@@ -279,8 +279,8 @@ note_element(const struct nft_element *element, void *found)
 
 /*
  * Returns true if no connection of a pod to this node can look like a mount;
- * see write_mounts(). That is certain only if our tables have watched for such
- * connections ever since the boot. The tables of 0.7 lack the set.
+ * see write_mounts(). That is certain only if the scope has been on, with its
+ * table, ever since the boot.
  */
 static bool
 may_exempt_mounts(void)

@@ -226,7 +226,7 @@ add_gone(const struct ctl_host *host)
 /*
  * Adjusts the dates of pins when the wall clock is stepped, because a host
  * often boots with a wrong clock. Keys pinned in this run keep their age;
- * otherwise "evict --known-for" would treat them as old. A key with an
+ * otherwise "peer evict --known-for" would treat them as old. A key with an
  * impossible date is dated now.
  */
 static void

@@ -15,8 +15,6 @@ static struct {
 	int error; /* for the message of the type "refused" */
 	uint16_t refused;
 	uint16_t flags; /* of the answer */
-	const char *user_data; /* of the one element of each set, or NULL */
-	size_t user_len;
 } kernel;
 static struct nft_batch batch;
 static struct reason why;
@@ -60,9 +58,6 @@ put_element(void)
 	key = mnl_attr_nest_start(hdr, NFTA_SET_ELEM_KEY);
 	mnl_attr_put_u32(hdr, NFTA_DATA_VALUE, 1);
 	mnl_attr_nest_end(hdr, key);
-	if (kernel.user_data != NULL)
-		mnl_attr_put(hdr, NFTA_SET_ELEM_USERDATA, kernel.user_len,
-		    kernel.user_data);
 	mnl_attr_nest_end(hdr, element);
 	mnl_attr_nest_end(hdr, list);
 	kernel.len = hdr->nlmsg_len;
@@ -164,38 +159,6 @@ TEST(interrupted_refused_or_unsent_list_is_incomplete)
 	kernel.error = ENOENT;
 	kernel.refused = NFT_MSG_GETRULE;
 	ATF_CHECK(!dump("t", "c"));
-}
-
-static void
-record_comment(const struct nft_element *element, void *arg)
-{
-	strlcpy(arg, element->comment != NULL ? element->comment : "none", 8);
-}
-
-TEST(only_whole_user_data_of_its_type_is_a_comment)
-{
-	static const struct {
-		const char *data;
-		size_t len;
-		const char *found;
-	} cases[] = {
-	    {NULL, 0, "none"},
-	    {"\0\3hi", 5, "hi"},
-	    {"\1\3hi", 5, "none"},
-	    {"\0\2hi", 4, "none"},
-	    {"", 1, "none"},
-	};
-
-	begin();
-	for (size_t i = 0; i < NROWS(cases); i++) {
-		char comment[8] = "";
-
-		kernel.user_data = cases[i].data;
-		kernel.user_len = cases[i].len;
-		ATF_CHECK(nft_each_element(
-		    NFPROTO_INET, "t", "s", record_comment, comment));
-		CHECK_TEXT(cases[i].found, comment);
-	}
 }
 
 static bool
