@@ -110,7 +110,7 @@ values() {		# key
 }
 
 # The runtime tells the plugin of a pod's limits on bandwidth only if the
-# configuration asks for them. Those of Weave Net and of weaved 0.1 do not.
+# configuration asks for them. That of Weave Net does not.
 ask_for_bandwidth() {
 	! grep -q bandwidth "$ours" || return 0
 	if grep capabilities "$ours" | grep -qv portMappings; then

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Makes the image of an earlier commit, for this host's processor alone, and
-# keeps it with that commit's manifest and chart in a directory. An image that
-# would have a version as its tag has the commit.
+# keeps it with that commit's manifest and chart in a directory. The image's tag
+# is the commit.
 #
 #   old_image.sh COMMIT DIRECTORY GOCACHE
 set -eu
@@ -20,12 +20,10 @@ rm -rf "$where"
 mkdir -p "$source/build/image" "$cache"
 git archive "$commit" | tar -C "$source" -x
 ln -s "$cache" "$source/build/image/cache"
-sed -i "s/ in amd64 arm64;/ in $here;/; s,work/amd64/etc,work/$here/etc,
-    s,amd64=.*arm64\",$here=\"\$work/$here\",; s/weaved:\$version/weaved:$commit/" \
-    "$source/etc/debian/build.sh" "$source/etc/image/build.sh"
+sed -i "s/weaved:\$version/weaved:$commit/" "$source/etc/image/build.sh"
 MAKEFLAGS='' make -s -C "$source" DEPS_DEB= ARCHITECTURES="$here" image \
     >"$where/log" 2>&1 || { cat "$where/log"; exit 1; }
 cp "$source/etc/kubernetes/weaved.yaml" "$where/"
-[ ! -d "$source/etc/helm" ] || cp -r "$source/etc/helm/weaved" "$where/chart"
+cp -r "$source/etc/helm/weaved" "$where/chart"
 mv "$source/build/weaved-image.tar" "$where/image.tar"
 rm -rf "$source"

@@ -60,7 +60,7 @@ lost_by() {
 
 still_answered() { [ "$(lost_by "$1" | cut -d ' ' -f 3)" -gt "$2" ]; }
 
-end_probes() {		# [factor for LOSS_MS]
+end_probes() {
 	local name lost most sent worst=0
 	for name in ping1 ping2; do
 		eventually 60 still_answered $name "$(lost_by $name | cut -d ' ' -f 3)"
@@ -74,7 +74,7 @@ end_probes() {		# [factor for LOSS_MS]
 	    ! grep -q ZZZZZZZZZZZZZZZZ /run/underlay' || fail "pings passed in clear, or unseen"
 	kubectl delete networkpolicy closed >/dev/null
 	end_traffic
-	[ -z "${LOSS_MS:-}" ] || [ $((worst * 10)) -le $((${1:-1} * LOSS_MS)) ] ||
+	[ -z "${LOSS_MS:-}" ] || [ $((worst * 10)) -le "$LOSS_MS" ] ||
 	    fail "pods were cut off for too long"
 	eventually 60 kubectl weave status
 }

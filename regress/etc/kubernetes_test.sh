@@ -254,9 +254,9 @@ our_configuration_sorts_first_body() {
 	atf_check -o match:'^warning: 10-flannel.conflist comes before' sh "$install"
 }
 
-# A configuration of Weave Net or weaved 0.1 gets the capability "bandwidth", and
-# stays the same otherwise.
-older_configuration_gets_bandwidth_body() {
+# A configuration of Weave Net gets the capability "bandwidth", and stays the
+# same otherwise.
+configuration_of_weave_net_gets_bandwidth_body() {
 	fake_host
 	for ours in '"hairpinMode": false' \
 	    '"hairpinMode": false, "capabilities": {"ips": true, "mac": true}'; do
@@ -361,7 +361,7 @@ declines() {		# [disableGC,disableCheck]
 configuration_declines_gc_and_check_body() {
 	fake_host
 	declines '[true,true]'
-	# as an earlier release has left it
+	# one without these keys
 	cp "$CNI_CONFLIST" $conf
 	declines '[true,true]'
 	jq '.plugins += [{type: "tuning"}]' $conf >changed
@@ -531,11 +531,10 @@ os.system(sys.argv[1])
 assert select.select([events], [], [], 0)[0]' "$move follow a"
 }
 
-runtime_notices_a_new_link_and_an_older_one_body() {
+runtime_notices_a_new_link_body() {
 	flannel_node
 	echo weave >cni/10-weave.conflist
 	echo '{"labels":{"weaved/network":"weave"}}' >node
-	runtime_notices
 	runtime_notices
 }
 

@@ -7,7 +7,7 @@ A node has "password", which its pod was started with, "step" of its rotation an
   idle     the pod is not ready
   crashed  weaved does not run
   breaks   after a restart, weaved does not run
-  mute     weavectl fails
+  mute     "kubectl exec" fails
   hiccup   weavectl fails once
   slow     the next pod still gets the former password
   keeps    weaved refuses to finish
@@ -20,6 +20,7 @@ The annotations in "drift" are undone once the first node has a new pod.
 """
 import base64
 import fcntl
+import hashlib
 import json
 import os
 import subprocess
@@ -27,7 +28,7 @@ import sys
 
 words = sys.argv[1:]
 line = ' '.join(words)
-given = sys.stdin.read() if '/dev/stdin' in words or '-f' in words else ''
+given = sys.stdin.read() if '/dev/stdin' in words or '-f' in words or '-i' in words else ''
 file = open('cluster.json', 'r+')
 fcntl.flock(file, fcntl.LOCK_EX)
 cluster = json.load(file)
@@ -81,8 +82,8 @@ def run(node, script):
     former = node['starts'] and node['step'] == 'before' and node.get('former')
     if former:
         node['former'] -= 1
-    subprocess.run(['sh', '-c', 'weavectl() { case $2 in rotate-key) echo "$STATUS" ;;'
-                    'status) echo "$KEYS" ;; esac; }; ' + script], env={
+    subprocess.run(['sh', '-c', 'weavectl() { case $2 in password) echo "$STATUS" ;;'
+                    'peer) echo "$KEYS" ;; esac; }; ' + script], env={
         'PATH': os.environ['PATH'], 'STATUS': json.dumps([{'Step': node['step']}]),
         'KEYS': json.dumps([{'Password': 'former' if former else 'primary'}]),
         'WEAVE_PASSWORD': base64.b64decode(node['password']).decode()})
@@ -124,6 +125,9 @@ elif 'delete' in words:
     for name, node in nodes.items():
         if f'{name}-{node["starts"]}' in words and not node.get('down'):
             restart(node)
+elif 'sha256sum' in words:
+    if not nodes[words[words.index('-i') + 1][0]].get('mute'):
+        print(hashlib.sha256(given.encode()).hexdigest(), '-')
 elif 'exec' in words:
     run(nodes[words[words.index('exec') + 1][0]], words[-1])
 else:

@@ -145,6 +145,8 @@ first_password_can_be_set_body() {
 	rotate 0 'refused on all 1 nodes'
 	says mine .secret.metadata.name
 	cluster '.nodes |= {a: (.a | .down = true)}'
+	rotate 1 'works in no pod'
+	cluster '.nodes |= {a: (.a | .crashed = true | .breaks = true)}'
 	rotate 1 'runs on no node'
 }
 

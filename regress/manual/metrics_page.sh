@@ -84,8 +84,6 @@ cat <<END
 
 \`$rules\` has the expressions. An alert fires when its expression has held for the time in the third column.
 \`WeavedWarning\` passes on each [warning](findings.md) of a daemon, with its number as a label. The others are for what is critical, or what no daemon sees.
-The last seven, from \`WeavedPeerDown\` on, report some of these warnings a second time, under names of their own. They are the group \`weaved-named-warnings\`.
-Unless your routes need these names, turn it off by the chart's value \`metrics.namedWarnings=false\`, or delete it from the end of the file.
 
 An update, a reboot of less than 5 minutes, a scale-down and a single restart of a process fire none. While a node is down, and for 5 minutes after one was taken
 away, the warnings about absent peers do not count; \`WeavedPartialMesh\` still notices a split. It expects that each scrape job has only one mesh.

@@ -29,10 +29,6 @@ list_notes(const struct report *report, struct doctor_checks *notes)
 			add_note(notes, "guard",
 			    "a pod can pose as any other, and read its traffic",
 			    "pods must send from other addresses");
-		if (unset->multicast_snooping)
-			add_note(notes, "multicast-snooping",
-			    "this host gets all multicast of the mesh",
-			    "pods listen without joining a group");
 	}
 }
 

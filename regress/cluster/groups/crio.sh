@@ -33,7 +33,7 @@ step_multus() {
 	    --annotations k8s.v1.cni.cncf.io/networks=second
 	prints 'inet 192\.168\.9\.' kubectl exec two -- ip -o -4 address show net1
 	eventually 60 gets two
-	system exec "$(daemon_on 2)" -c weave -- weavectl claim
+	system exec "$(daemon_on 2)" -c weave -- weavectl migrate claim
 }
 
 # CRI-O starts while weaved is down.

@@ -6,11 +6,9 @@ group_encryption() {
 	    scope_node_to_node scope_closed scope_test scope_bypass scope_off scope_uninstall
 }
 
-# A new release has pod-to-node, and keeps it through an upgrade that names no scope.
 step_scope_default() {
 	prints 'scope is pod-to-node' helm get notes weaved >/dev/null
-	prints 'encryption-scope=pod-to-node' helm upgrade weaved "$chart" --dry-run=server \
-	    --set "range=$range" ${HOST_RANGES:+--set hostRanges=true} >/dev/null
+	[ "$(kubectl weave status | grep -c ' pod-to-node$')" = 3 ] || fail "a node lacks the scope"
 	switch_to pod-to-pod maxUnavailable=100%
 }
 

@@ -69,6 +69,8 @@ void
 kubeapi_option(struct kubeapi *api, struct host *host)
 {
 	host_option(host, "kubernetes", "yes");
+	/* Most tests have Nodes without a daemon, which a scope warns about. */
+	host_option(host, "encryption-scope", "pod-to-pod");
 	host_option(
 	    host, "kubernetes-api", "%s:%d", api->host->address, KUBEAPI_PORT);
 	host_option(host, "kubernetes-account", "%s", api->account);

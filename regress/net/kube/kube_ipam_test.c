@@ -402,7 +402,7 @@ TEST(running_pods_are_claimed)
 	write_result(host->directory, "weave-b-eth0", text);
 	write_result(host->directory, "garbage", "{\"kind\": [[[");
 	write_result(host->directory, "empty", "");
-	snprintf(line, sizeof(line), "claim %s", host->directory);
+	snprintf(line, sizeof(line), "migrate claim %s", host->directory);
 	NET_WAIT(host_ctl(host, output, sizeof(output), line) == 0);
 	ATF_CHECK_STREQ(CONTAINER " 10.32.0.100\n", output);
 	/*
@@ -412,8 +412,9 @@ TEST(running_pods_are_claimed)
 	ATF_CHECK_EQ(0, host_ctl(host, output, sizeof(output), line));
 	ATF_CHECK(allocate(host, "x") != 100);
 	ATF_CHECK_EQ(100, allocate(host, CONTAINER));
-	ATF_CHECK_EQ(
-	    0, host_ctl(host, output, sizeof(output), "claim /nonexistent"));
+	ATF_CHECK_EQ(1,
+	    host_ctl(
+		host, output, sizeof(output), "migrate claim /nonexistent"));
 	/*
 	 * Test the two directories below /var/lib/cni where runtimes save the
 	 * results of plugins: that of most runtimes, and that of a kubelet with

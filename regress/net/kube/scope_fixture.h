@@ -189,8 +189,7 @@ prepare(const char *scope)
 	a = outside + 1;
 	b = outside + 2;
 	c = outside + 3;
-	if (scope != NULL)
-		set_all("encryption-scope", scope);
+	set_all("encryption-scope", scope);
 	set_all("ipalloc-range", "10.32.0.0/12");
 	set_all("no-masq-local", "yes");
 	set_all("guard", "yes");

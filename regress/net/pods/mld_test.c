@@ -1,4 +1,4 @@
-/* Which MLD reports of a pod reach other hosts. */
+/* Which MLD reports of a pod reach other hosts that do not snoop. */
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/test.h"
 
@@ -14,6 +14,8 @@ TEST(solicited_node_reports_stay_on_host)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
+	host_option(pair.a, "multicast-snooping", "no");
+	host_option(pair.b, "multicast-snooping", "no");
 	pair_start(&pair, PAIR_MTU);
 	for (int i = 0; i < 2; i++)
 		net_run(pair.net->pods[i].ns,

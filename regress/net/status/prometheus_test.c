@@ -350,16 +350,14 @@ TEST_WITH(prometheus_scrapes_and_alerts, "require.progs", "prometheus")
 /*
  * Waits until Prometheus has this many targets, their daemons know "nodes"
  * peers, and neither a warning nor the condition of an alert is left. That is
- * sooner than any pending alert fires. WeavedPeerDown may stay pending: a
- * failed connection is listed for two minutes, and that alert waits for ten.
+ * sooner than any pending alert fires.
  */
 static void
 await_calm(struct host *monitor, int targets, int nodes)
 {
 	const char *calm = DETAIL(
 	    "count(up) == %d and count(weaved_known_peers == %d) == %d and "
-	    "sum(weaved_warning) == 0 unless on () "
-	    "ALERTS{alertname!='WeavedPeerDown'}",
+	    "sum(weaved_warning) == 0 unless on () ALERTS",
 	    targets, nodes, targets);
 
 	NET_WAIT_LONG(100, prometheus_number(monitor, calm) == targets);

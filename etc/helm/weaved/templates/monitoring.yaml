@@ -48,11 +48,7 @@ metadata:
   name: weave-net
   {{- include "weaved.monitoring" . | nindent 2 }}
 spec:
-  {{- $rules := .Files.Get "files/weaved.rules.yml" }}
-  {{- if eq (toString $metrics.namedWarnings) "false" }}
-  {{- $rules = regexReplaceAll "(?s)(\n  #[^\n]*)*\n  - name: weaved-named-warnings.*" $rules "" }}
-  {{- end }}
-  {{- $rules | nindent 2 }}
+  {{- .Files.Get "files/weaved.rules.yml" | nindent 2 }}
 {{- end }}
 {{- if $metrics.dashboard }}
 ---

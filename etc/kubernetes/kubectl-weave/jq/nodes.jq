@@ -42,7 +42,6 @@ def obstacle: [(.status.containerStatuses[]? | select(.ready | not) | last_words
 	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
 	    cni_bin: [$pod.spec.volumes[]? | select(.name == "cni-bin")][0].hostPath.path,
-	    cpu_limit: [$pod.spec.containers[]? | select(.name == "weave")][0].resources.limits.cpu,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),
 	    state: (if $pod == null then "has no pod on this node"

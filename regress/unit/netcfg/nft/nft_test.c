@@ -45,24 +45,6 @@ FAKE(int, mnl_socket_setsockopt, void *socket, int type, void *value,
 	return 0;
 }
 
-static void
-put_element(void)
-{
-	struct nlmsghdr *hdr = mnl_nlmsg_put_header(kernel.answer);
-	struct nlattr *list, *element, *key;
-
-	hdr->nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWSETELEM;
-	mnl_nlmsg_put_extra_header(hdr, sizeof(struct nfgenmsg));
-	list = mnl_attr_nest_start(hdr, NFTA_SET_ELEM_LIST_ELEMENTS);
-	element = mnl_attr_nest_start(hdr, NFTA_LIST_ELEM);
-	key = mnl_attr_nest_start(hdr, NFTA_SET_ELEM_KEY);
-	mnl_attr_put_u32(hdr, NFTA_DATA_VALUE, 1);
-	mnl_attr_nest_end(hdr, key);
-	mnl_attr_nest_end(hdr, element);
-	mnl_attr_nest_end(hdr, list);
-	kernel.len = hdr->nlmsg_len;
-}
-
 FAKE(ssize_t, mnl_socket_sendto, void *socket, const struct nlmsghdr *request,
     size_t len)
 {
@@ -75,8 +57,6 @@ FAKE(ssize_t, mnl_socket_sendto, void *socket, const struct nlmsghdr *request,
 	    request = mnl_nlmsg_next(request, &left)) {
 		const uint16_t type = NFNL_MSG_TYPE(request->nlmsg_type);
 
-		if (type == NFT_MSG_GETSETELEM)
-			put_element();
 		if (type == kernel.refused && error == 0) {
 			error = -kernel.error;
 			seq = request->nlmsg_seq;

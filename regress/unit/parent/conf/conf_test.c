@@ -213,8 +213,9 @@ takes(const struct conf_key *key, const char *value)
 	bool taken = conf_key_set(key, conf, value, ",", cause);
 
 	text = conf_text(conf);
-	/* Some values need other settings. */
-	if ((again = conf_parse_buffer("f", text, strlen(text), error)) != NULL)
+	again = conf_parse_buffer("f", text, strlen(text), error);
+	/* Some values need other settings, and these decide the scope auto. */
+	if (again != NULL && conf->set.scope != CONF_SCOPE_AUTO)
 		ATF_CHECK_MSG(conf_difference(conf, again, key->fixed) == NULL,
 		    "%s: %s", key->name, value);
 	free(text);

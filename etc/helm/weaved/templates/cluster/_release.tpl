@@ -4,24 +4,14 @@ What is installed of weaved, as a JSON object.
   installed  whether the DaemonSet exists
   daemonSet  its labels, annotations, UID and pod template
   httpProbe  whether another program than Helm owns its readiness probe by HTTP
-  first      whether Helm sees a cluster, and no weaved runs in it
-  running    the pod template, or else a pod that a deleted DaemonSet has left
+  first      whether Helm sees a cluster, and that lacks the DaemonSet
   move       the value fromFlannel that is installed, as a string, or empty
   moveWaits  the number of nodes that have not done their part in it
 */}}
 {{- define "weaved.readRelease" -}}
   {{- $daemonSet := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net" }}
   {{- $mover := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net-move" }}
-  {{- $running := dig "spec" "template" dict $daemonSet }}
-  {{- /* After "kubectl delete daemonset --cascade=orphan", only the pods show what ran. */}}
-  {{- if not $daemonSet }}
-    {{- range (lookup "v1" "Pod" "kube-system" "").items }}
-      {{- if and (eq (dig "metadata" "labels" "name" "" .) "weave-net") (not .metadata.ownerReferences) }}
-        {{- $running = pick . "metadata" "spec" }}
-      {{- end }}
-    {{- end }}
-  {{- end }}
-  {{- $first := and (empty $running) (lookup "v1" "Service" "default" "kubernetes" | empty | not) }}
+  {{- $first := and (empty $daemonSet) (lookup "v1" "Service" "default" "kubernetes" | empty | not) }}
   {{- $metadata := pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid" }}
   {{- $outdated := sub (dig "status" "desiredNumberScheduled" 0 $mover) (dig "status" "updatedNumberScheduled" 0 $mover) }}
   {{- dict
@@ -29,7 +19,6 @@ What is installed of weaved, as a JSON object.
     "daemonSet" (dict "metadata" $metadata "spec" (dig "spec" dict $daemonSet))
     "httpProbe" (include "weaved.hasForeignProbe" $daemonSet | empty | not)
     "first" $first
-    "running" $running
     "move" (dig "metadata" "annotations" "weaved/from-flannel" "" $mover)
     "moveWaits" (dig "status" "numberUnavailable" 0 $mover | max $outdated)
     | toJson }}
