@@ -18,7 +18,7 @@ check_services(const char *cluster_ip, enum way of_nodes)
 	EXPECT(of_nodes, a->ns, b->address, 30002, c->ns, 80);
 	EXPECT(of_nodes, b->ns, b->address, 30002, c->ns, 80);
 	EXPECT(CLEAR, outside->ns, b->address, 30002, c->ns, 80);
-	EXPECT(CLEAR, pa->ns, b->address, 22, b->ns, 22);
+	EXPECT(CLEAR, pa->ns, b->address, 6443, b->ns, 6443);
 	for (struct host *host = a; host <= c; host++)
 		ATF_CHECK(!says(host, "status", "are dropped"));
 }

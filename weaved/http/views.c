@@ -162,6 +162,8 @@ view_local_fault(const struct report *report)
 		return report_fault(report);
 	if (report->status.tap[0] == '\0')
 		return "weaved has not created its TAP device yet";
+	if (report_warning(report, CAUSE_SCOPE_NO_PODS) != NULL)
+		return "encryption-scope is not in force, so new pods are refused";
 	if (policies == NULL)
 		return NULL;
 	/*

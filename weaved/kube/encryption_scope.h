@@ -23,6 +23,8 @@ void encryption_scope_set_ready(bool ready);
 bool encryption_scope_is_settled(void);
 /* Returns the enum encryption_scope that belongs into our Node's annotation. */
 uint32_t encryption_scope_to_publish(void);
+/* Returns true if NODE_FURTHER_ANNOTATION belongs into our Node, too. */
+bool encryption_scope_covers_further(void);
 /* Returns the text for NODE_EXEMPT_ANNOTATION, or "" for none. */
 const char *encryption_scope_exempt_ports(void);
 /*
@@ -30,6 +32,9 @@ const char *encryption_scope_exempt_ports(void);
  * policy_nodes. It is unset if the overlay cannot carry it under our settings.
  */
 struct ipaddr encryption_scope_address(
+    const struct node_info *node, size_t index);
+/* The same for node->further[index], if the node covers that. */
+struct ipaddr encryption_scope_further(
     const struct node_info *node, size_t index);
 /* Reports the scope in force, its address families and the nodes covered. */
 void encryption_scope_describe(struct ctl_scope *row);

@@ -124,9 +124,11 @@ write_node(const struct node_info *node, const char *detail, void *out)
 		snprintf(owner, sizeof(owner), " %s %s",
 		    peername_format(peer, name), host_key_text(node));
 	fprintf(out, "%s%s # %s\n", ipnet_format(cidr, net), owner, node->name);
-	/* With an encryption-scope, frames have the node's own address, too. */
-	for (size_t i = 0; i < POLICY_OWN_MAX; i++) {
-		const struct ipaddr addr = encryption_scope_address(node, i);
+	/* With an encryption-scope, frames have the node's addresses, too. */
+	for (size_t i = 0; i < POLICY_OWN_MAX + POLICY_FURTHER_MAX; i++) {
+		const struct ipaddr addr = i < POLICY_OWN_MAX
+		    ? encryption_scope_address(node, i)
+		    : encryption_scope_further(node, i - POLICY_OWN_MAX);
 
 		if (ipaddr_is_set(addr))
 			fprintf(out, "%s/32%s # %s\n", ipaddr_format(addr, net),

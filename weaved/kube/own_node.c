@@ -31,7 +31,7 @@
 #define WRITE_MS 15000
 /* shorter delay if our published scope has been removed */
 #define SCOPE_AGAIN_MS 1000
-#define ANNOTATIONS_MAX 576 /* size of our annotations as JSON, bytes */
+#define ANNOTATIONS_MAX 640 /* size of our annotations as JSON, bytes */
 
 static struct {
 	struct api *api;
@@ -138,6 +138,7 @@ scope_is_due(void)
 	return own != NULL &&
 	    (own->scope != scope ||
 		own->covers_first != (scope != SCOPE_POD_TO_POD) ||
+		own->covers_further != encryption_scope_covers_further() ||
 		strcmp(own->exempt, encryption_scope_exempt_ports()) != 0);
 }
 
@@ -170,6 +171,8 @@ add_scope(char list[ANNOTATIONS_MAX])
 	    scope == SCOPE_POD_TO_POD ? NULL : ctl_scope_name(scope));
 	add_annotation(list, NODE_COVERS_ANNOTATION,
 	    scope == SCOPE_POD_TO_POD ? NULL : NODE_COVERS_FIRST);
+	add_annotation(list, NODE_FURTHER_ANNOTATION,
+	    encryption_scope_covers_further() ? "yes" : NULL);
 	add_annotation(
 	    list, NODE_EXEMPT_ANNOTATION, exempt[0] == '\0' ? NULL : exempt);
 }

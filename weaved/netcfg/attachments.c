@@ -5,6 +5,7 @@
 #include "weaved/netcfg/endpoints.h"
 #include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
+#include "weaved/netcfg/scope/scope.h"
 #include "weaved/privsep/child.h"
 
 /*
@@ -22,17 +23,18 @@ static struct {
 
 /*
  * Blocks a new pod's address until its network policies are known, or unblocks
- * it.
+ * it. Refuses the pod while the encryption scope would not protect it.
  */
 static void
 handle_pod_close(void *arg, struct imsg *imsg)
 {
 	const struct ctl_pod_close *message = imsg->data;
-	struct reason why;
+	const bool has_policies = settings_want_policies(child_settings());
+	struct reason why = {CAUSE_NONE};
 
-	if (message->open)
+	if (message->open && has_policies)
 		ruleset_sync_unblock_pod(message->addr, &why);
-	else
+	else if (!message->open && scope_admits_pods(&why) && has_policies)
 		ruleset_sync_block_pod(message->addr, &why);
 	pipe_send(
 	    attachments.control, IMSG_END, imsg->hdr.id, -1, &why, sizeof(why));

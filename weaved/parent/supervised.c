@@ -12,6 +12,7 @@
 
 #include <unistd.h>
 
+#include "common/finding.h"
 #include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/supervisor/supervisor.h"
@@ -36,9 +37,28 @@ supervised_await_start(int supervisor, bool (*prepare)(void))
 	return false;
 }
 
+static void
+count_scope_fault(void *count, const struct reason *why)
+{
+	if (why->cause == CAUSE_SCOPE_FAILED ||
+	    why->cause == CAUSE_SCOPE_NO_PODS)
+		++*(unsigned *)count;
+}
+
+/* Returns true if a failure of the scope, and not its start, refuses pods. */
+static bool
+scope_has_failed(void)
+{
+	unsigned count = 0;
+
+	finding_each(count_scope_fault, &count);
+	return count == 2;
+}
+
 /*
- * Returns true if the daemon has started, no child has a fault, and IPAM has
- * not been waiting for the API server for longer than API_MS.
+ * Returns true if the daemon has started, neither a child nor the scope has a
+ * fault, and IPAM has not been waiting for the API server for longer than
+ * API_MS.
  */
 static bool
 is_healthy(void)
@@ -50,7 +70,7 @@ is_healthy(void)
 	    parent.conf->set.ipalloc_range.len != 0 &&
 	    proc_now() - started > API_MS)
 		return false;
-	return parent.started;
+	return parent.started && !scope_has_failed();
 }
 
 /*

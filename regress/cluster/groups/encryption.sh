@@ -33,7 +33,11 @@ step_scope_addresses() {
 		    "path": "/status/addresses/-", "value": {"type": "InternalIP", "address": "'$second$n'"}}]' >/dev/null
 	done
 	nodes on 2 sh -c "ip address add $floating/$length dev eth0"
-	check_rows node-node outside-node pod-floating pod-second
+	for n in 1 2 3; do
+		eventually 60 prints further-addresses kubectl get node node$n -o 'jsonpath={.metadata.annotations}'
+	done
+	eventually 60 kubectl weave status
+	check_rows node-node outside-node pod-floating
 	[[ $(node_addresses 2) == *"${second}2" ]] || fail "node 2 has lost its second InternalIP"
 	prints '^ok +encryption' kubectl weave doctor client host2:8080 >/dev/null
 	eventually 60 kubectl weave status
@@ -49,8 +53,7 @@ step_scope_node_to_node() {
 	eventually 30 kubectl exec host2 -- test -s /tmp/numbers
 	switch_to node-to-node
 	eventually 60 kubectl exec host2 -- grep -qx "$(($(kubectl exec host2 -- tail -n 1 /tmp/numbers) + 5))" /tmp/numbers
-	# shellcheck disable=SC2086 # no rows, or two
-	check_rows ${second:+pod-floating pod-second}
+	check_rows ${second:+pod-floating}
 }
 
 step_scope_test() {	# [pod]

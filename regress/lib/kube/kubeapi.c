@@ -137,7 +137,7 @@ kubeapi_has_scope(struct kubeapi *api, const char *name)
 	pthread_mutex_lock(&api->lock);
 	node = node_find(api, name);
 	has = node->scope[0] != '\0' || node->covers[0] != '\0' ||
-	    node->exempt[0] != '\0';
+	    node->exempt[0] != '\0' || node->further[0] != '\0';
 	pthread_mutex_unlock(&api->lock);
 	return has;
 }
@@ -151,7 +151,7 @@ kubeapi_set_unavailable(struct kubeapi *api, const char *name)
 	if ((node = node_find(api, name)) != NULL) {
 		node->available = node->gone = false;
 		node->bridge[0] = node->host[0] = node->scope[0] =
-		    node->covers[0] = node->exempt[0] = '\0';
+		    node->covers[0] = node->exempt[0] = node->further[0] = '\0';
 		kubeapi_node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);

@@ -15,6 +15,7 @@ struct node {
 	char address[16];
 	/* its annotations */
 	char bridge[16], host[64], scope[16], covers[8], exempt[200];
+	char further[4];
 	const char *more; /* see kubeapi_node_has(), or NULL */
 	bool available;
 	bool gone;

@@ -321,13 +321,14 @@ node_object(const struct node *node)
 
 	snprintf(version, sizeof(version), "%u", node->version);
 	object = json_pack(
-	    "{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s, s:s, s:s, s:s}}, s:{s:[{s:s, s:s}, "
+	    "{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s, s:s, s:s, s:s, s:s}}, s:{s:[{s:s, s:s}, "
 	    "{s:s, s:s}], s:[{s:s, s:s}]}}",
 	    "kind", "Node", "apiVersion", "v1", "metadata", "name", node->name,
 	    "resourceVersion", version, "annotations", "weaved/bridge-address",
 	    node->bridge, "weaved/host", node->host, "weaved/encryption-scope",
 	    node->scope, "weaved/encryption-address", node->covers,
-	    "weaved/encryption-exempt-ports", node->exempt, "status",
+	    "weaved/encryption-exempt-ports", node->exempt,
+	    "weaved/encryption-further-addresses", node->further, "status",
 	    "addresses", "type", "Hostname", "address", node->name, "type",
 	    "InternalIP", "address",
 	    node->address[0] == '\0' ? "10.0.0.1" : node->address, "conditions",
@@ -590,6 +591,8 @@ serve_patch(struct talk *talk, const char *name)
 		    sizeof(node->covers));
 		annotate(patch, "weaved/encryption-exempt-ports", node->exempt,
 		    sizeof(node->exempt));
+		annotate(patch, "weaved/encryption-further-addresses",
+		    node->further, sizeof(node->further));
 		kubeapi_node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);

@@ -95,6 +95,18 @@ is_exempt(int port)
 	return false;
 }
 
+/* Pods lose the exemption at the ports that only nodes need. */
+static bool
+is_exempt_path(const struct path *path)
+{
+	const int port = path->port;
+
+	return is_exempt(port) &&
+	    (path->client.kind != POD ||
+		(port != 22 && port != 2379 && port != 2380 && port != 7946 &&
+		    port != 10250));
+}
+
 /* Returns the number of hops, in the order of a request. */
 static size_t
 list_hops(const struct path *path, struct hop hops[2])
@@ -109,7 +121,7 @@ list_hops(const struct path *path, struct hop hops[2])
 		    (struct hop){path->client.machine, path->entry, true};
 	if (last_from != path->server.machine)
 		hops[n++] = (struct hop){last_from, path->server.machine,
-		    to_node, to_node && is_exempt(path->port)};
+		    to_node, to_node && is_exempt_path(path)};
 	return n;
 }
 
@@ -188,6 +200,9 @@ is_listed_reply(
 		return path->client.kind == NODE && lacked_rules(path, past) &&
 		    (settings.scope == POD_TO_POD || client->left ||
 			server->left);
+	if (is_exempt(path->port) &&
+	    (asked < past->covered || asked < past->forgotten))
+		return true;
 	if (settings.scope != POD_TO_NODE)
 		return false;
 	return asked < past->covered ||

@@ -17,7 +17,7 @@ take_report(bool is_ready)
 static void
 make_list(uint32_t n)
 {
-	part = (struct policy_nodes){1, 1, {HOST(1)}, n};
+	part = (struct policy_nodes){1, 1, {HOST(1)}, .n = n};
 	for (uint32_t i = 0; i < n; i++)
 		part.nodes[i] = (struct policy_node){HOST(2 + i), POD(2 + i)};
 }

@@ -922,7 +922,10 @@ static const enum cause exempt[] = {
     CAUSE_HTTP_ADDRESS,
     /* stall_test.c has these. */
     CAUSE_STATE_STALLED, CAUSE_LOG_STALLED,
+    /* net/kube/scope_cases_test has this. */
+    CAUSE_SCOPE_NO_PODS,
     /* These need another kernel. */
+    CAUSE_METRICS_OPEN,
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,
     CAUSE_FAST_MEMORY, CAUSE_FAST_ESP_BLOCKED,

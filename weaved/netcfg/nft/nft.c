@@ -68,6 +68,7 @@ static const struct {
     {"log group ", "NFT_LOG"},
     {"ct label ", "NF_CONNTRACK_LABELS"},
     {"queue num ", "NFT_QUEUE"},
+    {"reject ", "NFT_REJECT_INET"},
     {"ipsec ", "NFT_XFRM"},
 };
 

@@ -27,7 +27,7 @@
 
 struct nlmsghdr;
 
-#define NFT_FEATURES 13 /* optional kernel features of nftables */
+#define NFT_FEATURES 14 /* optional kernel features of nftables */
 
 /* The changes of one transaction. Only the functions below use the fields. */
 struct nft_batch {
@@ -136,7 +136,7 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	delete @SET { KEY }
  *	limit rate [over] N/second burst N packets
  *	limit rate [over] N bytes/second burst N bytes
- *	counter, notrack, masquerade fully-random
+ *	counter, notrack, masquerade fully-random, reject with tcp reset
  *	snat ip to ADDRESS [: FIRST-LAST] [fully-random]	also with ip6
  *	tcp option maxseg size set rt mtu
  *	log group N, queue num N, xt queue num N

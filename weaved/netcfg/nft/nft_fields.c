@@ -58,7 +58,6 @@ const struct field nft_fields[] = {
     {"udp dport", TH, 2, 2, NUMBER, 0, IPPROTO_UDP, "inet_service"},
     {"ct state", CT, NFT_CT_STATE, 0, 4, FLAGS},
     {"ct status", CT, NFT_CT_STATUS, 0, 4, FLAGS},
-    {"ct mark", CT, NFT_CT_MARK, 0, 4, NATIVE},
     {"ct label", CT, NFT_CT_LABELS, 0, 16},
     {"ct original ip daddr", CT, NFT_CT_DST_IP, ORIGINAL, 4, ADDRESS},
     {"ct original ip6 daddr", CT, NFT_CT_DST_IP6, ORIGINAL, 16, ADDRESS},

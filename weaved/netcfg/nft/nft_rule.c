@@ -870,6 +870,9 @@ statement(struct rule *rule)
 		return clamp_mss(rule);
 	if (take(rule, "notrack"))
 		add_expr(rule, "notrack");
+	else if (take(rule, "reject with tcp reset"))
+		nftnl_expr_set_u32(add_expr(rule, "reject"),
+		    NFTNL_EXPR_REJECT_TYPE, NFT_REJECT_TCP_RST);
 	else if (take(rule, "masquerade fully-random"))
 		nftnl_expr_set_u32(add_expr(rule, "masq"),
 		    NFTNL_EXPR_MASQ_FLAGS, NF_NAT_RANGE_PROTO_RANDOM_FULLY);

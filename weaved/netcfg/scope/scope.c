@@ -18,7 +18,8 @@
  * new netcfg leaves it alone until kube has sent a whole list. The table drops
  * a covered packet that does not leave by the bridge, as after a flush of rules
  * or routes, and drops.c warns if that goes on. Since Linux 6.9, no other
- * program can change the table while this process lives.
+ * program can change the table while this process lives. Until the scope is in
+ * force, the node gets no new pods.
  *
  * apply() decides between "on" and "off" when the settings come, and for each
  * list that cannot be written as a difference. The states are:
@@ -77,6 +78,7 @@ static struct {
 	int tap; /* index of the TAP that has our filter, or 0 */
 	uint64_t refresh_at; /* ms */
 	bool ready; /* as last reported */
+	bool refuses_pods; /* see would_leak() */
 	/* for IPv4 and IPv6: this host has that address of list.own */
 	bool is_local[OWN_FAMILIES];
 	/* what has failed; a route that fails harms only its own node */
@@ -127,6 +129,30 @@ lesser_error(void)
 	return scope.drops_error;
 }
 
+/* Returns true if a new pod's packets to other nodes could leave in clear. */
+static bool
+would_leak(void)
+{
+	if (!scope.configured || scope.conf.set.scope == SCOPE_POD_TO_POD)
+		return false;
+	if (!scope.has_list)
+		return !scope_table_has_list(scope.table);
+	return scope.list.unpublished || (scope.on && !scope.ready);
+}
+
+static void
+update_refusal(void)
+{
+	static struct finding_slot slot;
+	const bool before = scope.refuses_pods;
+
+	scope.refuses_pods = would_leak();
+	finding_set(
+	    &slot, scope.refuses_pods ? REASON(SCOPE_NO_PODS) : REASON(NONE));
+	if (scope.refuses_pods != before)
+		scope.changed();
+}
+
 /*
  * Updates the finding, which shows the most serious error. Reports to kube
  * whether we are ready, if that has changed or if "always" is true.
@@ -141,6 +167,7 @@ update_status(bool always)
 	if (scope.has_list && (always || ready != scope.ready))
 		scope.report_ready(ready);
 	scope.ready = ready;
+	update_refusal();
 	if (why.cause == CAUSE_NONE)
 		why = lesser_error();
 	finding_set(&slot, &why);
@@ -307,6 +334,22 @@ wait_for_list(void)
 	commit(&batch);
 }
 
+/* A kernel that refuses these rules must not keep the scope from encrypting. */
+static void
+add_reset_rules(void)
+{
+	char text[CAUSE_TEXT_MAX];
+	struct nft_batch batch;
+	struct reason why;
+
+	nft_begin(&batch, NFPROTO_INET, scope.table);
+	scope_table_write_reset(&batch, &scope.conf.set, &scope.list);
+	if (!nft_commit(&batch, &why))
+		log_warn("pods' open connections to a node can hang when its "
+			 "encryption begins: %s",
+		    reason_text(&why, text));
+}
+
 /* Adds routes before the table needs them, and deletes them afterwards. */
 static void
 write_all(void)
@@ -321,8 +364,10 @@ write_all(void)
 	begin_table(&batch);
 	scope_table_write(&batch, &scope.conf.set, &scope.list, exempt_mounts);
 	scope.written = commit(&batch);
-	if (scope.written)
-		scope_routes_sweep(links_netlink(), &scope.list);
+	if (!scope.written)
+		return;
+	add_reset_rules();
+	scope_routes_sweep(links_netlink(), &scope.list);
 }
 
 /*
@@ -558,6 +603,8 @@ append_part(struct scope_list *list, const struct policy_nodes *part)
 		free(list->nodes);
 		*list = (struct scope_list){0};
 		memcpy(list->own, part->own, sizeof(part->own));
+		memcpy(list->further, part->further, sizeof(part->further));
+		list->unpublished = part->unpublished != 0;
 	}
 	if (memcmp(list->own, part->own, sizeof(part->own)) != 0)
 		return false;
@@ -588,7 +635,8 @@ use_incoming_list(void)
 	scope.has_list = true;
 	reason_set(&scope.route_error, CAUSE_NONE);
 	if (scope.written &&
-	    memcmp(old.own, scope.list.own, sizeof(old.own)) == 0)
+	    memcmp(old.own, scope.list.own, sizeof(old.own)) == 0 &&
+	    memcmp(old.further, scope.list.further, sizeof(old.further)) == 0)
 		write_changes(&old);
 	else
 		scope.written = false;
@@ -607,6 +655,13 @@ scope_take_nodes(const struct policy_nodes *part)
 	if (part->last)
 		use_incoming_list();
 	return true;
+}
+
+bool
+scope_admits_pods(struct reason *why)
+{
+	*why = *(scope.refuses_pods ? REASON(SCOPE_NO_PODS) : REASON(NONE));
+	return !scope.refuses_pods;
 }
 
 void

@@ -19,6 +19,8 @@ void scope_configure(const struct imsg_conf *conf);
  * is out of order or too long.
  */
 bool scope_take_nodes(const struct policy_nodes *part);
+/* Returns false, with the reason, while a new pod could send in clear. */
+bool scope_admits_pods(struct reason *why);
 void scope_links_changed(void);
 /* Returns the name of the nftables table, which scope_restore() rewrites. */
 const char *scope_table(void);

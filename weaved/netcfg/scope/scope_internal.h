@@ -23,6 +23,8 @@
 /* What kube has sent; see struct policy_nodes. */
 struct scope_list {
 	struct ipaddr own[POLICY_OWN_MAX];
+	struct ipaddr further[POLICY_FURTHER_MAX];
+	bool unpublished;
 	struct policy_node *nodes;
 	size_t n;
 };
@@ -30,9 +32,14 @@ struct scope_list {
 /* table.c: these only add to the transaction. */
 void scope_table_write(struct nft_batch *batch, const struct settings *set,
     const struct scope_list *list, bool exempt_mounts);
+/* Adds to that table what needs NFT_REJECT and Linux 5.9. */
+void scope_table_write_reset(struct nft_batch *batch,
+    const struct settings *set, const struct scope_list *list);
 /* Writes the table for the time before the first list. */
 void scope_table_write_waiting(
     struct nft_batch *batch, const struct settings *set, bool exempt_mounts);
+/* Returns true if the kernel's table was written with a list. */
+bool scope_table_has_list(const char *table);
 void scope_table_add(struct nft_batch *batch, const struct settings *set,
     const struct policy_node *node);
 void scope_table_delete(struct nft_batch *batch, const struct settings *set,
