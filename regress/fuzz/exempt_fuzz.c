@@ -37,9 +37,8 @@ __wrap_child_base(void)
 }
 
 struct api_call *
-__wrap_api_start(struct api *api, const char *method, const char *path,
-    const char *type, const char *body, unsigned seconds,
-    const struct api_ops *ops, void *arg, char *error)
+__wrap_api_get(struct api *api, struct api_channel *channel, const char *path,
+    unsigned seconds, const struct api_ops *ops, void *arg, char *error)
 {
 	it.ops = ops;
 	it.arg = arg;

@@ -92,7 +92,7 @@ static void
 on_event(void *arg, enum watch_event on_event, uint64_t now)
 {
 	require(nodes_count(it.nodes) <= NODES_MAX);
-	require(on_event == WATCH_FORBIDDEN || watcher_synced(it.watcher));
+	require(watcher_synced(it.watcher));
 }
 
 static uint32_t

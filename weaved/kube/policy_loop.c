@@ -31,6 +31,7 @@
 #include "weaved/kube/policy/refusals.h"
 #include "weaved/kube/policy_loop.h"
 #include "weaved/kube/saved_answers.h"
+#include "weaved/kube/tier_definition.h"
 #include "weaved/privsep/child.h"
 
 /*
@@ -181,6 +182,19 @@ policies_are_on(void)
 	return policies.enforcer != NULL;
 }
 
+/*
+ * A starting server refuses every request, and a refused list of these counts
+ * as empty. So they are requested only after the enforcer's lists have come.
+ */
+static void
+prepare_tiers(void)
+{
+	if (enforcer_has_lists(policies.enforcer))
+		tier_definition_watch(policies_reconcile);
+	enforcer_hold_tiers(policies.enforcer, !tier_definition_is_known(),
+	    tier_definition_exists());
+}
+
 /* Does the work that is due, and sets the timer for the rest. */
 static void
 policies_reconcile(void)
@@ -192,6 +206,7 @@ policies_reconcile(void)
 	if (policies.nodes_changed)
 		enforcer_set_nodes(policies.enforcer, policies.nodes, now);
 	policies.nodes_changed = false;
+	prepare_tiers();
 	next = enforcer_tick(policies.enforcer, now);
 	event_del(policies.timer);
 	if (next != UINT64_MAX &&
@@ -681,12 +696,12 @@ static void
 policies_refresh(void)
 {
 	static struct finding_slot slot;
-	struct reason forbidden = {0}, unsupported = {0};
+	struct reason unsupported = {0};
 	struct reason stuck = {0}, ignored = {0}, unknown = {0};
 
 	if (policies.enforcer != NULL) {
-		policies.has_tiers = enforcer_describe_tiers(policies.enforcer,
-		    &policies.tiers, &forbidden, &unsupported);
+		policies.has_tiers = enforcer_describe_tiers(
+		    policies.enforcer, &policies.tiers, &unsupported);
 		enforcer_warn(policies.enforcer, &stuck, &ignored, &unknown);
 		update_names_problem();
 		warn_of_limits(&slot);
@@ -698,7 +713,6 @@ policies_refresh(void)
 	finding_add(&slot, &ignored);
 	finding_add(&slot, &unknown);
 	finding_add(&slot, &unsupported);
-	finding_add(&slot, &forbidden);
 	finding_commit(&slot);
 }
 

@@ -214,7 +214,6 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	case POLICY_FLOW_LOG_STOP:
 	case POLICY_NODES_READY:
 	case POLICY_NODES_FAILED:
-	case POLICY_FORBIDDEN:
 	case POLICY_DENIED_ASK:
 	case POLICY_DENIED_END:
 		return len == 0;

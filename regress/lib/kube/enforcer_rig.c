@@ -102,10 +102,6 @@ rig_send(void *arg, uint32_t type, const void *data, size_t len)
 
 	if (rig.full)
 		return false;
-	if (type == POLICY_FORBIDDEN) {
-		rig.forbidden++;
-		return true;
-	}
 	rig.messages++;
 	ATF_REQUIRE_EQ(0, rig.serial);
 	fake_netcfg_take(rig.applied, type, data, len);

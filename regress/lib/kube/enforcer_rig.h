@@ -35,7 +35,6 @@ struct rig {
 	bool cancelled; /* a watcher needs another tick */
 	size_t messages;
 	uint32_t serial; /* serial of a change that netcfg must answer, or 0 */
-	unsigned forbidden;
 	bool full; /* the pipe to netcfg has no room */
 	uint32_t bound;
 	bool bound_done;

@@ -317,3 +317,9 @@ kubeapi_on_put(struct kubeapi *api, void (*called)(void *arg), void *arg)
 	api->on_put = called;
 	pthread_mutex_unlock(&api->lock);
 }
+
+void
+kubeapi_lose_etcd(struct kubeapi *api)
+{
+	api->losses++;
+}

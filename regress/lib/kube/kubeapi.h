@@ -84,6 +84,11 @@ void kubeapi_set_unavailable(struct kubeapi *api, const char *name);
  */
 void kubeapi_set_fault(struct kubeapi *api, enum kubeapi_fault fault);
 /*
+ * The connections that are open now lead to a server without etcd: it fails
+ * lists of objects, and its watches get no changes, except those of pods.
+ */
+void kubeapi_lose_etcd(struct kubeapi *api);
+/*
  * Accepts only this token from now on. If "written" is true, also puts it into
  * the service account, which otherwise keeps the old token.
  */

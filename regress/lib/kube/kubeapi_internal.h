@@ -41,6 +41,7 @@ struct kubeapi {
 	unsigned generation; /* connections of an older generation are closed */
 	bool paused;
 	_Atomic unsigned expiries; /* calls of kubeapi_expire_token() */
+	_Atomic unsigned losses; /* calls of kubeapi_lose_etcd() */
 	unsigned counts[KUBEAPI_COUNTS];
 	void (*on_put)(void *);
 	void *on_put_arg;

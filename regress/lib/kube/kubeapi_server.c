@@ -32,6 +32,7 @@ struct talk {
 	size_t len;
 	char *body;
 	unsigned expiries; /* as when the request was let in */
+	unsigned losses; /* those of the server when this connection began */
 	uint64_t until; /* when the watch ends, ms */
 };
 
@@ -96,6 +97,7 @@ accept_main(void *arg)
 		talk->fd = fd;
 		pthread_mutex_lock(&api->lock);
 		talk->generation = api->generation;
+		talk->losses = api->losses;
 		if (api->paused)
 			talk->generation--;
 		pthread_mutex_unlock(&api->lock);
@@ -422,6 +424,10 @@ serve_objects(struct talk *talk, const char *path)
 		    "{\"kind\":\"Status\",\"message\":\"it is forbidden\"}");
 		return;
 	}
+	if (strstr(path, "watch=1") == NULL && talk->losses != api->losses) {
+		talk_answer(talk, 500, "{\"message\":\"etcd is away\"}");
+		return;
+	}
 	if (strstr(path, "watch=1") == NULL) {
 		text = objects_page(api->objects, path);
 		talk_answer(talk, 200, text);
@@ -435,7 +441,9 @@ serve_objects(struct talk *talk, const char *path)
 	talk_send(talk, watch_head, sizeof(watch_head) - 1);
 	while (talk_watches(talk)) {
 		text = objects_event(api->objects, path, &version);
-		if (text != NULL)
+		if (text != NULL &&
+		    (talk->losses == api->losses ||
+			strstr(path, "/pods?") != NULL))
 			talk_chunk(talk, text);
 		free(text);
 		if (talk->expiries != api->expiries)

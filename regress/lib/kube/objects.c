@@ -22,7 +22,7 @@ struct event {
 	json_t *json;
 };
 
-#define LISTS 5
+#define LISTS 7
 
 struct list {
 	const char *name;
@@ -43,7 +43,8 @@ struct objects {
 };
 
 static const char *const names[] = {"pods", "namespaces", "networkpolicies",
-    "clusternetworkpolicies", "configmaps"};
+    "clusternetworkpolicies", "configmaps", "customresourcedefinitions",
+    "services"};
 
 static struct list *list_find(struct objects *, const char *, size_t);
 static struct list *list_of_path(struct objects *, const char *);
@@ -105,6 +106,8 @@ objects_serve(struct objects *objects, const char *path)
 	return strncmp(path, "/api/v1/pods?", 13) == 0 ||
 	    strncmp(path, "/api/v1/namespaces?", 19) == 0 ||
 	    strstr(path, "/configmaps?") != NULL ||
+	    strstr(path, "/customresourcedefinitions?") != NULL ||
+	    strstr(path, "/services?") != NULL ||
 	    strncmp(path, "/apis/networking.k8s.io/v1/networkpolicies?", 43) ==
 	    0;
 }

@@ -550,11 +550,7 @@ TEST(allowed_connections_lose_no_packet)
 	ATF_CHECK(stream.sent > 100);
 }
 
-/*
- * An older manifest does not give weaved the right to read policies. Until
- * weaved gets this right, the pods communicate as if there were no policies.
- */
-TEST(pods_talk_until_policies_are_readable)
+TEST(pods_stay_blocked_until_policies_are_readable)
 {
 	struct pod *web, *db;
 	struct host *host;
@@ -568,13 +564,13 @@ TEST(pods_talk_until_policies_are_readable)
 	put_pod(web, "web");
 	put_pod(db, "db");
 	put_policy("closed", "db", NULL);
-	NET_WAIT(pod_sends_udp(web, db, 100));
-	NET_WAIT(
-	    exits_saying(host, "policy", 0, "does not let weaved read pods"));
-	ATF_CHECK(host_log_has(host, "network policies are off"));
+	NET_WAIT(says(host, "status", "it is forbidden"));
+	for (const time_t end = time(NULL) + 10; time(NULL) < end;)
+		ATF_REQUIRE(!pod_sends_udp(web, db, 100));
+	ATF_CHECK(!pod_sends_udp(db, web, 100));
 	kubeapi_set_fault(it.api, KUBEAPI_FINE);
-	NET_WAIT_LONG(120, !pod_sends_udp(web, db, 100));
-	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force"));
+	NET_WAIT_LONG(120, pod_sends_udp(db, web, 100));
+	ATF_CHECK(!pod_sends_udp(web, db, 100));
 }
 
 /*

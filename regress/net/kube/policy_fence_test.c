@@ -229,13 +229,58 @@ TEST(doctor_names_unenforced_cluster_policy)
 	objects_delete(objects, TIERS, NULL, "fence");
 	NET_WAIT(!says(host, "status", "ClusterNetworkPolicy") &&
 	    !has_rule("chain node"));
-	kubeapi_set_fault(api, KUBEAPI_NO_TIERS);
+}
+
+/* Restarts the daemon without its rules, as after a boot. */
+static void
+boot(void)
+{
 	host_stop(host);
+	net_run(host->ns, "nft flush ruleset");
 	host_start(host);
-	NET_WAIT(says(
-	    host, "doctor", "ClusterNetworkPolicies, they are not in force"));
-	NET_WAIT(says(host, "policy", "Status: in force\n"));
-	ATF_CHECK(!says(host, "-j policy", "ClusterPolicies"));
+}
+
+TEST(pods_stay_blocked_while_cluster_policies_are_forbidden)
+{
+	begin(true);
+	kubeapi_set_fault(api, KUBEAPI_NO_TIERS);
+	boot();
+	NET_WAIT(says(host, "status", "cluster network policies: "));
+	ATF_CHECK(!pod_sends_udp(web, db, 100));
+	kubeapi_set_fault(api, KUBEAPI_FINE);
+	NET_WAIT(pod_sends_udp(web, db, 100));
+}
+
+TEST(pods_stay_blocked_while_a_defined_kind_is_not_found)
+{
+	static const char name[] = TIERS ".policy.networking.k8s.io";
+
+	begin(false);
+	objects_put(objects, "customresourcedefinitions",
+	    json_pack("{s:{s:s}, s:{s:[s]}}", "metadata", "name", name,
+		"status", "storedVersions", "v1alpha2"));
+	boot();
+	NET_WAIT(says(host, "status", "cluster network policies: "));
+	ATF_CHECK(!pod_sends_udp(web, db, 100));
+	objects_delete(objects, "customresourcedefinitions", NULL, name);
+	NET_WAIT(pod_sends_udp(web, db, 100));
+}
+
+/* New connections lead to a server that works, as does the watch of pods. */
+TEST(server_without_etcd_confirms_no_policies)
+{
+	struct pod *late;
+
+	begin(true);
+	kubeapi_lose_etcd(api);
+	objects_put(objects, "networkpolicies",
+	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}}}", "metadata",
+		"namespace", "shop", "name", "late", "spec", "podSelector",
+		"matchLabels", "app", "late"));
+	list_pod("late");
+	late = cni_pod_named(host, "late", "late");
+	NET_WAIT(pod_sends_udp(late, web, 100));
+	ATF_CHECK(!pod_sends_udp(web, late, 100));
 }
 
 /* The policies that the guide offers do what it says. */

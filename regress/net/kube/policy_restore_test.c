@@ -174,51 +174,6 @@ TEST(first_policies_hold_after_flush)
 }
 
 /*
- * Until the first policies come, netcfg blocks new connections of all pods.
- * Another program has removed the rules that do so. Before netcfg restores
- * them, it learns that the kube process has no right to read policies. As no
- * policies will come then, netcfg must not block the pods again.
- */
-TEST(flush_before_forbidden_policies_opens_pods)
-{
-	struct scene it = scene_new();
-
-	flush_closed(&it);
-	node_send(it.one, POLICY_FORBIDDEN, NULL, 0);
-	NET_WAIT((node_read(it.one), !it.one->state.closed));
-	/*
-	 * If netcfg wrongly blocked the pods again, it would do so within a
-	 * second. Wait a little longer than that.
-	 */
-	usleep(1200000);
-	scene_require(&it, it.a, it.b, PORT, true);
-}
-
-/*
- * At its start, netcfg blocks new connections of all pods until it gets
- * policies. If the API server does not let the kube process read policies,
- * netcfg ends this block. Policies that netcfg has already received stay in
- * force.
- */
-TEST(unreadable_policies_end_initial_block)
-{
-	struct scene it = scene_new();
-
-	node_enforce(it.one);
-	NET_WAIT((node_read(it.one), it.one->state.closed));
-	node_send(it.one, POLICY_FORBIDDEN, NULL, 0);
-	NET_WAIT((node_read(it.one), !it.one->state.closed));
-	scene_require(&it, it.a, it.b, PORT, true);
-	node_begin(it.one, true);
-	node_chain(it.one, 1, false, NULL, 0);
-	node_isolate(it.one, it.b->addr, 1, 0);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
-	node_send(it.one, POLICY_FORBIDDEN, NULL, 0);
-	node_request_denied(it.one);
-	scene_require(&it, it.a, it.b, PORT, false);
-}
-
-/*
  * If the kernel refuses a change, because the change removes something that is
  * already gone, the netcfg process replaces all rules. It reports the refusal
  * to the kube process, which need not do anything.

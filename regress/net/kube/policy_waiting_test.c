@@ -175,35 +175,3 @@ TEST(pod_stays_blocked_during_rebuild)
 	pclose(owner);
 	ctlclient_close(daemon);
 }
-
-/*
- * Without a table, a request to unblock changes nothing. So the first table of
- * policies must not bring back a block from before they were forbidden.
- */
-TEST(block_ends_when_policies_are_forbidden)
-{
-	char why[CTLCLIENT_ERROR_MAX], path[256];
-	struct ctlip_status status;
-	struct ctlclient *daemon;
-	struct takeover kube;
-	struct node node;
-	struct host *host = host_with_policies(&kube, &node);
-	struct pod *x = cni_pod(host, "c1"), *y = cni_pod(host, "c2");
-	uint32_t addr;
-
-	NET_WAIT(!pod_pings(y, x, 56));
-	ATF_REQUIRE(ipv4_parse(x->address, &addr));
-	snprintf(path, sizeof(path), "%s/ctl", host->directory);
-	daemon = ctlclient_open(path, "test", 60000, why);
-	ATF_REQUIRE_MSG(daemon != NULL &&
-		ctlip_status(daemon, &status, why) == 0 &&
-		ctlip_set_open(daemon, addr, false, why) == 0,
-	    "%s", why);
-	node_send(&node, POLICY_FORBIDDEN, NULL, 0);
-	NET_WAIT(pod_pings(y, x, 56));
-	ATF_REQUIRE_EQ(0, ctlip_set_open(daemon, addr, true, why));
-	node_begin(&node, true);
-	ATF_REQUIRE_EQ(0, node_commit(&node));
-	ATF_CHECK(pod_pings(y, x, 56));
-	ctlclient_close(daemon);
-}

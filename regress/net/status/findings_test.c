@@ -814,8 +814,6 @@ static const struct fault faults[] = {
 	.options = {"sealed-only=yes", ""}},
     {"tiers_doubted", CAUSE_TIERS_UNSUPPORTED, POLICIES,
 	.change = policy_has_domain},
-    {"tiers_forbidden", CAUSE_TIERS_FORBIDDEN, POLICIES,
-	.api = KUBEAPI_NO_TIERS, .stopped = true, .note = true},
     {"restart_due", CAUSE_RESTART_DUE, ALONE, .shell = CONF("port: 7000")},
     {"reload_due", CAUSE_RELOAD_DUE, ALONE, .shell = CONF("discovery: no")},
     {"conf_broken", CAUSE_CONF_BROKEN, ALONE, .shell = CONF("mtu: large")},

@@ -26,7 +26,7 @@ static struct api_call {
 	const struct api_ops *ops;
 	void *arg;
 	char path[512], body[1024];
-} requests[16];
+} requests[32];
 static struct played service, netcfg, learner;
 
 FAKE(struct api_call *, api_start, struct api *api, const char *method,
@@ -41,6 +41,14 @@ FAKE(struct api_call *, api_start, struct api *api, const char *method,
 	strlcpy(call->path, path, sizeof(call->path));
 	strlcpy(call->body, body == NULL ? "" : body, sizeof(call->body));
 	return call;
+}
+
+FAKE(struct api_call *, api_get, struct api *api, struct api_channel *channel,
+    const char *path, unsigned seconds, const struct api_ops *ops, void *arg,
+    char *error)
+{
+	return api_start(
+	    api, "GET", path, NULL, NULL, seconds, ops, arg, error);
 }
 
 FAKE(void, api_cancel, struct api *api, struct api_call *call)
@@ -101,6 +109,8 @@ list_cluster(const char *pods)
 	server_lists("/namespaces?", "{'metadata':{'name':'x'}}");
 	server_lists("/networkpolicies?", "");
 	server_lists("/pods?", pods);
+	server_lists("/customresourcedefinitions?", "");
+	server_lists("/services?", "");
 	server_lists("/clusternetworkpolicies?", "");
 	advance(1000);
 }

@@ -72,9 +72,14 @@ struct api {
 	uint64_t stalled_at;
 };
 
+struct api_channel {
+	CURLSH *connections;
+};
+
 struct api_call {
 	SLIST_ENTRY(api_call) entry;
 	struct api *api;
+	struct api_channel *channel; /* or NULL */
 	uint64_t began; /* ms */
 	bool answered;
 	const struct api_ops *ops; /* NULL if the call was cancelled */
@@ -416,6 +421,11 @@ write_cb(char *data, size_t size, size_t n, void *arg)
 	call->answered = true;
 	call->api->curl.easy_getinfo(
 	    call->easy, CURLINFO_RESPONSE_CODE, &status);
+	/* An aborted transfer closes its connection. */
+	if (status > 299 && call->channel != NULL && len > 0) {
+		call->error_body.cut = true;
+		return 0;
+	}
 	if (status < 200 || status > 299)
 		return answer_add(&call->error_body, data, len, ERROR_BODY_MAX)
 		    ? len
@@ -536,6 +546,8 @@ call_set_options(struct api_call *call, const char *method, const char *path,
 	SET(CURLOPT_WRITEDATA, call);
 	SET(CURLOPT_PRIVATE, call);
 	SET(CURLOPT_ERRORBUFFER, call->error);
+	if (call->channel != NULL)
+		SET(CURLOPT_SHARE, call->channel->connections);
 	if (call->resolve != NULL)
 		SET(CURLOPT_RESOLVE, call->resolve);
 	if (call->body != NULL)
@@ -543,9 +555,9 @@ call_set_options(struct api_call *call, const char *method, const char *path,
 	return good;
 }
 
-struct api_call *
-api_start(struct api *api, const char *method, const char *path,
-    const char *type, const char *body, unsigned seconds,
+static struct api_call *
+call_start(struct api *api, struct api_channel *channel, const char *method,
+    const char *path, const char *type, const char *body, unsigned seconds,
     const struct api_ops *ops, void *arg, char error[API_ERROR_MAX])
 {
 	struct api_call *call = calloc(1, sizeof(*call));
@@ -554,6 +566,7 @@ api_start(struct api *api, const char *method, const char *path,
 	if (call == NULL)
 		return NULL;
 	call->api = api;
+	call->channel = channel;
 	call->began = clock_ms(CLOCK_MONOTONIC);
 	call->ops = ops;
 	call->arg = arg;
@@ -568,6 +581,38 @@ api_start(struct api *api, const char *method, const char *path,
 		return NULL;
 	}
 	return call;
+}
+
+struct api_call *
+api_start(struct api *api, const char *method, const char *path,
+    const char *type, const char *body, unsigned seconds,
+    const struct api_ops *ops, void *arg, char error[API_ERROR_MAX])
+{
+	return call_start(
+	    api, NULL, method, path, type, body, seconds, ops, arg, error);
+}
+
+struct api_call *
+api_get(struct api *api, struct api_channel *channel, const char *path,
+    unsigned seconds, const struct api_ops *ops, void *arg,
+    char error[API_ERROR_MAX])
+{
+	return call_start(
+	    api, channel, "GET", path, NULL, NULL, seconds, ops, arg, error);
+}
+
+struct api_channel *
+api_channel_new(struct api *api)
+{
+	struct api_channel *channel = malloc(sizeof(*channel));
+
+	if (channel != NULL &&
+	    (channel->connections = api->curl.share_init()) != NULL &&
+	    api->curl.share_setopt(channel->connections, CURLSHOPT_SHARE,
+		CURL_LOCK_DATA_CONNECT) == CURLSHE_OK)
+		return channel;
+	free(channel);
+	return NULL;
 }
 
 /*

@@ -20,6 +20,7 @@
 
 struct api;
 struct api_call;
+struct api_channel;
 
 struct api_ops {
 	/*
@@ -73,6 +74,16 @@ bool api_ready(const struct api *api);
 struct api_call *api_start(struct api *api, const char *method,
     const char *path, const char *type, const char *body, unsigned seconds,
     const struct api_ops *ops, void *arg, char error[API_ERROR_MAX]);
+/*
+ * A channel has a connection of its own, so that one request after the other
+ * reaches the same server, also behind a load balancer. A refusal closes that
+ * connection. Channels are never freed. Returns NULL if there is no memory.
+ */
+struct api_channel *api_channel_new(struct api *api);
+/* Like api_start() for a GET, on a channel unless that is NULL. */
+struct api_call *api_get(struct api *api, struct api_channel *channel,
+    const char *path, unsigned seconds, const struct api_ops *ops, void *arg,
+    char error[API_ERROR_MAX]);
 void api_cancel(struct api *api, struct api_call *call);
 
 #endif

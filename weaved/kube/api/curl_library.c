@@ -30,6 +30,8 @@ static const struct {
     FUNCTION(multi_remove_handle),
     FUNCTION(multi_socket_action),
     FUNCTION(multi_info_read),
+    FUNCTION(share_init),
+    FUNCTION(share_setopt),
     OPENSSL(BIO_new_mem_buf),
     OPENSSL(BIO_free),
     OPENSSL(PEM_read_bio_X509),

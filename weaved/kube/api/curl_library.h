@@ -27,6 +27,8 @@ struct curl_library {
 	CURLMcode (*multi_remove_handle)(CURLM *, CURL *);
 	CURLMcode (*multi_socket_action)(CURLM *, curl_socket_t, int, int *);
 	CURLMsg *(*multi_info_read)(CURLM *, int *);
+	CURLSH *(*share_init)(void);
+	CURLSHcode (*share_setopt)(CURLSH *, CURLSHoption, ...);
 	void *(*BIO_new_mem_buf)(const void *, int);
 	int (*BIO_free)(void *);
 	void *(*PEM_read_bio_X509)(void *, void *, void *, void *);

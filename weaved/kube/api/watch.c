@@ -18,9 +18,9 @@
  *   watcher_reject()  the same, but read the whole list again
  *
  * An optional kind is "absent" if the server answers 404, or 403 although it
- * has never let us read the kind. watcher_handle_absent() then empties the list
- * and sets "absent_status". If "kind_exists" is set, it does so only
- * WATCH_ABSENT_MS after "absent_since".
+ * has never let us read a kind that is not vital. watcher_handle_absent() then
+ * empties the list and sets "absent_status". If "kind_exists" is set, it does
+ * so only WATCH_ABSENT_MS after "absent_since", and with "defined" never.
  *
  * An object that cannot be stored is "omitted". A list collects such objects in
  * "omitting", which replaces "omitted" after the last page. If an omitted
@@ -99,6 +99,20 @@ void
 watcher_expect(struct watcher *watcher)
 {
 	watcher->kind_exists = true;
+}
+
+void
+watcher_set_defined(struct watcher *watcher, bool defined)
+{
+	watcher->defined = defined;
+	if (!defined || watcher->absent_status == 0)
+		return;
+	watcher->absent_status = 0;
+	/* With no request to end, this only asks for a tick. */
+	if (watcher->state == WATCH_WAITING) {
+		watcher->retry_at = 0;
+		watcher->ops->cancel(watcher->arg);
+	}
 }
 
 void
@@ -557,7 +571,7 @@ list_take(
 	if (watcher->must_check_version)
 		return version_check(watcher, json);
 	if (watcher->kind->optional && !watcher->kind_exists &&
-	    json_is_object(json) && items == NULL)
+	    !watcher->defined && json_is_object(json) && items == NULL)
 		return err_other_kind;
 	watcher->page_complete =
 	    (json_is_array(items) || json_is_null(items)) &&
@@ -623,6 +637,8 @@ event_take(struct watcher *watcher, const json_t *event, uint64_t now)
 	}
 	if (!version_take(watcher, object))
 		return "the API server sent a change without a resourceVersion";
+	if (strcmp(type, "BOOKMARK") != 0)
+		watch_probe_on_change(watcher, now);
 	if (strcmp(type, "DELETED") == 0) {
 		if (!watcher_complete(watcher) && watcher->kind->refill)
 			watcher->refill_due = true;
@@ -717,8 +733,9 @@ static bool
 watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
 {
 	const bool never_permitted = status == HTTP_FORBIDDEN &&
+	    !watcher->kind->vital &&
 	    (!watcher->synced || !watcher->kind_exists);
-	const bool absent = watcher->kind->optional &&
+	const bool absent = watcher->kind->optional && !watcher->defined &&
 	    (status == HTTP_NOT_FOUND || never_permitted);
 
 	if (!absent) {
@@ -806,8 +823,6 @@ request_failed(
 	watcher->must_check_version = true;
 	watcher_fail(watcher, error,
 	    unreachable ? BACKOFF_UNREACHABLE_MS : BACKOFF_MAX_MS, now);
-	if (status == HTTP_FORBIDDEN)
-		watcher_notify(watcher, WATCH_FORBIDDEN, now);
 }
 
 /*

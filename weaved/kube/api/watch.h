@@ -63,6 +63,11 @@ struct watch_kind {
 	 * kind is missing, except after a valid list or watcher_expect().
 	 */
 	bool optional;
+	/*
+	 * Network policies rest on the list. So status 403 never empties it,
+	 * and only a server that reaches its etcd may answer a probe.
+	 */
+	bool vital;
 	/* Never watch; only list, and again after watcher_list_again(). */
 	bool on_demand;
 	size_t max; /* most objects that we support in the whole list */
@@ -103,8 +108,7 @@ struct watcher_ops {
 enum watch_event {
 	WATCH_LISTED, /* a list has been read completely */
 	WATCH_PUT, /* an object was added, changed or left out */
-	WATCH_DELETED, /* an object was deleted */
-	WATCH_FORBIDDEN /* the server has denied permission to read */
+	WATCH_DELETED /* an object was deleted */
 };
 
 typedef void watch_listener(void *arg, enum watch_event event, uint64_t now);
@@ -123,6 +127,8 @@ void watcher_free(struct watcher *watcher);
  * it counts as empty only after WATCH_ABSENT_MS, as if we had read it before.
  */
 void watcher_expect(struct watcher *watcher);
+/* While "defined" is true, an optional kind never counts as missing. */
+void watcher_set_defined(struct watcher *watcher, bool defined);
 /* Sets the listener for watch events, or removes it if NULL. */
 void watcher_listen(struct watcher *watcher, watch_listener *event, void *arg);
 /*

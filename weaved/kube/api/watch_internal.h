@@ -1,4 +1,4 @@
-/* Declarations that watch.c and watch_probe.c share. */
+/* Declarations that the files watch*.c share. */
 #ifndef KUBE_API_WATCH_INTERNAL_H
 #define KUBE_API_WATCH_INTERNAL_H
 
@@ -69,6 +69,7 @@ struct watcher {
 	 * watcher_expect() was called.
 	 */
 	bool kind_exists;
+	bool defined; /* see watcher_set_defined() */
 	/* when the server first answered with such a status, or 0 */
 	uint64_t absent_since;
 	/* time of the next request; while watching, the idle timeout */
@@ -108,9 +109,10 @@ void watcher_expire(struct watcher *watcher, uint64_t now);
 
 /* In watch_probe.c. Starts a probe if one is due; returns when the next is. */
 uint64_t watch_probe_tick(struct watcher *watcher, uint64_t now);
-/* Call these when a watch is requested, sends data, or has failed. */
+/* Call these when a watch is requested, sends data or a change, or fails. */
 void watch_probe_on_request(struct watcher *watcher, uint64_t now);
 void watch_probe_on_data(struct watcher *watcher, uint64_t now);
+void watch_probe_on_change(struct watcher *watcher, uint64_t now);
 void watch_probe_on_failure(struct watcher *watcher, uint64_t now);
 
 #endif

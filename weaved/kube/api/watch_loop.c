@@ -2,10 +2,16 @@
 
 #include <sodium.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/log.h"
 #include "weaved/privsep/child.h"
+#include "weaved/kube/api/watch_internal.h"
 #include "weaved/kube/api/watch_loop.h"
+
+/* A server answers this small list only after it has asked its etcd. */
+#define ETCD_CHECK \
+	"/api/v1/namespaces?fieldSelector=metadata.name%3Ddefault&limit=1"
 
 struct request {
 	struct loop *loop;
@@ -17,6 +23,10 @@ struct loop {
 	struct watcher *watcher;
 	struct request requests[2];
 	struct request *main, *probe; /* each is one of "requests" */
+	/* for a vital kind: its probes' connection, and the next probe */
+	struct api_channel *channel;
+	char probe_path[PATH_SIZE];
+	unsigned probe_seconds;
 	struct event *timer;
 	void (*reconcile)(void);
 };
@@ -32,6 +42,8 @@ static void watch_loop_promote_probe(void *);
 static void watch_loop_data(void *, const void *, size_t);
 static void watch_loop_done(void *, unsigned, unsigned, const char *);
 static void watch_loop_timer(evutil_socket_t, short, void *);
+
+static const struct api_ops watch_ops = {watch_loop_data, watch_loop_done};
 
 void
 watch_loops_init(struct api *api)
@@ -49,7 +61,8 @@ watch_loop_new(const struct watch_kind *kind, void *store,
 	struct loop *loop = calloc(1, sizeof(*loop));
 
 	if (loop == NULL ||
-	    (loop->watcher = watcher_new(kind, store, &ops, loop)) == NULL)
+	    (loop->watcher = watcher_new(kind, store, &ops, loop)) == NULL ||
+	    (kind->vital && (loop->channel = api_channel_new(server)) == NULL))
 		fatalx("cannot watch %s: out of memory", kind->plural);
 	watcher_listen(loop->watcher, on_event, arg);
 	loop->timer = timer_new(child_base(), watch_loop_timer, loop);
@@ -87,15 +100,15 @@ watch_loop_random(void *arg, uint32_t bound)
 }
 
 static void
-request_start(struct request *request, const char *path, unsigned seconds)
+request_start(struct request *request, struct api_channel *channel,
+    const char *path, unsigned seconds, const struct api_ops *ops)
 {
-	static const struct api_ops ops = {watch_loop_data, watch_loop_done};
 	char error[API_ERROR_MAX];
 
-	request->call = api_start(
-	    server, "GET", path, NULL, NULL, seconds, &ops, request, error);
+	request->call =
+	    api_get(server, channel, path, seconds, ops, request, error);
 	if (request->call == NULL)
-		watch_loop_done(request, 0, 0, error);
+		ops->done(request, 0, 0, error);
 }
 
 static void
@@ -112,7 +125,7 @@ watch_loop_get(void *arg, const char *path, unsigned seconds)
 {
 	struct loop *loop = arg;
 
-	request_start(loop->main, path, seconds);
+	request_start(loop->main, NULL, path, seconds, &watch_ops);
 }
 
 static void
@@ -124,11 +137,38 @@ watch_loop_cancel(void *arg)
 }
 
 static void
+etcd_check_data(void *arg, const void *data, size_t len)
+{
+}
+
+/* After a failure, the watcher repeats its probe as if it had no answer. */
+static void
+etcd_check_done(void *arg, unsigned status, unsigned wait, const char *error)
+{
+	struct request *request = arg;
+	struct loop *loop = request->loop;
+
+	if (error != NULL)
+		watch_loop_done(request, 0, wait, error);
+	else
+		request_start(request, loop->channel, loop->probe_path,
+		    loop->probe_seconds, &watch_ops);
+}
+
+/* The probe of a vital kind follows ETCD_CHECK on the same connection. */
+static void
 watch_loop_probe(void *arg, const char *path, unsigned seconds)
 {
+	static const struct api_ops check = {etcd_check_data, etcd_check_done};
 	struct loop *loop = arg;
 
-	request_start(loop->probe, path, seconds);
+	if (loop->channel == NULL) {
+		request_start(loop->probe, NULL, path, seconds, &watch_ops);
+		return;
+	}
+	strlcpy(loop->probe_path, path, sizeof(loop->probe_path));
+	loop->probe_seconds = seconds;
+	request_start(loop->probe, loop->channel, ETCD_CHECK, seconds, &check);
 }
 
 static void

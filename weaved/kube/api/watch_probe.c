@@ -5,13 +5,16 @@
  * A "probe" is a second watch from the same version, which lasts one second and
  * has no bookmarks. The server answers it from its cache. The outcomes are:
  *
- *   the watch sends data     it works, so the probe is cancelled
+ *   the watch sends a change it works, so the probe is cancelled
  *   the probe stays empty    no change is missing
  *   the probe sends data     it is "promoted", and replaces the watch
  *   the probe is unanswered  the next one may reach another server
  *
  * So a working watch is never given up for a request that a busy server may
  * refuse.
+ *
+ * A server that has lost its etcd still accepts watches and sends bookmarks, so
+ * these confirm nothing. watch_loop.c keeps probes away from such a server.
  */
 #include <sys/param.h>
 
@@ -85,11 +88,23 @@ void
 watch_probe_on_request(struct watcher *watcher, uint64_t now)
 {
 	watcher->probe.promoted = false;
-	watcher->probe.due = now + retry_pause(&watcher->probe);
+	if (!is_urgent(&watcher->probe))
+		watcher->probe.due = now + RETRY_MS;
 }
 
 void
 watch_probe_on_data(struct watcher *watcher, uint64_t now)
+{
+	struct watch_probe *probe = &watcher->probe;
+
+	if (probe->promoted)
+		watch_probe_on_change(watcher, now);
+	else if (!is_urgent(probe))
+		probe->due = now + WATCH_PROBE_MS;
+}
+
+void
+watch_probe_on_change(struct watcher *watcher, uint64_t now)
 {
 	struct watch_probe *probe = &watcher->probe;
 
@@ -105,9 +120,13 @@ watch_probe_on_data(struct watcher *watcher, uint64_t now)
 void
 watch_probe_on_failure(struct watcher *watcher, uint64_t now)
 {
-	watcher->probe.promoted = false;
-	if (now < watcher->probe.fresh_at)
-		watcher->probe.fresh_at = UINT64_MAX;
+	struct watch_probe *probe = &watcher->probe;
+
+	probe->promoted = false;
+	if (now >= probe->fresh_at)
+		return;
+	probe->fresh_at = UINT64_MAX;
+	probe->due = MIN(probe->due, now + retry_pause(probe));
 }
 
 void

@@ -52,6 +52,7 @@ static void policies_skipped(void *, const json_t *);
 
 const struct watch_kind pods_watch = {
     .path = "/api/v1/pods",
+    .vital = true,
     .plural = "pods",
     .fields = pod_fields,
     .left_out = "network policies may refuse connections that they should "
@@ -67,6 +68,7 @@ const struct watch_kind pods_watch = {
 
 const struct watch_kind namespaces_watch = {
     .path = "/api/v1/namespaces",
+    .vital = true,
     .plural = "namespaces",
     .fields = namespace_fields,
     .left_out = "network policies may refuse connections that they should "
@@ -81,6 +83,7 @@ const struct watch_kind namespaces_watch = {
 
 const struct watch_kind policies_watch = {
     .path = "/apis/networking.k8s.io/v1/networkpolicies",
+    .vital = true,
     .plural = "network policies",
     .fields = policy_fields,
     .left_out = "all pods of its namespace are isolated",

@@ -26,6 +26,7 @@ const struct watch_kind tiers_watch = {
     .left_out = "it is not in force",
     .refill = true,
     .optional = true,
+    .vital = true,
     .max = TIERED_MAX * 10,
     .page_size = 100,
     .begin = tiers_begin,

@@ -101,8 +101,7 @@ static void send_port(const struct policy_port *);
 static void send_state(void);
 static void poll_state(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
-    handle_forbidden, handle_denied_ask, handle_exempt, handle_flow_log,
-    handle_nodes;
+    handle_denied_ask, handle_exempt, handle_flow_log, handle_nodes;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_BEGIN, struct policy_begin, handle_begin),
@@ -116,7 +115,6 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_POD, struct policy_pod, handle_change),
     DISPATCH(POLICY_KNOWN, struct policy_number, handle_change),
     DISPATCH(POLICY_COMMIT, struct policy_serial, handle_commit),
-    DISPATCH_EMPTY(POLICY_FORBIDDEN, handle_forbidden),
     DISPATCH_EMPTY(POLICY_DENIED_ASK, handle_denied_ask),
     DISPATCH(POLICY_EXEMPT, struct policy_exempt, handle_exempt),
     DISPATCH(POLICY_NODES, struct policy_nodes, handle_nodes),
@@ -457,13 +455,6 @@ poll_state(evutil_socket_t fd, short what, void *arg)
 	ruleset_sync_state(&state);
 	if (memcmp(&state, &kube.state, sizeof(state)) != 0)
 		send_state();
-}
-
-static void
-handle_forbidden(void *arg, struct imsg *imsg)
-{
-	if (accept_or_close(true, imsg))
-		ruleset_sync_fail_open();
 }
 
 static void

@@ -114,6 +114,7 @@ TEST(pod_waits_for_the_list_if_the_policies_have_expired)
 	start_pod();
 	pass(3000);
 	rig_answer(ENFORCER_POLICIES, 200, LIST(POLICY("q")));
+	rig.missed[ENFORCER_POLICIES] = "";
 	pass(10);
 	rig_event(ENFORCER_POLICIES, "");
 	pass(200);
@@ -186,6 +187,20 @@ TEST(without_any_answer_the_pod_starts_late_and_the_watch_stays)
 	ATF_CHECK(has_network());
 	ATF_CHECK_MSG(rig.probes > 4 && rig.probes < 10, "%u", rig.probes);
 	ATF_CHECK(strstr(rig.path[ENFORCER_POLICIES], "Bookmarks") != NULL);
+	rig_end();
+}
+
+/* A server that has lost its etcd goes on sending them. */
+TEST(bookmark_confirms_no_policies)
+{
+	begin();
+	rig.missed[ENFORCER_POLICIES] = NULL;
+	start_pod();
+	pass(100);
+	rig_event(ENFORCER_POLICIES,
+	    EVENT("BOOKMARK", "{\"metadata\":{\"resourceVersion\":\"99\"}}"));
+	pass(5000);
+	ATF_CHECK(!has_network());
 	rig_end();
 }
 

@@ -191,14 +191,24 @@ TEST(tiers_are_dropped_only_if_their_kind_stays_absent)
 /* If the kernel has such rules, a new process does not believe one answer. */
 TEST(expected_tiers_need_second_answer)
 {
-	for (unsigned status = 403; status <= 404; status++) {
-		uint64_t since;
+	uint64_t since;
 
-		begin_tiers(true);
-		for (since = rig.now; rig.messages == 0;
-		    answer_tiers(status, ""))
-			ATF_REQUIRE(rig.now < since + 3 * WATCH_ABSENT_MS);
-		ATF_CHECK(rig.now >= since + WATCH_ABSENT_MS);
+	begin_tiers(true);
+	for (since = rig.now; rig.messages == 0; answer_tiers(404, ""))
+		ATF_REQUIRE(rig.now < since + 3 * WATCH_ABSENT_MS);
+	ATF_CHECK(rig.now >= since + WATCH_ABSENT_MS);
+	rig_end();
+}
+
+TEST(no_refusal_stands_for_the_tiers_of_a_cluster_that_may_have_them)
+{
+	for (unsigned status = 403; status <= 404; status++) {
+		begin_tiers(false);
+		enforcer_hold_tiers(rig.enforcer, false, status == 404);
+		for (int i = 0; i < 8; i++)
+			answer_tiers(status, "");
+		ATF_CHECK_EQ(0, rig.messages);
+		ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
 		rig_end();
 	}
 }

@@ -38,13 +38,6 @@
 /* ms until we try a refused change again; doubles with each further refusal */
 #define RETRY_MS 1000
 #define RETRY_MAX_MS 60000
-/*
- * How long the API server must refuse our requests before we notify netcfg that
- * we have no permission to read the policies, ms. A short refusal does not
- * prove that: while the server starts, it refuses everybody until it has read
- * the roles.
- */
-#define FORBIDDEN_MS 5000
 #define LOOKUP_MS 1000 /* until we ask for an attached pod that is unknown */
 /* index of the watcher of cluster policies, which is started last */
 #define TIERS_WATCHER ENFORCER_LISTS
@@ -82,6 +75,7 @@ struct enforcer {
 	size_t nwatchers;
 	struct watcher *lookup; /* for new_pods_lookup; NULL until needed */
 	struct new_pods new_pods;
+	bool holds_tiers, tiers_defined; /* see enforcer_hold_tiers() */
 	bool expects_tiers; /* see enforcer_expect_tiers() */
 	TAILQ_HEAD(, message) out; /* not sent to netcfg yet */
 	TAILQ_HEAD(, wait) waits; /* oldest first */
@@ -89,12 +83,6 @@ struct enforcer {
 	size_t nnodes; /* number of nodes in the cluster */
 	bool synced; /* see enforcer_synced() */
 	bool connected; /* netcfg is connected */
-	bool forbidden; /* we have sent POLICY_FORBIDDEN to netcfg */
-	/*
-	 * when the API server first forbade us to read a list, ms, or 0 if it
-	 * has not
-	 */
-	uint64_t forbidden_since;
 	uint32_t serial; /* serial of the change that netcfg applies, or 0 */
 	uint64_t sent_at; /* when that change was sent, ms */
 	/* that change takes too long, or netcfg has ended since the last one */
@@ -114,9 +102,7 @@ struct enforcer {
 	struct log_problem no_room;
 };
 
-static watch_listener enforcer_event, enforcer_tiers_event;
-static void report_api_forbidden(struct enforcer *, uint64_t);
-static bool lists_synced(const struct enforcer *);
+static watch_listener enforcer_event;
 static void enforcer_send(void *, uint32_t, const void *, size_t);
 static void enforcer_abandon_change(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
@@ -178,47 +164,8 @@ enforcer_event(void *arg, enum watch_event event, uint64_t now)
 {
 	struct enforcer *enforcer = arg;
 
-	if (event == WATCH_FORBIDDEN)
-		report_api_forbidden(enforcer, now);
-	else if (enforcer->due == UINT64_MAX)
+	if (enforcer->due == UINT64_MAX)
 		enforcer->due = now + ENFORCE_GATHER_MS;
-}
-
-/* NetworkPolicies stay on even if we may not read the cluster policies. */
-static void
-enforcer_tiers_event(void *arg, enum watch_event event, uint64_t now)
-{
-	if (event != WATCH_FORBIDDEN)
-		enforcer_event(arg, event, now);
-}
-
-/*
- * Notifies netcfg if the API server has never permitted us to read the lists.
- */
-static void
-report_api_forbidden(struct enforcer *enforcer, uint64_t now)
-{
-	enum enforcer_list list = 0;
-
-	if (enforcer->forbidden || enforcer->synced || lists_synced(enforcer) ||
-	    !enforcer->connected)
-		return;
-	if (enforcer->forbidden_since == 0)
-		enforcer->forbidden_since = now;
-	if (now - enforcer->forbidden_since < FORBIDDEN_MS)
-		return;
-	while (
-	    list < ENFORCER_LISTS && watcher_synced(enforcer->watchers[list]))
-		list++;
-	/* All lists were read, but only our own node's pods are permitted. */
-	if (list == ENFORCER_LISTS)
-		list = ENFORCER_PODS;
-	enforcer->forbidden = true;
-	log_warn("network policies are off, because the API server does not "
-		 "let weaved read the %s; apply the Kubernetes manifest of "
-		 "this weaved version",
-	    kinds[list]->plural);
-	enforcer_send(enforcer, POLICY_FORBIDDEN, NULL, 0);
 }
 
 /* Returns true if the lists are read, with all pods that are needed. */
@@ -249,19 +196,35 @@ enforcer_watch_tiers(struct enforcer *enforcer)
 	struct watcher *watcher;
 
 	if (watches_tiers(enforcer) || !enforcer->connected ||
-	    !lists_synced(enforcer))
+	    enforcer->holds_tiers || !lists_synced(enforcer))
 		return;
 	watcher = enforcer->ops->watch(enforcer->arg, &tiers_watch,
-	    enforcer->cluster, enforcer_tiers_event, enforcer);
+	    enforcer->cluster, enforcer_event, enforcer);
 	enforcer->watchers[enforcer->nwatchers++] = watcher;
 	if (enforcer->expects_tiers)
 		watcher_expect(watcher);
+	watcher_set_defined(watcher, enforcer->tiers_defined);
 }
 
 void
 enforcer_expect_tiers(struct enforcer *enforcer)
 {
 	enforcer->expects_tiers = true;
+}
+
+bool
+enforcer_has_lists(const struct enforcer *enforcer)
+{
+	return lists_synced(enforcer);
+}
+
+void
+enforcer_hold_tiers(struct enforcer *enforcer, bool hold, bool defined)
+{
+	enforcer->holds_tiers = hold;
+	enforcer->tiers_defined = defined;
+	if (watches_tiers(enforcer))
+		watcher_set_defined(enforcer->watchers[TIERS_WATCHER], defined);
 }
 
 bool
@@ -359,8 +322,6 @@ enforcer_connected(struct enforcer *enforcer, uint64_t now)
 	compiler_restart(enforcer->compiler);
 	pod_ports_sweep(enforcer->cluster);
 	enforcer->connected = true;
-	enforcer->forbidden = false;
-	enforcer->forbidden_since = 0;
 	enforcer->due = now;
 }
 
@@ -517,15 +478,6 @@ enforcer_bind(struct enforcer *enforcer, uint32_t id, const struct ctl_pod *pod,
 		pod->addr, pod->gone != 0)) {
 		free(wait);
 		enforcer->ops->no_memory(enforcer->arg);
-		return;
-	}
-	/*
-	 * The API server does not let us read the policies, so there are no
-	 * rules to wait for.
-	 */
-	if (enforcer->forbidden && !enforcer_synced(enforcer)) {
-		free(wait);
-		enforcer->ops->bind_done(enforcer->arg, id, false);
 		return;
 	}
 	wait->id = id;
@@ -780,8 +732,6 @@ enforcer_describe(const struct enforcer *enforcer,
 		complete &= watcher_complete(enforcer->watchers[i]);
 	if (refused)
 		policies->state = CTL_NETPOL_REFUSED;
-	else if (enforcer->applied_at == 0 && enforcer->forbidden)
-		policies->state = CTL_NETPOL_FORBIDDEN;
 	else if (enforcer->applied_at == 0)
 		policies->state = CTL_NETPOL_READING;
 	else if (enforcer->unconfirmed)
@@ -799,8 +749,7 @@ enforcer_describe(const struct enforcer *enforcer,
 	policies->changed = enforcer->applied_at;
 	strlcpy(policies->refused, enforcer->no_room_names,
 	    sizeof(policies->refused));
-	if (policies->state != CTL_NETPOL_FORBIDDEN)
-		policies->outdated_since = enforcer->outdated_since;
+	policies->outdated_since = enforcer->outdated_since;
 }
 
 void
@@ -817,18 +766,13 @@ enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
 
 bool
 enforcer_describe_tiers(const struct enforcer *enforcer,
-    struct ctl_tiers *tiers, struct reason *forbidden,
-    struct reason *unsupported)
+    struct ctl_tiers *tiers, struct reason *unsupported)
 {
 	const struct cluster *cluster = enforcer->cluster;
 	const char *name = tiers_unsupported(cluster);
 
 	if (!enforcer_synced(enforcer))
 		return false;
-	if (watcher_forbidden(enforcer->watchers[TIERS_WATCHER])) {
-		reason_set(forbidden, CAUSE_TIERS_FORBIDDEN);
-		return false;
-	}
 	if (name != NULL)
 		reason_set(unsupported, CAUSE_TIERS_UNSUPPORTED, name);
 	*tiers = (struct ctl_tiers){

@@ -97,6 +97,13 @@ void enforcer_set_nodes(
 void enforcer_connected(struct enforcer *enforcer, uint64_t now);
 /* Call this before enforcer_connected() if the kernel has cluster policies. */
 void enforcer_expect_tiers(struct enforcer *enforcer);
+/* Returns true once pods, namespaces and NetworkPolicies are read. */
+bool enforcer_has_lists(const struct enforcer *enforcer);
+/*
+ * While "hold" is true, the cluster policies are not read, and so no first
+ * rules are made. While "defined" is true, no answer makes them count as none.
+ */
+void enforcer_hold_tiers(struct enforcer *enforcer, bool hold, bool defined);
 /* Makes the next change a whole one, as after enforcer_connected(). */
 void enforcer_resend(struct enforcer *enforcer, uint64_t now);
 void enforcer_disconnected(struct enforcer *enforcer);
@@ -135,12 +142,11 @@ void enforcer_describe(const struct enforcer *enforcer,
 void enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
     struct reason *ignored, struct reason *unknown);
 /*
- * Counts the cluster policies, and reports if we may not read them or if one is
- * unsupported. Returns false if their number is not known.
+ * Counts the cluster policies, and reports if one is unsupported.
+ * Returns false if their number is not known.
  */
 bool enforcer_describe_tiers(const struct enforcer *enforcer,
-    struct ctl_tiers *tiers, struct reason *forbidden,
-    struct reason *unsupported);
+    struct ctl_tiers *tiers, struct reason *unsupported);
 /* Returns true once all lists of objects have been read from the API server. */
 bool enforcer_synced(const struct enforcer *enforcer);
 struct cluster *enforcer_cluster(const struct enforcer *enforcer);

@@ -165,48 +165,22 @@ TEST(new_netcfg_gets_all_policies)
 	rig_end();
 }
 
-/*
- * If the kube process has no right to read the policies, it tells the netcfg
- * process so only once, however often the API server refuses.
- */
-TEST(forbidden_policies_are_reported_to_netcfg_once)
+/* netcfg keeps the pods blocked until it gets a message. */
+TEST(forbidden_policies_give_netcfg_nothing)
 {
-	const struct ctl_pod pod = {
-	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
-
 	rig_begin();
-	/*
-	 * The API server refuses everybody while it starts, so a refusal counts
-	 * only if it lasts.
-	 */
-	rig_answer(ENFORCER_POLICIES, 403, "");
-	rig_pass(2000);
-	ATF_CHECK_EQ(0, rig.forbidden);
 	for (unsigned i = 0; i < 3; i++) {
 		rig_answer(ENFORCER_POLICIES, 403, "");
 		rig_pass(60000);
 	}
-	ATF_CHECK_EQ(1, rig.forbidden);
-	ATF_CHECK_EQ(CTL_NETPOL_FORBIDDEN, rig_state());
-	/*
-	 * The answer to enforcer_bind() normally waits until the rules for the
-	 * new pod are in force. But the kube process cannot read the policies,
-	 * so there will be no rules. The answer must come at once, and say that
-	 * no rules are in force.
-	 */
-	enforcer_bind(rig.enforcer, 7, &pod, rig.now);
-	ATF_CHECK_EQ(7, rig.bound);
-	ATF_CHECK(!rig.bound_done);
+	ATF_CHECK_EQ(0, rig.messages);
+	ATF_CHECK_EQ(CTL_NETPOL_READING, rig_state());
 	rig_read_lists();
 	rig_result(0);
 	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
-	/*
-	 * Policies stay in force if the kube process loses the right to read
-	 * pods.
-	 */
+	/* Policies stay in force if the permission is lost later. */
 	rig_answer(ENFORCER_PODS, 403, "");
 	rig_pass(60000);
-	ATF_CHECK_EQ(1, rig.forbidden);
 	ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 	rig_end();
 }
@@ -230,9 +204,12 @@ TEST(new_pod_is_confirmed_once_its_rules_are_in_force)
 	rig_pass(100);
 	ATF_CHECK_EQ(3, fake_netcfg_pods(rig.applied));
 	rig_result(0);
-	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
+	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++) {
 		rig_event(i, "");
-	rig_pass(200);
+		rig.missed[i] = "";
+	}
+	for (int i = 0; i < 120; i++)
+		rig_pass(10);
 	ATF_CHECK_EQ_MSG(0, rig.bound, "netcfg has not answered yet");
 	rig_result(0);
 	ATF_CHECK_EQ(7, rig.bound);
