@@ -4,6 +4,7 @@
 
 #include "common/log.h"
 #include "weaved/privsep/child.h"
+#include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/node_health.h"
 #include "weaved/kube/api/watch_loop.h"
 
@@ -13,6 +14,8 @@ static struct {
 	struct finding_slot family, cidr, elsewhere, unchecked;
 	/* normal on a new node for some seconds */
 	struct finding_slot no_plugin, no_address;
+	bool has_sent; /* the present netcfg process knows "has_other_range" */
+	bool has_other_range;
 } node_health = {.no_plugin.expected = true, .no_address.expected = true};
 
 struct local_pods *
@@ -88,6 +91,24 @@ check_pod_cidr(const struct node_info *own, struct reason *why)
 	}
 }
 
+/* Tells netcfg whether kube-proxy probably takes our pods for outsiders. */
+static void
+send_range(bool other)
+{
+	const struct policy_pod_range message = {other};
+
+	if (!node_health.has_sent || other != node_health.has_other_range)
+		netcfgpipe_send(POLICY_POD_RANGE, &message, sizeof(message));
+	node_health.has_sent = true;
+	node_health.has_other_range = other;
+}
+
+void
+node_health_repeat(void)
+{
+	node_health.has_sent = false;
+}
+
 void
 node_health_update(const struct node_info *own, bool up)
 {
@@ -96,6 +117,7 @@ node_health_update(const struct node_info *own, bool up)
 	if (own != NULL && child_settings()->ipalloc_range.len != 0) {
 		check_families(own, &family);
 		check_pod_cidr(own, &cidr);
+		send_range(cidr.cause != CAUSE_NONE);
 	}
 	if (node_health.local_pods != NULL)
 		local_pods_warn(node_health.local_pods, &pods);

@@ -24,6 +24,7 @@
 #include "weaved/kube/core/nodes.h"
 #include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/flows/recorder.h"
+#include "weaved/kube/name_servers.h"
 #include "weaved/kube/policy/compile/enforce.h"
 #include "weaved/kube/policy/dns/aliases.h"
 #include "weaved/kube/policy/dns/answers.h"
@@ -183,15 +184,20 @@ policies_are_on(void)
 }
 
 /*
- * A starting server refuses every request, and a refused list of these counts
- * as empty. So they are requested only after the enforcer's lists have come.
+ * The first rules wait for the definition of cluster policies and for the name
+ * servers. A starting server refuses every request, and a refused list of these
+ * counts as empty. So they are requested only after the enforcer's lists.
  */
 static void
 prepare_tiers(void)
 {
-	if (enforcer_has_lists(policies.enforcer))
+	if (enforcer_has_lists(policies.enforcer)) {
 		tier_definition_watch(policies_reconcile);
-	enforcer_hold_tiers(policies.enforcer, !tier_definition_is_known(),
+		name_servers_watch(policies_reconcile);
+	}
+	name_servers_send();
+	enforcer_hold_tiers(policies.enforcer,
+	    !tier_definition_is_known() || !name_servers_are_known(),
 	    tier_definition_exists());
 }
 
@@ -656,8 +662,10 @@ update_names_problem(void)
 	const size_t size = sizeof(cluster->names_problem);
 	char *problem = cluster->names_problem, server[IPADDR_STRLEN];
 
-	if (child_settings()->npolicy_dns == 0)
-		strlcpy(problem, "policy-dns is not set", size);
+	if (child_settings()->npolicy_dns == 0 && !name_servers_exist())
+		strlcpy(problem,
+		    "the cluster has no Service kube-dns, and policy-dns is not set",
+		    size);
 	else if (ipaddr_is_set(policies.netcfg.other_server))
 		snprintf(problem, size,
 		    "pods ask the name server %s, which is not in policy-dns",

@@ -167,6 +167,7 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	const struct policy_set *set = data;
 	const struct policy_pod *pod = data;
 	const struct policy_flow_log *flow_log = data;
+	const struct policy_servers *servers = data;
 
 	switch (type) {
 	case POLICY_BEGIN:
@@ -197,6 +198,11 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		    exempt_valid(data);
 	case POLICY_NODES:
 		return len == sizeof(struct policy_nodes) && nodes_valid(data);
+	case POLICY_SERVERS:
+		return len == sizeof(*servers) &&
+		    servers->n <= POLICY_SERVERS_MAX;
+	case POLICY_POD_RANGE:
+		return len == sizeof(struct policy_pod_range);
 	case POLICY_RESULT:
 		return len == sizeof(struct policy_result);
 	case POLICY_PORT:

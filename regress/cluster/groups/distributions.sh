@@ -30,8 +30,8 @@ step_cluster_cidr() {
 	other_cluster 10.244.0.0/16 10.96.0.0/16
 	install_chart
 	rolled_out
-	prints 'cannot use the Service .*--cluster-cidr' kubectl weave test ||
-	    fail "the test missed that kube-proxy hides clients"
+	start_dns
+	kubectl weave test
 	prints '10\.244\.' kubectl weave doctor || fail "doctor does not name the cluster's range"
 }
 

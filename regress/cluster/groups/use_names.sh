@@ -8,7 +8,7 @@ in_client() { kubectl exec client -- sh -c "$1"; }
 in_background() { in_client "exec >/dev/null 2>&1; { $1; } &"; }
 
 step_names() {
-	local server other trust=(--set "settings.policy-dns=$dns/32")
+	local server other
 	[[ $STACK = 4* ]] || return 0
 	nodes on 0 ip route replace local 198.18.0.0/16 dev lo
 	nodes on 1 ip route replace 198.18.0.0/16 via 10.77.0.100
@@ -25,7 +25,7 @@ s.ThreadingTCPServer(("", 443), Echo).serve_forever()' >/dev/null 2>&1 &
 	sed '/^---/,$d' regress/cluster/tiers.yaml | kubectl apply -f - >/dev/null
 	awk -v RS='```(yaml)?' '/kind: Cluster/' docs/guides/egress-names.md >"$work/names.yaml"
 	eventually 60 kubectl apply -f "$work/names.yaml"
-	install_chart "${trust[@]}" --set settings.policy-dns-grace=1
+	install_chart --set settings.policy-dns-grace=1
 	restart_all
 	pod client 1 "$image" 'sleep 3600' --labels app=billing
 	eventually 60 in_client 'nc -z -w 1 h-9-1.example.com. 443'
@@ -46,7 +46,7 @@ s.ThreadingTCPServer(("", 443), Echo).serve_forever()' >/dev/null 2>&1 &
 	in_background 'for a in $(seq 10 99); do for b in $(seq 250); do [ ! -e /tmp/go ] || exit
 	    nslookup -type=a h-$a-$b.example.com. | grep -o "198\.18\..*"; sleep 0.05
 	    done; done >/tmp/answered'
-	install_chart "${trust[@]}"
+	install_chart
 	rolled_out
 	in_client 'touch /tmp/go'
 	eventually 30 in_client 'grep after /tmp/echo'

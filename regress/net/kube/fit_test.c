@@ -94,7 +94,7 @@ TEST(foreign_pod_cidr_is_a_note)
 	begin();
 	host_start(host);
 	set_cidrs(CIDRS("\"10.244.1.0/24\""), "podCIDR 10.244.1.0/24");
-	ATF_CHECK(strstr(printed, "--cluster-cidr") != NULL);
+	ATF_CHECK(strstr(printed, "IPVS") != NULL);
 	ATF_CHECK(says(host, "status", "10.244.1.0/24"));
 	set_cidrs(CIDRS("\"10.47.255.0/24\""), NULL);
 	set_cidrs(CIDRS("\"10.48.0.0/24\""), "podCIDR 10.48.0.0/24");

@@ -81,4 +81,11 @@ void domain_write_accept(struct nft_batch *batch, const char *chain,
 bool domain_admit(const char *table, const struct domain_id *id,
     const struct learned *learned, uint64_t ms);
 
+/*
+ * Takes the cluster's DNS, which is trusted while policy-dns is empty. Returns
+ * true if that changes the trusted servers.
+ */
+bool domain_set_found_servers(const struct policy_servers *servers);
+size_t domain_count_servers(void);
+
 #endif

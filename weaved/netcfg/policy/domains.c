@@ -358,7 +358,7 @@ check_learner(struct finding_slot *slot, const char *live)
 	if (now < learner.lost_until)
 		lost++;
 	report_and_retry_socket(slot, now);
-	if (child_settings()->npolicy_dns == 0)
+	if (domain_count_servers() == 0)
 		finding_add(slot, REASON(DOMAINS_NO_SERVER));
 	else if (!child_settings()->guard)
 		finding_add(slot, REASON(DOMAINS_UNGUARDED));

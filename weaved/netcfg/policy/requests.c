@@ -28,6 +28,7 @@
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/domain_rules.h"
+#include "weaved/netcfg/policy/keep_source.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/netcfg/policy/ports.h"
 #include "weaved/netcfg/policy/requests.h"
@@ -101,7 +102,8 @@ static void send_port(const struct policy_port *);
 static void send_state(void);
 static void poll_state(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
-    handle_denied_ask, handle_exempt, handle_flow_log, handle_nodes;
+    handle_denied_ask, handle_exempt, handle_flow_log, handle_nodes,
+    handle_servers, handle_range;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_BEGIN, struct policy_begin, handle_begin),
@@ -118,6 +120,8 @@ static const struct dispatch_entry table[] = {
     DISPATCH_EMPTY(POLICY_DENIED_ASK, handle_denied_ask),
     DISPATCH(POLICY_EXEMPT, struct policy_exempt, handle_exempt),
     DISPATCH(POLICY_NODES, struct policy_nodes, handle_nodes),
+    DISPATCH(POLICY_SERVERS, struct policy_servers, handle_servers),
+    DISPATCH(POLICY_POD_RANGE, struct policy_pod_range, handle_range),
     DISPATCH_EMPTY(POLICY_FLOW_LOG_REQUEST, handle_flow_log),
     DISPATCH_EMPTY(POLICY_FLOW_LOG_STOP, handle_flow_log),
 };
@@ -506,6 +510,22 @@ handle_nodes(void *arg, struct imsg *imsg)
 {
 	if (accept_or_close(true, imsg) && !scope_take_nodes(imsg->data))
 		close_kube_pipe(NULL, PIPE_BROKEN);
+}
+
+static void
+handle_servers(void *arg, struct imsg *imsg)
+{
+	if (accept_or_close(true, imsg) && domain_set_found_servers(imsg->data))
+		ruleset_sync_servers_changed();
+}
+
+static void
+handle_range(void *arg, struct imsg *imsg)
+{
+	const struct policy_pod_range *range = imsg->data;
+
+	if (accept_or_close(range->other <= 1, imsg))
+		keep_source_set(range->other != 0);
 }
 
 void

@@ -78,6 +78,12 @@ rules:
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [create]
+  {{- if $policies }}
+  # to find the cluster's DNS
+  - apiGroups: ['']
+    resources: [services]
+    verbs: [list, watch]
+  {{- end }}
   # to notice "helm uninstall"
   - apiGroups: ['']
     resources: [configmaps]
