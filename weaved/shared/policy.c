@@ -168,6 +168,7 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	const struct policy_pod *pod = data;
 	const struct policy_flow_log *flow_log = data;
 	const struct policy_servers *servers = data;
+	const struct policy_clients *clients = data;
 
 	switch (type) {
 	case POLICY_BEGIN:
@@ -201,6 +202,9 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	case POLICY_SERVERS:
 		return len == sizeof(*servers) &&
 		    servers->n <= POLICY_SERVERS_MAX;
+	case POLICY_CLIENTS:
+		return len == sizeof(*clients) &&
+		    clients->n <= POLICY_NODES_MAX;
 	case POLICY_POD_RANGE:
 		return len == sizeof(struct policy_pod_range);
 	case POLICY_RESULT:

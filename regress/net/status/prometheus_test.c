@@ -387,6 +387,8 @@ TEST_WITH(only_a_split_alerts_in_a_clusters_life, "require.progs", "prometheus")
 		kubeapi_node(
 		    api, DETAIL("host%d", nodes[i]->number), nodes[i]->address);
 		host_option(nodes[i], "metrics", ":6782");
+		host_option(
+		    nodes[i], "metrics-clients", "%s/32", monitor->address);
 		host_option(nodes[i], "ipalloc-range", "10.32.0.0/12");
 		host_option(nodes[i], "expect-npc", "yes");
 		net_run(nodes[i]->ns,

@@ -29,6 +29,7 @@
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/netcfg/policy/keep_source.h"
+#include "weaved/netcfg/policy/metrics_filter.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/netcfg/policy/ports.h"
 #include "weaved/netcfg/policy/requests.h"
@@ -103,7 +104,7 @@ static void send_state(void);
 static void poll_state(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
     handle_denied_ask, handle_exempt, handle_flow_log, handle_nodes,
-    handle_servers, handle_range;
+    handle_servers, handle_range, handle_clients;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_BEGIN, struct policy_begin, handle_begin),
@@ -122,6 +123,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_NODES, struct policy_nodes, handle_nodes),
     DISPATCH(POLICY_SERVERS, struct policy_servers, handle_servers),
     DISPATCH(POLICY_POD_RANGE, struct policy_pod_range, handle_range),
+    DISPATCH(POLICY_CLIENTS, struct policy_clients, handle_clients),
     DISPATCH_EMPTY(POLICY_FLOW_LOG_REQUEST, handle_flow_log),
     DISPATCH_EMPTY(POLICY_FLOW_LOG_STOP, handle_flow_log),
 };
@@ -526,6 +528,13 @@ handle_range(void *arg, struct imsg *imsg)
 
 	if (accept_or_close(range->other <= 1, imsg))
 		keep_source_set(range->other != 0);
+}
+
+static void
+handle_clients(void *arg, struct imsg *imsg)
+{
+	if (accept_or_close(true, imsg) && !metrics_filter_take(imsg->data))
+		close_kube_pipe(NULL, PIPE_BROKEN);
 }
 
 void

@@ -1,0 +1,38 @@
+/* In Kubernetes, only pods, nodes and the listed subnets read the metrics. */
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/kube/kube_net.h"
+#include "regress/lib/test.h"
+
+static bool
+reads(int ns, const char *address)
+{
+	return net_try(ns,
+		   "curl -sfm 2 --noproxy '*' http://%s:6782/metrics >/dev/null",
+		   address) == 0;
+}
+
+TEST(outsider_reads_metrics_only_if_it_is_listed)
+{
+	const struct kube_net it = kube_net_new(2);
+	struct host *outside = &it.net->hosts[0], *a = outside + 1, *b = a + 1;
+
+	for (struct host *host = a; host <= b; host++)
+		host_option(host, "ipalloc-range", "10.32.0.0/12");
+	host_option(a, "metrics", "0.0.0.0:6782");
+	kube_net_start(&it);
+	NET_WAIT(reads(a->ns, "127.0.0.1") && reads(b->ns, a->address));
+	NET_WAIT(net_try(a->ns, "ip address show weave | grep -q ' 10.'") == 0);
+	ATF_CHECK(reads(cni_pod(a, "pod")->ns, a->address));
+	ATF_CHECK(!reads(outside->ns, a->address));
+
+	net_run(a->ns, "nft flush ruleset");
+	NET_WAIT(!reads(outside->ns, a->address));
+	kubeapi_node(it.api, "host3", NULL);
+	NET_WAIT(!reads(b->ns, a->address));
+
+	host_stop(a);
+	net_run(a->ns, "! nft list tables | grep metrics");
+	host_option(a, "metrics-clients", "%s/32", outside->address);
+	host_start(a);
+	NET_WAIT(reads(outside->ns, a->address));
+}

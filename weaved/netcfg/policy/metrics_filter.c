@@ -1,0 +1,158 @@
+#include <sys/socket.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/array.h"
+#include "common/finding.h"
+#include "weaved/netcfg/nft/nft.h"
+#include "weaved/netcfg/policy/metrics_filter.h"
+#include "weaved/privsep/child.h"
+
+struct addresses {
+	struct ipaddr *list;
+	size_t n;
+};
+
+static struct addresses nodes, incoming;
+static struct finding_slot refusal;
+
+static const char *
+table_name(void)
+{
+	static char name[NFT_TABLE_MAXNAMELEN];
+
+	snprintf(name, sizeof(name), "weaved-%s-metrics-port",
+	    child_settings()->bridge);
+	return name;
+}
+
+static void
+admit(struct nft_batch *batch, struct ipnet clients)
+{
+	char net[IPNET_STRLEN];
+
+	ipnet_clear_host_bits(&clients);
+	nft_add_rule(batch, "metrics", "%s saddr %s return",
+	    clients.family == AF_INET6 ? "ip6" : "ip",
+	    ipnet_format(&clients, net));
+}
+
+static void
+admit_nodes(struct nft_batch *batch, bool ipv4)
+{
+	const char *set = ipv4 ? "nodes" : "nodes6";
+
+	nft_add_set(batch, set, ipv4 ? "ipv4_addr" : "ipv6_addr", 0, 0);
+	nft_add_rule(
+	    batch, "metrics", "%s saddr @%s return", ipv4 ? "ip" : "ip6", set);
+	for (size_t i = 0; i < nodes.n; i++) {
+		const struct ipaddr *addr = &nodes.list[i];
+		const size_t len = ipv4 ? 4 : sizeof(addr->bytes);
+		struct nft_element element = {0};
+
+		if (ipaddr_is_ipv4(*addr) != ipv4)
+			continue;
+		nft_key_add(
+		    &element.key, addr->bytes + sizeof(addr->bytes) - len, len);
+		nft_add_element(batch, set, &element);
+	}
+}
+
+/*
+ * Pods that are not masqueraded come by the uplink. Those of Flannel are in
+ * kubernetes-cluster-cidr during a move.
+ */
+static void
+write_clients(struct nft_batch *batch, const struct settings *set)
+{
+	struct ipnet pods[2];
+	const size_t n = set->ipalloc_range.len == 0
+	    ? 0
+	    : ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
+		  set->ipalloc_range.len, pods);
+
+	nft_add_chain(batch, "metrics");
+	nft_add_rule(batch, "metrics", "iifname \"lo\" return");
+	nft_add_rule(batch, "metrics", "iifname \"%s\" return", set->bridge);
+	for (size_t i = 0; i < n; i++)
+		admit(batch, pods[i]);
+	if (set->cluster_cidr.len != 0)
+		admit(batch,
+		    ipnet_from_ipv4(
+			set->cluster_cidr.addr, set->cluster_cidr.len));
+	for (size_t i = 0; i < set->nmetrics_clients; i++)
+		admit(batch, set->metrics_clients[i]);
+	admit_nodes(batch, true);
+	admit_nodes(batch, false);
+	nft_add_rule(batch, "metrics", "counter drop");
+}
+
+void
+metrics_filter_apply(void)
+{
+	const struct settings *set = child_settings();
+	char text[CAUSE_TEXT_MAX];
+	struct nft_batch batch;
+	struct reason why;
+
+	if (!set->kubernetes)
+		return;
+	if (set->metrics.port == 0 || ipaddr_is_loopback(set->metrics.addr)) {
+		metrics_filter_remove();
+		return;
+	}
+	nft_begin(&batch, NFPROTO_INET, table_name());
+	if (nft_can_own())
+		nft_replace_owned_table(&batch);
+	else
+		nft_replace_table(&batch);
+	write_clients(&batch, set);
+	nft_add_hook(&batch, "input", "filter", NF_INET_LOCAL_IN, 0);
+	nft_add_rule(&batch, "input",
+	    "meta l4proto tcp th dport %u goto metrics", set->metrics.port);
+	finding_set(&refusal,
+	    nft_commit(&batch, &why)
+		? REASON(NONE)
+		: REASON(
+		      METRICS_OPEN, DETAIL("%.300s", reason_text(&why, text))));
+}
+
+bool
+metrics_filter_take(const struct policy_clients *part)
+{
+	if (part->first) {
+		free(incoming.list);
+		incoming = (struct addresses){0};
+	}
+	for (size_t i = 0; i < part->n; i++) {
+		struct ipaddr *addr = ARRAY_APPEND(
+		    incoming.list, incoming.n, POLICY_TOTAL_NODES_MAX);
+
+		if (addr == NULL)
+			return false;
+		*addr = part->addrs[i];
+	}
+	if (part->last) {
+		free(nodes.list);
+		nodes = incoming;
+		incoming = (struct addresses){0};
+		metrics_filter_apply();
+	}
+	return true;
+}
+
+void
+metrics_filter_remove(void)
+{
+	struct nft_batch batch;
+	struct reason why;
+
+	finding_set(&refusal, REASON(NONE));
+	if (!child_settings()->kubernetes ||
+	    !nft_has_chain(NFPROTO_INET, table_name(), "metrics"))
+		return;
+	nft_begin(&batch, NFPROTO_INET, table_name());
+	nft_remove_table(&batch);
+	nft_commit(&batch, &why);
+}

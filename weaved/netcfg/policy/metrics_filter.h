@@ -1,0 +1,20 @@
+/*
+ * The metrics have no authentication. So in Kubernetes, a table admits to their
+ * port only pods, nodes, and the subnets of the setting metrics-clients.
+ */
+#ifndef POLICY_METRICS_FILTER_H
+#define POLICY_METRICS_FILTER_H
+
+#include "weaved/shared/policy.h"
+
+/* Writes or removes the table, as the settings say. */
+void metrics_filter_apply(void);
+/*
+ * Takes a message that policy_valid() has accepted. Returns false if the list
+ * is too long.
+ */
+bool metrics_filter_take(const struct policy_clients *part);
+/* Removes the table. It must not outlive the port that it protects. */
+void metrics_filter_remove(void);
+
+#endif
