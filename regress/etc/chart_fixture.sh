@@ -16,14 +16,14 @@ json.dump({d["kind"]: d for d in yaml.safe_load_all(sys.stdin) if d}, sys.stdout
 
 # Writes out.json, with the chart's objects by kind.
 render() {		# argument of helm...
-	helm template weaved "$chart" --kube-version 1.34.0 "$@" >out.yaml || atf_fail "helm refuses $*"
+	helm template weaved "$chart" -n kube-system --kube-version 1.34.0 "$@" >out.yaml || atf_fail "helm refuses $*"
 	to_json <out.yaml >out.json || atf_fail "the chart gives no YAML for $*"
 }
 
 refuses() {		# pattern, argument of helm...
 	pattern=$1
 	shift
-	atf_check -s exit:1 -e match:"$pattern" helm template "$chart" "$@"
+	atf_check -s exit:1 -e match:"$pattern" helm template "$chart" -n kube-system "$@"
 }
 
 # says EXPECTED PROGRAM: the program of jq can use pod, main and variable(NAME).

@@ -41,6 +41,20 @@ node(struct net *net)
 	return host;
 }
 
+/* The daemon must end at its start, with this advice and without the text. */
+static void
+check_refusal(struct host *host, const char *advice)
+{
+	int status;
+
+	host_launch(host);
+	NET_WAIT((status = host_ended(host)) != -1);
+	ATF_CHECK_EQ(1, status);
+	ATF_CHECK(host_log_has(host, "is a public text") &&
+	    host_log_has(host, advice));
+	ATF_CHECK(!host_log_has(host, host->password));
+}
+
 static json_t *
 rotation(struct host *host, const char *key)
 {
@@ -225,16 +239,13 @@ TEST(literal_secret_reference_is_reported)
 		NET_WAIT(net_full_mesh(net));
 		ATF_CHECK(!host_log_has(a, "password changed"));
 		ATF_CHECK(host_log_has(a, "kubectl weave password rotate"));
-		ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+		ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "config reload"));
 		ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));
 		ATF_CHECK(strstr(out, "kubectl weave password rotate") != NULL);
 	}
 	unknown_pod = node(net);
 	strlcpy(unknown_pod->password, LITERAL, sizeof(unknown_pod->password));
-	host_start(unknown_pod);
-	ATF_CHECK(warns(unknown_pod, CAUSE_PASSWORD_PUBLIC));
-	NET_WAIT(host_has_cause(unknown_pod, CAUSE_PASSWORD));
-	host_stop(unknown_pod);
+	check_refusal(unknown_pod, "kubectl weave password rotate");
 	/* The right command continues the rotation. */
 	restart(a, NEW);
 	NET_WAIT(host_connected(a, b));
@@ -242,31 +253,28 @@ TEST(literal_secret_reference_is_reported)
 	ATF_CHECK(!warns(a, CAUSE_PASSWORD_KEPT));
 }
 
-/* A mesh that has a placeholder goes on, and cannot go back to it. */
-TEST(mesh_cannot_return_to_placeholder)
+TEST(plain_host_neither_starts_with_a_placeholder_nor_changes_to_one)
 {
-	struct pair pair = pair_new(NET_ENCRYPTED);
-	struct host *a = pair.a;
+	struct host *a = net_host(net_new(NET_ENCRYPTED));
 	char path[256];
 
 	strlcpy(a->password, PLACEHOLDER, sizeof(a->password));
-	strlcpy(pair.b->password, PLACEHOLDER, sizeof(a->password));
-	pair_start(&pair, PAIR_MTU);
-	ATF_CHECK(warns(a, CAUSE_PASSWORD_PUBLIC));
-	ATF_CHECK(host_doctor_says(a, cause_words(CAUSE_PASSWORD_PUBLIC)));
-	ATF_CHECK(!host_log_has(a, PLACEHOLDER));
+	check_refusal(a, "/dev/urandom");
+	net_run(a->ns,
+	    "WEAVE_PASSWORD=" PLACEHOLDER " %s -n -f /dev/null 2>said; "
+	    "test $? = 1 && grep -q 'is a public text' said",
+	    net_program("weaved"));
+	strlcpy(a->password, NEW, sizeof(a->password));
+	host_start(a);
 	snprintf(path, sizeof(path), "%s/password", a->directory);
-	net_write_file(path, NEW);
-	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
-	NET_WAIT(!warns(a, CAUSE_PASSWORD_PUBLIC));
 	net_write_file(path, PLACEHOLDER);
-	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "config reload"));
 	ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));
 	net_run(a->ns,
 	    "%s -s %s/ctl password stage --file %s 2>&1 | grep -qF '%s'",
 	    net_program("weavectl"), a->directory, path,
 	    cause_words(CAUSE_ROTATION_PUBLIC));
 	net_write_file(path, NEW);
-	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "config reload"));
 	ATF_CHECK(!warns(a, CAUSE_PASSWORD_KEPT));
 }

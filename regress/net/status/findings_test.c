@@ -149,13 +149,6 @@ password_has_blank(bool on)
 	    sizeof(a->password));
 }
 
-static void
-public_password(bool on)
-{
-	strlcpy(a->password, on ? "your-strong-password-here" : NET_PASSWORD,
-	    sizeof(a->password));
-}
-
 /* The eviction stays unfinished, because b cannot write its password. */
 static void
 eviction_fails(bool on)
@@ -783,8 +776,6 @@ static const struct fault faults[] = {
 	.note = true},
     {"mtu_small", CAUSE_MTU_SMALL, PAIR, .options = {"mtu=1000", "mtu=1376"},
 	.note = true},
-    {"password_public", CAUSE_PASSWORD_PUBLIC, ALONE, .change = public_password,
-	.shell = {"rm -r state", ":"}, .stopped = true},
     {"password_kept", CAUSE_PASSWORD_KEPT, ALONE,
 	.shell = {"cp password good && echo your-strong-password-here >password "
 	    "&& { ctl reload; :; }", "cp good password && ctl reload"}},

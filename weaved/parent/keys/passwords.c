@@ -155,45 +155,86 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 	return false;
 }
 
-/* A warning about a placeholder is the more serious, and is not replaced. */
-static void
-check_password(const struct password *password,
-    const struct password_source *source, struct reason *warning)
+/* Returns true if the daemon saves its passwords for its next start. */
+static bool
+keeps_passwords(const struct conf *conf)
 {
-	const char *advice;
-
-	if (password == NULL || warning->cause == CAUSE_PASSWORD_PUBLIC)
-		return;
-	if ((advice = password_placeholder_advice(password)) != NULL)
-		reason_set(warning, CAUSE_PASSWORD_PUBLIC,
-		    DETAIL("%.80s", source->path), advice);
-	else
-		password_warn_of_stray_text(password, source, warning);
+	return conf->set.kubernetes ||
+	    conf->set.password_reload == CONF_PASSWORD_ROTATE;
 }
 
-/*
- * Returns true, with a warning, if the password that was just read is a
- * well-known placeholder and would replace a secret one.
- */
+/* Returns the password that was last in use; see save_for_restart(). */
+static const struct password *
+last_in_use(const struct prev_password_entry entries[PREV_PASSWORDS_MAX])
+{
+	return entries[0].password != NULL ? entries[0].password
+					   : entries[1].password;
+}
+
+/* Returns true if the previous daemon has saved a password that is secret. */
 static bool
-refuse_placeholder(const struct passwords_read *read, size_t kind,
-    const struct password *previous, struct reason *warning)
+has_saved_secret(
+    const struct conf *conf, const struct state *state, size_t kind)
+{
+	struct prev_password_entry entries[PREV_PASSWORDS_MAX];
+	struct prev_password_file *file = NULL;
+	uint8_t secret[MEMFILE_SECRET_LEN];
+	const struct password *last;
+	bool has;
+
+	if (state != NULL && keeps_passwords(conf) &&
+	    state_secret(state, secret, sizeof(secret)) == 0)
+		file = prev_password_new(
+		    conf->control_socket, secret, kind == PASSWORD_HARDENED);
+	explicit_bzero(secret, sizeof(secret));
+	prev_password_load(file, entries);
+	last = last_in_use(entries);
+	has = last != NULL && password_placeholder_advice(last) == NULL;
+	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
+		password_free(entries[i].password);
+	prev_password_free(file);
+	return has;
+}
+
+bool
+passwords_are_secret(const struct conf *conf, const struct state *state,
+    const struct passwords_read *read, char error[CONF_ERROR_MAX])
+{
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
+		const char *advice = read->password[i] == NULL
+		    ? NULL
+		    : password_placeholder_advice(read->password[i]);
+
+		if (advice == NULL || has_saved_secret(conf, state, i))
+			continue;
+		snprintf(error, CONF_ERROR_MAX,
+		    "the password in %.200s is a public text, so anybody could join this mesh; %s",
+		    read->source[i].path, advice);
+		return false;
+	}
+	return true;
+}
+
+/* Returns true, with a warning, if the password just read is a placeholder. */
+static bool
+refuse_placeholder(
+    const struct passwords_read *read, size_t kind, struct reason *warning)
 {
 	const char *advice = password_placeholder_advice(read->password[kind]);
 
-	if (advice == NULL || previous == NULL ||
-	    password_placeholder_advice(previous) != NULL)
-		return false;
-	reason_set(warning, CAUSE_PASSWORD_KEPT,
-	    DETAIL("%.80s", read->source[kind].path), advice);
-	return true;
+	if (advice != NULL)
+		reason_set(warning, CAUSE_PASSWORD_KEPT,
+		    DETAIL("%.80s", read->source[kind].path), advice);
+	return advice != NULL;
 }
 
 void
 passwords_check_read(const struct passwords_read *read, struct reason *warning)
 {
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
-		check_password(read->password[i], &read->source[i], warning);
+		if (read->password[i] != NULL)
+			password_warn_of_stray_text(
+			    read->password[i], &read->source[i], warning);
 }
 
 void
@@ -201,7 +242,7 @@ passwords_check(struct reason *warning)
 {
 	for (int i = 0; i < PASSWORD_KINDS; i++)
 		if (passwords.keyring[i] != NULL)
-			check_password(
+			password_warn_of_stray_text(
 			    keyring_slot(passwords.keyring[i], 0).password,
 			    keyring_source(passwords.keyring[i]), warning);
 	if (passwords.not_used.cause != CAUSE_NONE)
@@ -220,8 +261,6 @@ passwords_free_read(struct passwords_read *read)
 void
 passwords_keep(const struct conf *conf, const struct state *state)
 {
-	bool wanted = conf->set.kubernetes ||
-	    conf->set.password_reload == CONF_PASSWORD_ROTATE;
 	uint8_t secret[MEMFILE_SECRET_LEN];
 
 	/* Also needed if not wanted, to remove what an earlier run saved. */
@@ -233,7 +272,8 @@ passwords_keep(const struct conf *conf, const struct state *state)
 				i == PASSWORD_HARDENED);
 	}
 	explicit_bzero(secret, sizeof(secret));
-	if (!wanted || conf->set.encryption == CONF_ENCRYPTION_NONE)
+	if (!keeps_passwords(conf) ||
+	    conf->set.encryption == CONF_ENCRYPTION_NONE)
 		passwords_forget();
 	else if (passwords.previous[PASSWORD_COMMON] == NULL)
 		log_warn(
@@ -262,17 +302,17 @@ static void
 load_keyring(struct passwords_read *read, enum password_kind kind)
 {
 	struct prev_password_entry entries[PREV_PASSWORDS_MAX];
-	const struct password *old, *last;
+	const struct password *old;
 	struct password **password = &read->password[kind];
 	bool peer_accepted;
 
 	prev_password_load(passwords.previous[kind], entries);
-	/* The password that was last in use; see save_for_restart(). */
-	last = entries[0].password != NULL ? entries[0].password
-					   : entries[1].password;
 	/* Go on with the last password instead of a placeholder. */
-	if (refuse_placeholder(read, kind, last, &passwords.not_used))
-		**password = *last;
+	if (refuse_placeholder(read, kind, &passwords.not_used)) {
+		if (last_in_use(entries) == NULL)
+			fatalx("the saved password has gone");
+		**password = *last_in_use(entries);
+	}
 	passwords.keyring[kind] = keyring_new(&read->source[kind], *password);
 	if (passwords.keyring[kind] == NULL)
 		fatalx("no memory for the password");
@@ -443,8 +483,7 @@ passwords_reload(struct passwords_read *read, const struct conf *conf,
 		const struct keyring *keyring = passwords.keyring[i];
 
 		if (keyring == NULL ||
-		    refuse_placeholder(read, i,
-			keyring_slot(keyring, 0).password, &change.not_used))
+		    refuse_placeholder(read, i, &change.not_used))
 			continue;
 		if ((change.next[i] = keyring_copy(keyring, &change.why)) ==
 		    NULL) {

@@ -43,8 +43,14 @@ typedef void passwords_result(const struct reason *why);
 bool passwords_read(const struct conf *conf, struct passwords_read *read,
     char error[CONF_ERROR_MAX]);
 /*
- * Sets *warning if a password looks like a mistake: it is a well-known
- * placeholder, or begins or ends with whitespace that an editor left.
+ * Returns false, with the reason in "error", if a password that was read is a
+ * well-known placeholder. With a "state", a placeholder passes if the previous
+ * daemon has saved a secret password, which passwords_start() then takes.
+ */
+bool passwords_are_secret(const struct conf *conf, const struct state *state,
+    const struct passwords_read *read, char error[CONF_ERROR_MAX]);
+/*
+ * Sets *warning if a password has stray text, such as an editor's whitespace.
  * passwords_check_read() checks those that were just read,
  * passwords_check() those in use.
  */

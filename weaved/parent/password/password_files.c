@@ -12,6 +12,7 @@
 
 #include "common/log.h"
 #include "weaved/parent/password/password_files.h"
+#include "weaved/parent/password/placeholder.h"
 
 #define TEMPORARY ".tmp"
 #define DIGEST_LEN 8 /* hexadecimal digits for each password in FILE.pair */
@@ -185,6 +186,7 @@ is_in_pair_file(const struct password_files *files, enum password_file which)
  * A second file is obsolete if FILE.pair lists it but no longer lists FILE. One
  * that FILE.pair does not list is accepted, because the operator writes no
  * FILE.pair, and formats 1 to 4 have none.
+ * A placeholder is never accepted as the next password.
  */
 const struct password *
 password_files_second(
@@ -194,6 +196,9 @@ password_files_second(
 	bool obsolete;
 
 	if (second == NULL || password_equal(second, files->file[PASSWORD_NOW]))
+		return NULL;
+	if (which == PASSWORD_NEXT &&
+	    password_placeholder_advice(second) != NULL)
 		return NULL;
 	obsolete = is_in_pair_file(files, which) &&
 	    !is_in_pair_file(files, PASSWORD_NOW);

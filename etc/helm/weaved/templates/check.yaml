@@ -88,13 +88,14 @@ spec:
         {{- if .Values.encryption }}
         - name: WEAVE_PASSWORD
           valueFrom:
-            {{- with .Values.password.secret }}
+            {{- $password := include "weaved.password" . | fromJson }}
+            {{- if or .Values.password.secret (and $cluster.service (not $password.object)) }}
             secretKeyRef:
-              name: {{ quote . }}
-              key: {{ quote $.Values.password.key }}
+              name: {{ quote $password.secret }}
+              key: {{ quote .Values.password.key }}
               optional: true # the daemon reports a missing password
             {{- else }}
-            # A placeholder, because Helm may still have to make its Secret.
+            # A stand-in, because Helm may still have to make its Secret.
             fieldRef:
               fieldPath: metadata.uid
             {{- end }}

@@ -75,14 +75,15 @@ TEST(rotation_that_another_daemon_has_finished_is_followed)
 	passwords_free();
 }
 
-TEST(placeholder_may_replace_only_a_placeholder)
+TEST(placeholder_replaces_no_password)
 {
 	struct reason why;
 
-	setup("changeme");
-	reloads(read_file("password"), &conf, &why);
-	ATF_CHECK(dials_with("password"));
-	reloads(read_file("a secret"), &conf, &why);
+	write_file("password.next", "changeme");
+	setup("a secret");
+	ATF_CHECK(
+	    keyring_slot(passwords_keyring(PASSWORD_COMMON), 1).password ==
+	    NULL);
 	reloads(read_file("changeme"), &conf, &why);
 	ATF_CHECK(dials_with("a secret"));
 	passwords_free();

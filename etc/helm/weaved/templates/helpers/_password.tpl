@@ -9,7 +9,7 @@ numbers, so take "object" and "checksum" from the same one.
 
 Helm makes the Secret by a hook, and only if it must. So a rollback leaves the
 Secret alone, and somebody else may have made it. The revision still stores the
-hook's text.
+hook's text, so the release must be in the Secret's namespace.
 
 Helm repeats password.value at later upgrades. Therefore the Secret's key
 "retired-passwords" has the SHA-256 of the base64 of each former password, and
@@ -42,6 +42,9 @@ and in place of a salt the checksum is slow to compute (scrypt).
     {{- $wanted = $wanted | default $present }}
     {{- if not $given.secret }}{{ $wanted = $wanted | default (randAlphaNum 32 | b64enc) }}{{ end }}
     {{- if ne $wanted $present }}
+      {{- if ne .Release.Namespace "kube-system" }}
+        {{- fail (print "Helm would keep a copy of the password in the namespace " .Release.Namespace ". Install with -n kube-system, or make the Secret yourself; to change the password, run: kubectl weave password rotate") }}
+      {{- end }}
       {{- with $present }}
         {{- $_ := set $data "retired-passwords" (print $retired (sha256sum .) "\n" | b64enc) }}
       {{- end }}
