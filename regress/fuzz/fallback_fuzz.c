@@ -29,9 +29,10 @@ on_broadcast_hops(
 	return 0;
 }
 
-static void
+static bool
 on_want(struct paths *paths, uint64_t peer, uint64_t now)
 {
+	return false;
 }
 
 static const struct overlay_ops ops = {

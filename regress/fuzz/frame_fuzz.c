@@ -7,7 +7,7 @@
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/frame/ping.h"
 #include "weaved/engine/frame/ipv6.h"
-#include "weaved/engine/overlay/arp.h"
+#include "weaved/engine/frame/arp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

@@ -86,7 +86,7 @@ engine_multicast_snoop(const struct frame *frame, uint64_t now)
 	/* This may be a worker, and the main thread runs the tick. */
 	if (engine.lanes > 1 &&
 	    (snoop->changed != changed || snoop->step_due != due))
-		workers_wake(engine.mesh);
+		workers_wake(engine.mesh, 0);
 	return pass;
 }
 
@@ -98,7 +98,7 @@ engine_multicast_guest_arrived(uint64_t now)
 		return;
 	snoop_probe(&state.snoop, now);
 	if (engine.lanes > 1)
-		workers_wake(engine.mesh);
+		workers_wake(engine.mesh, 0);
 }
 
 /*

@@ -224,7 +224,8 @@ node_start(int number)
 	node->number = number;
 	node->watched = -1;
 	conf.ranged = world.ranged[number];
-	conf.sealed_only = (world.sealed_only && number == 1) || conf.ranged;
+	conf.sealed_only = world.sealed_only[number] || conf.ranged;
+	conf.sealed_strictly = conf.sealed_only && world.sealed_strictly;
 	conf.host_key[0] = (uint8_t)number;
 	if (conf.ranged) {
 		conf.ip6map = (struct ip6map){0x0a200000, 12};
@@ -274,6 +275,7 @@ world_connect(int a, int b, bool encrypted, const struct endpoint *through)
 
 	memset(link.keys, 0x42, sizeof(link.keys));
 	link.peer = NAME(b);
+	link.sealed_only = world.sealed_only[b];
 	link.host_key[0] = (uint8_t)b;
 	link.outbound = true;
 	link.local = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)a), 40000};
@@ -283,6 +285,7 @@ world_connect(int a, int b, bool encrypted, const struct endpoint *through)
 	ATF_REQUIRE(overlay_prepare(world.nodes[a].overlay, (uint32_t)b,
 			&link) == CAUSE_NONE);
 	link.peer = NAME(a);
+	link.sealed_only = world.sealed_only[a];
 	link.host_key[0] = (uint8_t)a;
 	link.outbound = false;
 	link.local = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)b), PORT};

@@ -81,7 +81,8 @@ struct world {
 	/* TCP frames may have partial checksums on encrypted connections */
 	bool partial;
 	uint32_t offloads;
-	bool sealed_only; /* that setting, of node 1 */
+	bool sealed_only[NODES + 1];
+	bool sealed_strictly; /* those nodes have "sealed-only: yes" */
 	/* nodes with host-ranges; a key begins with its node's number */
 	bool ranged[NODES + 1];
 	struct message queue[256];

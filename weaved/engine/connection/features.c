@@ -27,6 +27,7 @@ enum key {
 	KEY_WEAVED,
 	KEY_RANGE,
 	KEY_RANGE6,
+	KEY_SEALED_ONLY,
 	KEYS
 };
 
@@ -43,7 +44,8 @@ static const struct {
     [KEY_OVERLAYS] = {"Overlays", false},
     [KEY_WEAVED] = {"Weaved", false},
     [KEY_RANGE] = {"Range", false},
-    [KEY_RANGE6] = {"Range6", false}};
+    [KEY_RANGE6] = {"Range6", false},
+    [KEY_SEALED_ONLY] = {"SealedOnly", false}};
 
 /* Each weaved has these abilities, but 0.10.0 uses only those that we name. */
 static const char *const abilities[] = {
@@ -213,6 +215,7 @@ parse_values(const struct values *values, struct features *features,
 	    sizeof(features->nickname));
 	strlcpy(features->software, values->text[KEY_WEAVED],
 	    sizeof(features->software));
+	features->sealed_only = values->present[KEY_SEALED_ONLY];
 	if (!subnet_parse(values->text[KEY_RANGE], &features->range))
 		features->range = (struct subnet){0};
 	if (!ipnet_parse(values->text[KEY_RANGE6], &features->range6))
@@ -241,7 +244,8 @@ static unsigned
 count_keys(const struct features *features)
 {
 	const bool optional[] = {features->has_short_id, features->has_overlays,
-	    features->range.len != 0, features->range6.family != 0};
+	    features->range.len != 0, features->range6.family != 0,
+	    features->sealed_only};
 	unsigned count = 6; /* the required keys, and KEY_TRUSTED */
 
 	for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++)
@@ -280,6 +284,8 @@ put_map(struct gob_encoder *enc, const struct features *features)
 	if (features->range6.family != 0)
 		put_text(
 		    enc, KEY_RANGE6, ipnet_format(&features->range6, range));
+	if (features->sealed_only)
+		put_text(enc, KEY_SEALED_ONLY, "true");
 }
 
 size_t

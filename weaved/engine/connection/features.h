@@ -42,6 +42,7 @@ struct features {
 	 * if the peer does not run weaved.
 	 */
 	char software[FEATURES_SOFTWARE_MAX];
+	bool sealed_only; /* the peer floods no unicast frame of its pods */
 	/* the peer's ipalloc-range; len is 0 if it has none or did not say */
 	struct subnet range;
 	struct ipnet range6; /* its IPv6 part; family is 0 if there is none */

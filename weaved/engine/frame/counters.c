@@ -24,6 +24,7 @@ overlay_drop_name(enum overlay_drop drop)
 	    [DROP_LOCAL_FLOOD] = "local_flood",
 	    [DROP_NO_ROUTE] = "no_route",
 	    [DROP_READABLE] = "readable",
+	    [DROP_UNKNOWN_MAC] = "unknown_mac",
 	    [DROP_LOOP] = "loop",
 	    [DROP_NO_CONNECTION] = "no_connection",
 	    [DROP_NO_ADDRESS] = "no_address",

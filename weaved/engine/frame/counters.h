@@ -43,8 +43,9 @@ enum overlay_drop {
 	DROP_LOCAL_FLOOD,
 	/* Reasons to drop frames on their way to another peer: */
 	DROP_NO_ROUTE,
-	/* relays could read the frame, which sealed-only forbids */
+	/* sealed-only: the frame could wait no longer for keys for its peer */
 	DROP_READABLE,
+	DROP_UNKNOWN_MAC, /* likewise for an answer from its destination */
 	DROP_LOOP, /* the next hop is where the frame came from */
 	DROP_NO_CONNECTION, /* there is no connection to the next hop */
 	DROP_NO_ADDRESS, /* the neighbour's UDP address is not known yet */

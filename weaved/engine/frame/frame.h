@@ -51,6 +51,7 @@ struct frame {
 	 * with the same headers that follow in the batch.
 	 */
 	bool for_bridge;
+	uint16_t waited; /* ms that the frame has spent in a lane's backlog */
 	/*
 	 * If not NULL, this is a super-frame, which must be cut into these
 	 * segments.

@@ -137,9 +137,8 @@ may_answer(const struct frame *frame, const struct chain *chain)
 	    (is_host(ip + INET_IPV6_DEST) && unicast_mac);
 }
 
-/* Writes the link-local address of a MAC (RFC 4291, appendix A). */
-static void
-put_link_local(uint8_t *out, const uint8_t *mac)
+void
+ipv6_put_link_local(uint8_t *out, const uint8_t *mac)
 {
 	const uint8_t addr[ADDR_LEN] = {0xfe, 0x80, [8] = mac[0] ^ 2, mac[1],
 	    mac[2], 0xff, 0xfe, mac[3], mac[4], mac[5]};
@@ -172,7 +171,7 @@ put_answer_headers(
 	memcpy(ip + INET_IPV6_DEST, from + INET_IPV6_SOURCE, ADDR_LEN);
 	if (ipv6_is_multicast(frame)) {
 		peername_put(name, mac);
-		put_link_local(ip + INET_IPV6_SOURCE, mac);
+		ipv6_put_link_local(ip + INET_IPV6_SOURCE, mac);
 	}
 }
 

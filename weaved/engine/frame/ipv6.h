@@ -13,6 +13,8 @@
 #define IPV6_ERROR_BURST 50 /* errors that need no pause */
 
 bool ipv6_is_multicast(const struct frame *frame);
+/* Writes the link-local address of a MAC (RFC 4291, appendix A). */
+void ipv6_put_link_local(uint8_t *out, const uint8_t *mac);
 
 /*
  * Writes a frame with the error "packet too big", and returns its length. The

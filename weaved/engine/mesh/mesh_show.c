@@ -648,8 +648,7 @@ show_blocked(const struct show *show)
 		if (peer->name == show->mesh->conf.name)
 			continue;
 		path_describe(&show->mesh->paths, peer->name, &path);
-		if (path.kind != CTL_PATH_BLOCKED ||
-		    path.cause == CAUSE_PATH_UNUSED)
+		if (path.kind != CTL_PATH_BLOCKED)
 			continue;
 		reason_set(&warning, CAUSE_SEALED_ONLY,
 		    DETAIL("%s(%s)", peername_format(path.peer, name),

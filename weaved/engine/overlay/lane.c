@@ -59,6 +59,9 @@ make_queues(
 	lane->remote = fq_new(lane->pool, 0, REMOTE_PARTS, seed);
 	if (lane->remote == NULL)
 		return false;
+	lane->backlog = backlog_new();
+	if (lane->backlog == NULL)
+		return false;
 	lane->coalesce = coalesce_new(joining);
 	return lane->coalesce != NULL;
 }
@@ -108,6 +111,7 @@ lane_free(struct lane *lane)
 	if (lane->tap_out.fd != -1)
 		close(lane->tap_out.fd);
 	coalesce_free(lane->coalesce);
+	backlog_free(lane->backlog);
 	fq_free(lane->local);
 	fq_free(lane->remote);
 	packet_pool_free(lane->pool);
@@ -117,7 +121,7 @@ lane_free(struct lane *lane)
 bool
 lane_has_work(const struct lane *lane)
 {
-	return !fq_empty(lane->local) || !fq_empty(lane->remote);
+	return !fq_empty(lane->local) || !fq_empty(lane->remote) || lane->retry;
 }
 
 /*
@@ -156,7 +160,7 @@ end_batch_and_release(struct lane *lane, uint64_t now)
 	if (lane->number != 0 &&
 	    (overlay->due < overlay->promised || lock_calls_pending() ||
 		overlay->ops->urgent(overlay->mesh)))
-		overlay->ops->wake(overlay->mesh);
+		overlay->ops->wake(overlay->mesh, 0);
 	lane->deferring = false;
 	overlay->lane = overlay->lanes[0];
 	overlay->pool = overlay->lane->pool;
@@ -260,7 +264,7 @@ read_tap(struct lane *lane)
 	return bytes;
 }
 
-/* Forwards one batch of the frames that wait in lane->local. */
+/* Forwards the backlog if that is due, and then one batch of lane->local. */
 static void
 serve_local(struct lane *lane, uint64_t now)
 {
@@ -270,6 +274,8 @@ serve_local(struct lane *lane, uint64_t now)
 	struct fq_frame frame;
 
 	now = lane_lock(lane, now);
+	if (lane->retry)
+		overlay_backlog_retry(lane, now);
 	for (int i = 0;
 	    i < TAP_BATCH && bytes < most && fq_next(lane->local, &frame);
 	    i++) {
@@ -291,7 +297,7 @@ lane_tap_readable(struct lane *lane, uint64_t now)
 {
 	size_t bytes = read_tap(lane);
 
-	if (!fq_empty(lane->local))
+	if (!fq_empty(lane->local) || lane->retry)
 		serve_local(lane, now);
 	return bytes;
 }

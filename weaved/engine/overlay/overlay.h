@@ -42,7 +42,13 @@ struct overlay_conf {
 	 */
 	bool fast_always;
 	unsigned threads; /* number of lanes besides lane 0 */
-	bool sealed_only; /* give relays no unicast frame that they can read */
+	/* give this host's unicast frames only to their receiver to read */
+	bool sealed_only;
+	/*
+	 * "sealed-only: yes": make no exception for peers in trusted-subnets,
+	 * and flood no unicast frame of other hosts either
+	 */
+	bool sealed_strictly;
 	struct ip6map ip6map;
 	bool ranged; /* see overlay_set_ranges(); needs sealed_only */
 	uint8_t host_key[CTL_HOST_KEY_LEN]; /* this host's public key */
@@ -97,7 +103,7 @@ struct overlay_ops {
 	bool (*own_packet)(struct mesh *mesh, bool tcp, struct endpoint from,
 	    struct endpoint to, uint64_t now);
 	/* See paths_want(), which may be NULL, and punch_may_answer(). */
-	void (*want)(struct paths *paths, uint64_t peer, uint64_t now);
+	bool (*want)(struct paths *paths, uint64_t peer, uint64_t now);
 	bool (*may_answer)(
 	    const struct paths *paths, uint64_t peer, struct endpoint from);
 	/* See paths_next_relay(). */
@@ -141,11 +147,12 @@ struct overlay_ops {
 	 */
 	void (*yield)(struct mesh *mesh);
 	/*
-	 * Only for conf.threads: see mesh_urgent(). wake() must make the thread
-	 * of lane 0 call mesh_tick() and overlay_tick() soon.
+	 * Only for conf.threads: see mesh_urgent(). wake() must make this
+	 * lane's thread call lane_tap_readable() soon, and that of lane 0 also
+	 * mesh_tick() and overlay_tick().
 	 */
 	bool (*urgent)(const struct mesh *mesh);
-	void (*wake)(struct mesh *mesh);
+	void (*wake)(struct mesh *mesh, unsigned lane);
 };
 
 struct overlay *overlay_new(const struct overlay_conf *conf,

@@ -182,6 +182,7 @@ overlay_prepare(
 	conn->has_key = link->has_key;
 	conn->shortcut = link->shortcut;
 	conn->pings = link->pings;
+	conn->sealed_only = link->sealed_only;
 	conn->offers = link->extended && link->version == WIRE_VERSION_NEW;
 	conn->due = UINT64_MAX;
 	conn->holder.name = link->peer;

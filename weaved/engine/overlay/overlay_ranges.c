@@ -269,9 +269,8 @@ send_to_peer(struct overlay *overlay, uint64_t peer, const struct range *range,
 	struct overlay_conn *conn = overlay_conn_of_peer(overlay, peer);
 
 	if (conn == NULL) {
-		if (overlay->ops->want != NULL)
-			overlay->ops->want(overlay->conf.paths, peer, now);
-		overlay_drop(overlay, DROP_NO_CONNECTION);
+		frame->last = peer;
+		fallback_await_keys(overlay, frame, now);
 	} else if (range == NULL ||
 	    range_is_of(range, peer, conn->holder.key)) {
 		send_to(conn, frame, now);

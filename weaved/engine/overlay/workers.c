@@ -46,6 +46,7 @@ struct worker {
 	struct lane *lane; /* NULL until workers_attach_lane() */
 	int inner;
 	int outer; /* unused by worker 0, because the event loop waits for it */
+	int wake; /* eventfd(2) by which the others wake this worker */
 	struct busy_poll busy_poll;
 	/* only worker 0: the event loop, not "inner", watches socket and TAP */
 	bool in_loop;
@@ -59,7 +60,6 @@ static bool may_poll;
 static workers_watch *loop_watch;
 /* TAP with the frames that the fast path leaves to us; worker 0 reads it */
 static int miss_fd = -1;
-static int wake_fd = -1; /* eventfd(2) by which the others wake worker 0 */
 static bool woken; /* worker 0 has not run since the last wake-up */
 
 static bool
@@ -164,6 +164,16 @@ worker_main(void *arg)
 	return NULL;
 }
 
+/* Each write triggers a new event, so nobody needs to read the counter. */
+static bool
+worker_open_wake(struct worker *worker)
+{
+	worker->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	return worker->wake != -1 &&
+	    watch(
+		worker->inner, EPOLL_CTL_ADD, worker->wake, EPOLLIN | EPOLLET);
+}
+
 static bool
 worker_spawn(struct worker *worker)
 {
@@ -171,6 +181,7 @@ worker_spawn(struct worker *worker)
 
 	return (worker->inner = epoll_create1(EPOLL_CLOEXEC)) != -1 &&
 	    (worker->outer = epoll_create1(EPOLL_CLOEXEC)) != -1 &&
+	    worker_open_wake(worker) &&
 	    (errno = pthread_create(&thread, NULL, worker_main, worker)) == 0;
 }
 
@@ -183,11 +194,7 @@ workers_start(unsigned count, bool poll, workers_watch *watch_in_loop)
 	self->inner = epoll_create1(EPOLL_CLOEXEC);
 	if (self->inner == -1 || count == 1)
 		return self->inner;
-	/*
-	 * Each write triggers a new event, so nobody needs to read the counter.
-	 */
-	if ((wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) == -1 ||
-	    !watch(self->inner, EPOLL_CTL_ADD, wake_fd, EPOLLIN | EPOLLET))
+	if (!worker_open_wake(self))
 		return -1;
 	/* To manage further heaps, malloc(3) would open files. */
 	mallopt(M_ARENA_MAX, 1);
@@ -298,12 +305,14 @@ workers_watch_write(struct mesh *mesh, int fd, bool on)
 }
 
 void
-workers_wake(struct mesh *mesh)
+workers_wake(struct mesh *mesh, unsigned lane)
 {
 	uint64_t one = 1;
 	const struct iovec iov = {&one, sizeof(one)};
 
+	if (lane == 0 && woken)
+		return;
 	/* The sandbox allows writev(2), but not write(2). */
-	if (!woken)
-		woken = writev(wake_fd, &iov, 1) != -1;
+	if (writev(workers[lane].wake, &iov, 1) != -1 && lane == 0)
+		woken = true;
 }

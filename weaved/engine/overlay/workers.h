@@ -41,6 +41,6 @@ void workers_catch_up(void);
 
 /* See overlay_ops.watch_write and .wake. */
 void workers_watch_write(struct mesh *mesh, int fd, bool on);
-void workers_wake(struct mesh *mesh);
+void workers_wake(struct mesh *mesh, unsigned lane);
 
 #endif

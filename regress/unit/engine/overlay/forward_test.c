@@ -3,6 +3,8 @@
  * MAC addresses move at once, but not by a loop behind the bridge. Floods are
  * avoided or limited where that is possible.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
 #include "regress/lib/test.h"
@@ -20,6 +22,8 @@ struct last_seen {
 	unsigned unrouted;
 	unsigned injected;
 	unsigned test_frames;
+	unsigned postponed;
+	uint8_t frame[LOCATE_LEN_MAX]; /* start of the latest frame sent */
 };
 
 static bool seen_peer_known(void *, uint64_t);
@@ -32,6 +36,19 @@ static void seen_inject(void *, const struct frame *, uint64_t);
 static void seen_bench(void *, const struct frame *, uint64_t);
 static struct frame bench_frame(uint8_t[BENCH_FRAME_MIN]);
 
+static bool
+seen_floods(void *arg, uint64_t peer)
+{
+	return true;
+}
+
+static bool
+seen_postpone(void *arg, const struct frame *frame, bool extend, uint64_t now)
+{
+	((struct last_seen *)arg)->postponed++;
+	return true;
+}
+
 static const struct forward_ops ops = {.peer_known = seen_peer_known,
     .next_hop = seen_next_hop,
     .broadcast_hops = seen_broadcast_hops,
@@ -39,7 +56,9 @@ static const struct forward_ops ops = {.peer_known = seen_peer_known,
     .send = seen_send,
     .send_unrouted = seen_send_unrouted,
     .inject = seen_inject,
-    .bench = seen_bench};
+    .bench = seen_bench,
+    .floods = seen_floods,
+    .postpone = seen_postpone};
 
 static bool
 seen_peer_known(void *arg, uint64_t peer)
@@ -75,6 +94,8 @@ seen_send(
 {
 	((struct last_seen *)arg)->sent++;
 	((struct last_seen *)arg)->last = neighbour;
+	memcpy(((struct last_seen *)arg)->frame, frame->data,
+	    MIN(frame->len, LOCATE_LEN_MAX));
 }
 
 static void
@@ -285,58 +306,54 @@ TEST(unknown_unicast_is_limited_per_pod)
 	ATF_CHECK_EQ(8, counted.drop[DROP_LOCAL_FLOOD]);
 }
 
-/* A frame for an unknown MAC goes to the owner of its address, or nowhere. */
-TEST(sealed_only_does_not_flood_unicast)
+/* A stream of 5 s, with 1000 frames a second, to an address of THIRD. */
+TEST(probes_ask_likely_owner_first_and_slow_down)
 {
-	static const struct {
-		uint8_t bytes[60];
-		unsigned sent;
-	} cases[] = {
-	    {{2, [6] = 4, [12] = 8, 0, 0x45, 0, 0, 46, [30] = 10, 0, THIRD, 1},
-		1},
-	    {{2, [6] = 4, [12] = 8, 6, [38] = 10, 0, THIRD, 1}, 1},
-	    {{2, [6] = 4, [12] = 0x86, 0xdd, 0x60, [38] = 0xfd, [50] = 10, 0,
-		 THIRD, 1},
-		1},
-	    {{2, [6] = 4, [12] = 0x86, 0xdd, 0x60, [38] = 0xfe, [50] = 10, 0,
-		 THIRD, 1},
-		0},
-	    {{2, [6] = 4, [12] = 8, 6, [38] = 10, 0, OURS, 1}, 0},
-	    {{2, [6] = 4, [12] = 0x88, 0x99}, 0},
-	    {{0x33, 0x33, [6] = 4, [12] = 0x86, 0xdd}, 2}, /* multicast */
-	};
-	struct overlay_counters counters = {0};
-	struct last_seen last_seen;
-	static struct forward forward;
-	uint8_t bytes[60];
-	struct frame frame;
+	const uint8_t bytes[60] = {
+	    2, [6] = 4, [12] = 8, 0, 0x45, 0, 0, 46, [30] = 10, 0, THIRD, 1};
+	uint64_t now = 1000;
 
-	forward = (struct forward){.ours = OURS,
-	    .sealed_only = true,
-	    .ip6map = {0x0a000000, 16},
-	    .macs = mactable_new(16),
-	    .counters = &counters,
-	    .ops = &ops,
-	    .arg = &last_seen};
-	ATF_REQUIRE(ipnet_parse("fd00::/64", &forward.ip6map.prefix));
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		last_seen = (struct last_seen){0};
-		memcpy(bytes, cases[i].bytes, sizeof(bytes));
-		frame = (struct frame){.data = bytes, .len = sizeof(bytes)};
-		frame_decode(&frame);
-		forward_local(&forward, &frame, 1000);
-		ATF_CHECK_EQ_MSG(cases[i].sent, last_seen.sent, "case %zu", i);
-		ATF_CHECK(last_seen.sent == 0 || last_seen.last == THIRD);
+	host.sealed_only = true;
+	give(OURS, bytes, now);
+	ATF_CHECK(saw.sent == 1 && saw.last == THIRD && saw.injected == 0);
+	ATF_CHECK_EQ(ETHERTYPE_ARP, be16dec(saw.frame + 12));
+	while (++now <= 1000 + LOCATE_PAUSE)
+		give(OURS, bytes, now);
+	ATF_CHECK(saw.sent == 3 && saw.injected == 1);
+	for (; now < 6000; now++)
+		give(OURS, bytes, now);
+	ATF_CHECK_EQ(5000, saw.postponed);
+	/* Three kinds, at 0.2, 0.4, 0.8, 1.6, 2.6, 3.6 and 4.6 s. */
+	ATF_CHECK_EQ(1 + 3 * 7, saw.injected);
+}
+
+TEST(probe_has_vlan_tag_of_its_frame)
+{
+	const uint8_t bytes[60] = {2, [6] = 4, [12] = 0x81, 0, 0, 7, 8, 0, 0x45,
+	    0, 0, 42, [34] = 10, 0, THIRD, 1};
+
+	host.sealed_only = true;
+	give(OURS, bytes, 1000);
+	ATF_CHECK_EQ(0x81000007, be32dec(saw.frame + 12));
+	ATF_CHECK_EQ(ETHERTYPE_ARP, be16dec(saw.frame + 16));
+	ATF_CHECK_EQ(0x0a000301, be32dec(saw.frame + 18 + ARP_TARGET_IP));
+}
+
+TEST(probes_are_limited_per_pod)
+{
+	uint8_t bytes[60] = {2, [6] = 4, [12] = 0x88, 0xb6};
+	unsigned before;
+
+	host.sealed_only = true;
+	for (uint32_t i = 1; i <= 10 * FORWARD_LOCATE_RATE; i++) {
+		be32enc(bytes + 2, i);
+		give(OURS, bytes, 1000);
 	}
-	/* Nor is a frame flooded that another host has sealed for us. */
-	last_seen = (struct last_seen){0};
-	memcpy(bytes, cases[0].bytes, sizeof(bytes));
-	frame = (struct frame){
-	    .data = bytes, .len = sizeof(bytes), .first = OTHER, .last = OURS};
-	frame_decode(&frame);
-	forward_remote(&forward, OTHER, &frame, 1000);
-	ATF_CHECK(last_seen.injected == 1 && last_seen.sent == 0);
-	mactable_free(forward.macs);
+	before = saw.injected;
+	ATF_CHECK(before > 0 && before <= FORWARD_LOCATE_RATE);
+	bytes[2] = bytes[11] = 3;
+	give(OURS, bytes, 1000);
+	ATF_CHECK_EQ(before + 1, saw.injected);
 }
 
 static struct {
@@ -429,10 +446,12 @@ TEST(truncated_address_has_no_owner)
 	host.sealed_only = true;
 	host.ip6map = (struct ip6map){0x0a000000, 16};
 	ATF_REQUIRE(ipnet_parse("fd00::/64", &host.ip6map.prefix));
-	ATF_CHECK_EQ(1, copies(arp, sizeof(arp)));
-	ATF_CHECK_EQ(0, copies(arp, sizeof(arp) - 1));
-	ATF_CHECK_EQ(1, copies(ipv6, sizeof(ipv6)));
-	ATF_CHECK_EQ(0, copies(ipv6, sizeof(ipv6) - 1));
+	for (size_t cut = 0; cut <= 1; cut++) {
+		host.locate = (struct locate){0};
+		ATF_CHECK_EQ(1 + cut, copies(arp, sizeof(arp) - cut));
+		host.locate = (struct locate){0};
+		ATF_CHECK_EQ(1 + cut, copies(ipv6, sizeof(ipv6) - cut));
+	}
 }
 
 TEST(only_real_report_for_solicited_node_group_stays_on_host)

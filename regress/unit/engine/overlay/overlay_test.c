@@ -125,7 +125,7 @@ OVERLAY_TEST(outer_frame_brings_only_frames_of_peer,
  * loop may do while the lane decrypts: it replaces the connection.
  */
 static void
-replace_connection(struct mesh *mesh)
+replace_connection(struct mesh *mesh, unsigned lane)
 {
 	if (overlay_conn_find(overlay, 1) != NULL) {
 		connect_to_1(2, true, false);

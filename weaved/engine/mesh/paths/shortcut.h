@@ -8,10 +8,17 @@
 #ifndef ENGINE_MESH_PATHS_SHORTCUT_H
 #define ENGINE_MESH_PATHS_SHORTCUT_H
 
+#include <sys/queue.h>
+
 #include "weaved/engine/connection/connection.h"
 
 #define SHORTCUT_CHANNEL "weaved-stream"
-#define SHORTCUTS_MAX 256 /* the parent allows 1024 sessions in all */
+/*
+ * Most shortcuts and neighbours together; beyond that, the idlest shortcut
+ * ends. The parent allows 1024 sessions, and needs some for replacing
+ * connections.
+ */
+#define SHORTCUTS_MAX 1000
 #define SHORTCUT_IDLE 300000 /* ms after its last use that a shortcut ends */
 
 struct paths;
@@ -19,6 +26,7 @@ struct paths;
 /* State of the shortcut to one peer. It outlives the connection. */
 struct shortcut {
 	RB_ENTRY(shortcut) entry;
+	TAILQ_ENTRY(shortcut) turn; /* linked only while "waits" is true */
 	uint64_t peer;
 	uint64_t uid; /* the peer's UID at the last check */
 	struct connection *conn; /* NULL if there is none */
@@ -58,7 +66,7 @@ RB_PROTOTYPE(shortcut_tree, shortcut, entry, shortcut_compare)
 struct shortcuts {
 	struct shortcut_tree tree; /* at most one for each known peer */
 	size_t open; /* how many of them have a connection */
-	size_t waiting; /* how many of them have "waits" set */
+	TAILQ_HEAD(, shortcut) waiting; /* to be opened, in this order */
 	/* when to scan for peers that the parent needs a session with */
 	uint64_t check_at;
 	/* rate limit (ratelimit.h) of handshakes that we begin */
@@ -77,9 +85,10 @@ bool shortcuts_reach_all(struct paths *paths, uint64_t now);
 /*
  * Call this while frames pass between this host and a peer. If the peer is no
  * neighbour, opens a shortcut to it or keeps that open. Also looks for a direct
- * path, or a better one.
+ * path, or a better one. Returns true if the handshake has not failed, but only
+ * waits for its turn.
  */
-void paths_want(struct paths *paths, uint64_t peer, uint64_t now);
+bool paths_want(struct paths *paths, uint64_t peer, uint64_t now);
 /* Ends the shortcut to a peer that has become a neighbour. */
 void shortcut_close(struct paths *paths, uint64_t peer, uint64_t now);
 /* Forgets a peer that has left the topology. */

@@ -157,6 +157,31 @@ talk(unsigned seconds)
 	}
 }
 
+static enum ctl_path_kind
+path_kind(void)
+{
+	struct ctl_path row;
+
+	path_describe(&net.nodes[1].mesh->paths, net.nodes[2].conf.name, &row);
+	return (enum ctl_path_kind)row.kind;
+}
+
+/* Without keys no frame passes, so the backoff must not prolong an outage. */
+TEST(blocked_path_returns_within_seconds)
+{
+	begin();
+	net.nodes[1].conf.sealed_only = true;
+	mesh_reconfigure(net.nodes[1].mesh, &net.nodes[1].conf, net.now);
+	ATF_CHECK_EQ(CTL_PATH_SEALED, path_kind());
+	net.nodes[2].kx_slow = true;
+	talk(300);
+	ATF_CHECK_EQ(CTL_PATH_BLOCKED, path_kind());
+	net.nodes[2].kx_slow = false;
+	talk(15);
+	ATF_CHECK(is_up(1));
+	meshes_free(&net);
+}
+
 /* Bytes that a relay has lost come again, even if no later ones follow. */
 TEST(lost_bytes_are_resent)
 {
@@ -470,21 +495,73 @@ TEST(invented_peers_are_bounded)
 	inject(net.nodes[0].conf.name, 0, 1, 0);
 	inject(net.nodes[1].conf.name, 0, 1, 0);
 	ATF_CHECK_EQ(0, mesh->paths.shortcuts.open);
-	for (uint64_t i = 0; i < 1000; i++) {
+	for (uint64_t i = 0; i < 1500; i++) {
 		ATF_REQUIRE(topology_add(mesh->topology, UNKNOWN_PEERS + i, "",
 				1, false, 0) != NULL);
 		inject(UNKNOWN_PEERS + i, 0, 1, 0);
 		inject(UNKNOWN_PEERS + i, 0, 2, 0);
 	}
-	ATF_CHECK_EQ(SHORTCUTS_MAX, mesh->paths.shortcuts.open);
-	want(1);
-	ATF_CHECK_EQ(CAUSE_PATH_LIMIT, shortcut(1)->ended);
+	ATF_CHECK_EQ(
+	    SHORTCUTS_MAX, mesh->nneighbours + mesh->paths.shortcuts.open);
 	meshes_run(&net, 20000);
 	/* Only the shortcut by which nodes 1 and 2 meet may be left. */
 	ATF_CHECK_EQ(is_up(1), mesh->paths.shortcuts.open);
 	want(1);
 	meshes_run(&net, 100);
 	ATF_CHECK(is_up(1));
+	meshes_free(&net);
+}
+
+/* Gives node 1 a shortcut to each of so many peers, which then are in use. */
+static void
+fill(size_t count)
+{
+	for (uint64_t i = 0; i < count; i++) {
+		ATF_REQUIRE(topology_add(net.nodes[1].mesh->topology,
+				UNKNOWN_PEERS + i, "", 1, false, 0) != NULL);
+		inject(UNKNOWN_PEERS + i, 0, 1, 0);
+	}
+}
+
+TEST(idlest_shortcut_gives_way_to_new_peer)
+{
+	struct paths *paths;
+
+	begin();
+	paths = &net.nodes[1].mesh->paths;
+	fill(SHORTCUTS_MAX - 1);
+	net.now++;
+	for (uint64_t i = 0; i < SHORTCUTS_MAX - 1; i++)
+		if (i != 7)
+			paths_want(paths, UNKNOWN_PEERS + i, net.now);
+	want(1);
+	shortcuts_tick(paths, net.now);
+	ATF_CHECK_EQ(SHORTCUTS_MAX - 1, paths->shortcuts.open);
+	ATF_CHECK(shortcut_find(paths, UNKNOWN_PEERS + 7)->conn == NULL);
+	meshes_run(&net, 100);
+	ATF_CHECK(is_up(1) && is_up(2));
+	meshes_free(&net);
+}
+
+/* Node 2 has the lowest ID, but comes last. Its frames may wait that long. */
+TEST(shortcuts_open_in_order_of_need)
+{
+	struct paths *paths;
+	uint64_t peer;
+
+	begin();
+	paths = &net.nodes[1].mesh->paths;
+	peer = net.nodes[2].conf.name;
+	for (uint64_t i = 0; i < 50; i++) {
+		ATF_REQUIRE(topology_add(paths->topology, UNKNOWN_PEERS + i, "",
+				1, false, 0) != NULL);
+		paths_want(paths, UNKNOWN_PEERS + i, net.now);
+	}
+	want(1);
+	meshes_run(&net, 500);
+	ATF_CHECK(paths_want(paths, peer, net.now) && !is_up(1));
+	meshes_run(&net, 1000);
+	ATF_CHECK(!paths_want(paths, peer, net.now) && is_up(1));
 	meshes_free(&net);
 }
 

@@ -3,8 +3,8 @@
  * first can go to the owner of the address alone. A repeated one must go to all
  * hosts, because the address may be in use elsewhere.
  */
-#ifndef ENGINE_OVERLAY_ARP_H
-#define ENGINE_OVERLAY_ARP_H
+#ifndef ENGINE_FRAME_ARP_H
+#define ENGINE_FRAME_ARP_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* Parses and builds ARP messages, and remembers recent requests; see arp.h. */
-#include "weaved/engine/overlay/arp.h"
+#include "weaved/engine/frame/arp.h"
 
 #include <string.h>
 
