@@ -168,13 +168,24 @@ headers_len(struct __sk_buff *skb)
 }
 
 static __always_inline int
-is_too_long(struct __sk_buff *skb)
+is_too_long(struct __sk_buff *skb, __u32 mtu)
 {
 	__u32 len = skb->len;
 
 	if (skb->gso_size != 0)
 		len = headers_len(skb) + skb->gso_size;
-	return len > fast.mtu + ETH_HLEN;
+	return len > mtu + ETH_HLEN;
+}
+
+/* Returns true if the engine must fragment or refuse a received frame. */
+static __always_inline int
+is_too_long_for_pods(struct __sk_buff *skb)
+{
+	__u32 at;
+
+	return is_too_long(skb, fast.least_mtu) &&
+	    (find_transport(skb, &at) != IPPROTO_TCP ||
+		is_too_long(skb, fast.mtu));
 }
 
 /*
@@ -198,7 +209,7 @@ fast_out(struct __sk_buff *skb)
 	 */
 	if (to == NULL || bpf_skb_load_bytes(skb, 0, data, sizeof(data)) != 0 ||
 	    self >= FAST_IDS || (data[0] & GROUP_BIT) != 0 ||
-	    skb->vlan_present || is_too_long(skb) ||
+	    skb->vlan_present || is_too_long(skb, fast.mtu) ||
 	    mac_find(data + ETH_ALEN, &source) != self)
 		return TC_ACT_OK;
 	id = mac_find(data, &destination);
@@ -255,7 +266,8 @@ fast_in(struct __sk_buff *skb)
 	 */
 	if (key.tunnel_id >> ID_BITS == self && (data[0] & GROUP_BIT) == 0 &&
 	    *(volatile __u64 *)&peer->hop >> 32 == key.remote_ipv4 &&
-	    !is_too_long(skb) && mac_find(data, &destination) == self &&
+	    !is_too_long_for_pods(skb) &&
+	    mac_find(data, &destination) == self &&
 	    mac_find(data + ETH_ALEN, &source) == id) {
 		count_and_mark_used(
 		    skb, source, &peer->packets_in, &peer->bytes_in);

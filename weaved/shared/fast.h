@@ -47,7 +47,8 @@ struct fast_peer {
 struct fast {
 	__u32 self; /* our short id, or FAST_IDS to pass no frames at all */
 	__u32 mtu; /* IP packets longer than this are left to the engine */
-	__u64 port; /* port of the mesh */
+	__u32 least_mtu; /* likewise for received packets other than TCP */
+	__u32 port; /* port of the mesh */
 	struct fast_peer peers[FAST_IDS]; /* indexed by short id */
 	struct fast_mac macs[FAST_SLOTS];
 };

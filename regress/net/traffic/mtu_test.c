@@ -1,6 +1,6 @@
 /*
  * Underlays with an MTU of 576 to 9000 bytes, and one that silently drops large
- * packets. If a pod's packet has the flag "don't fragment", it arrives only if
+ * packets. If a pod's ping has the flag "don't fragment", it arrives only if
  * the underlay's MTU has room for the packet and the overhead. Otherwise the
  * pod is told which size fits. Broadcasts and multicasts always arrive.
  */

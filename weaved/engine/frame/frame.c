@@ -176,12 +176,30 @@ frame_make_too_big(
 	return FRAME_ETHERNET + IP_MIN + icmp_len;
 }
 
+enum frame_sizing
+frame_sizing(const struct frame *frame)
+{
+	struct inet inet;
+	uint8_t protocol;
+
+	if (!inet_find_ip(frame->data, frame->len, &inet))
+		return SIZING_DATAGRAM;
+	protocol = frame->data[inet.ip +
+	    (inet.ipv6 ? INET_IPV6_NEXT : INET_IPV4_PROTOCOL)];
+	if (protocol == INET_TCP)
+		return SIZING_TCP;
+	return protocol == (inet.ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP)
+	    ? SIZING_PING
+	    : SIZING_DATAGRAM;
+}
+
 void
 frame_clear_df(uint8_t *data, uint16_t id)
 {
 	uint8_t *ip = data + FRAME_ETHERNET;
 
-	put16(ip + INET_IPV4_ID, id);
+	if ((get16(ip + INET_IPV4_FLAGS) & INET_FRAGMENT) == 0)
+		put16(ip + INET_IPV4_ID, id);
 	put16(ip + INET_IPV4_FLAGS, get16(ip + INET_IPV4_FLAGS) & ~IP_FLAG_DF);
 	put_checksum(ip, (size_t)(ip[0] & 0x0f) * 4, INET_IPV4_CHECKSUM);
 }

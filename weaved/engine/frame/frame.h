@@ -86,7 +86,17 @@ bool frame_answerable(const struct frame *frame);
 size_t frame_make_too_big(
     const struct frame *frame, uint32_t mtu, uint8_t out[FRAME_TOO_BIG_MAX]);
 
-/* Clears DF in a FRAME_IPV4 and sets its identification. */
+/* What an IP packet that is too big gets, if it forbids fragments. */
+enum frame_sizing {
+	SIZING_DATAGRAM, /* fragments, because nobody would send it again */
+	SIZING_PING, /* an ICMP error if the path is to be measured */
+	SIZING_TCP /* an ICMP error, after which it comes in smaller segments */
+};
+
+/* Looks at the first header after that of IP. Takes any decoded frame. */
+enum frame_sizing frame_sizing(const struct frame *frame);
+
+/* Clears DF in a FRAME_IPV4, and sets its id unless it is a fragment. */
 void frame_clear_df(uint8_t *data, uint16_t id);
 
 /*

@@ -226,8 +226,11 @@ typedef void overlay_ranges_cb(enum cause cause, uint64_t host, uint32_t addr);
 void overlay_ranges_problems(
     struct overlay *overlay, overlay_ranges_cb *report, uint64_t now);
 
-/* Changes conf.mtu, also for present connections. */
-void overlay_set_mtu(struct overlay *overlay, uint32_t mtu);
+/*
+ * Changes conf.mtu, also for present connections. "port_mtu" is the smallest
+ * MTU of a pod on the bridge, or 0 if there is none.
+ */
+void overlay_set_mtu(struct overlay *overlay, uint32_t mtu, uint32_t port_mtu);
 /* Returns conf.offloads without those that turned out not to work. */
 uint32_t overlay_offloads(const struct overlay *overlay);
 /* Returns how many frames from the TAP were dropped in full queues. */

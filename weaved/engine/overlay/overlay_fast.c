@@ -172,6 +172,7 @@ update_table(struct overlay *overlay, uint64_t now)
 		update_hop(conn, now);
 	fast->table->port = overlay->conf.port;
 	fast->table->mtu = overlay->conf.mtu;
+	fast->table->least_mtu = overlay->least_mtu;
 	fast->table->self = fast->on ? self : FAST_IDS;
 }
 

@@ -141,7 +141,7 @@ write_fragments(
     struct overlay *overlay, struct frame frame, uint8_t *copy, uint8_t *out)
 {
 	uint32_t id = (uint32_t)overlay->conf.name + overlay->next_ip_id++;
-	uint32_t mtu = overlay->conf.mtu;
+	uint32_t mtu = overlay->least_mtu;
 	size_t offset = 0, len;
 
 	lane_inject_deferred(overlay->lane); /* to keep frames in order */
@@ -162,18 +162,28 @@ write_fragments(
 	}
 }
 
+/*
+ * We do not know at which port the receiver is, so datagrams are cut for the
+ * smallest. TCP needs no such help, because that pod asks for small segments.
+ */
 bool
 overlay_handle_oversize(
     struct overlay *overlay, const struct frame *frame, uint64_t now)
 {
+	bool above_setting = frame->len > overlay->conf.mtu + FRAME_ETHERNET;
+	enum frame_sizing sizing = frame_sizing(frame);
 	struct packet *copy, *out;
 
-	if (answer_too_big(overlay, frame, now)) {
+	if (!above_setting && sizing == SIZING_TCP)
+		return false;
+	if (above_setting &&
+	    (sizing != SIZING_DATAGRAM || ipv6_is_multicast(frame)) &&
+	    answer_too_big(overlay, frame, now)) {
 		overlay_drop(overlay, DROP_TOO_BIG_ANSWERED);
 		return true;
 	}
 	if (frame->class != FRAME_IPV4 &&
-	    !ipv6_can_fragment(frame, overlay->conf.mtu))
+	    !ipv6_can_fragment(frame, overlay->least_mtu))
 		return false;
 	copy = packet_get(overlay->pool);
 	out = packet_get(overlay->pool);

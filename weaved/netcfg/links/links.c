@@ -331,6 +331,14 @@ links_mtu(struct reason *warning)
 	return links.conf.mtu;
 }
 
+uint32_t
+links_port_mtu(void)
+{
+	const uint32_t mtu = links.ports.smallest.mtu;
+
+	return mtu == 0 || mtu >= links.conf.mtu ? 0 : MAX(mtu, MTU_MIN);
+}
+
 static bool
 get_or_make_bridge(struct netlink_link *bridge, char *error)
 {

@@ -114,6 +114,8 @@ bool links_erase(struct reason *why);
  * what others may send to it, otherwise to CAUSE_NONE.
  */
 uint32_t links_mtu(struct reason *warning);
+/* Returns the smallest MTU of a pod if new pods get more, otherwise 0. */
+uint32_t links_port_mtu(void);
 /* Restores and logs whatever somebody has removed since links_setup(). */
 void links_repair(void);
 /*

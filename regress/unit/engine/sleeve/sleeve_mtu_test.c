@@ -50,12 +50,12 @@ OVERLAY_TEST(
 	ATF_CHECK_EQ(1376 - 20, whole);
 
 	/*
-	 * If a packet with "don't fragment" (DF) is too long, its sender is
-	 * told the MTU. A broadcast with DF is fragmented instead, and gets a
-	 * new IP identification, because pods set it to 0 in all packets with
-	 * DF.
+	 * If TCP with "don't fragment" (DF) is too long, its sender is told the
+	 * MTU. A datagram with DF, to all or to one, is fragmented instead. It
+	 * gets a new IP identification, because pods set it to 0 with DF.
 	 */
 	len = make_ipv4(frame, 1, 2, 1376, true);
+	frame[FRAME_ETHERNET + 9] = IPPROTO_TCP;
 	tap_send(1, frame, len);
 	converge();
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
@@ -64,8 +64,8 @@ OVERLAY_TEST(
 	ATF_CHECK_EQ(0, memcmp(got + FRAME_ETHERNET + 20, "\3\4", 2));
 	ATF_CHECK_EQ(
 	    1238, got[FRAME_ETHERNET + 26] << 8 | got[FRAME_ETHERNET + 27]);
-	len = make_ipv4(frame, 1, 0, 1376, true);
-	for (uint8_t id = 0; id < 2; id++) {
+	for (uint8_t id = 0; id < 3; id++) {
+		len = make_ipv4(frame, 1, id == 2 ? 2 : 0, 1376, true);
 		tap_send(1, frame, len);
 		converge();
 		ATF_CHECK_EQ(0, tap_get(1, got, sizeof(got)));
