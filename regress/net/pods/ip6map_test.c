@@ -222,6 +222,8 @@ TEST(pods_learn_path_mtu_by_ipv6)
 	prepare(pair.a, BOTH);
 	prepare(pair.b, BOTH);
 	host_option(pair.a, "ipalloc-init", "consensus=2");
+	host_option(pair.a, "mtu", "1376");
+	host_option(pair.b, "mtu", "1376");
 	net_set_mtu(pair.net, 1400);
 	host_start(pair.a);
 	host_start(pair.b);

@@ -348,7 +348,12 @@ udp_is_blocked(bool on)
 static void
 network_is_narrow(bool on)
 {
+	/* The default would follow the link. */
+	host_option(a, "mtu", "1376");
+	if (a->pid != 0)
+		restart(a, "mtu=1376");
 	host_stop(b);
+	host_option(b, "mtu", "1376");
 	net_set_mtu(net, on ? 1280 : 1500);
 	host_start(b);
 }

@@ -343,6 +343,65 @@ TEST(auto_mtu_follows_underlay)
 	NET_WAIT(pod_pings(pair.x, pair.y, 8000));
 }
 
+/* The links of Google Cloud have 1460 bytes. */
+TEST(default_mtu_fits_narrow_link)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	net_set_mtu(pair.net, 1460);
+	start_with_pods(&pair);
+	ATF_CHECK(has_mtu(pair.x->ns, "eth0", 1374));
+	NET_WAIT(pod_pings_df(pair.x, pair.y, 1374 - PING));
+	NET_WAIT(doctor_notes(pair.a, "no problem"));
+}
+
+/* Returns true if a new pod gets this MTU. Removes that pod. */
+static bool
+new_pod_gets(struct host *host, int mtu)
+{
+	static int count;
+	char name[16];
+	struct pod *pod;
+	bool gets;
+
+	snprintf(name, sizeof(name), "new%d", count++);
+	pod = cni_pod(host, name);
+	gets = has_mtu(pod->ns, "eth0", mtu);
+	net_run(pod->ns, "ip link delete eth0");
+	return gets;
+}
+
+TEST(host_with_pods_keeps_their_mtu)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	struct pod *near = start_with_pods(&pair);
+
+	net_set_mtu(pair.net, 1450);
+	ATF_CHECK(new_pod_gets(pair.a, 1376));
+	host_stop(pair.a);
+	host_start(pair.a);
+	ATF_CHECK(new_pod_gets(pair.a, 1376));
+	net_run(near->ns, "ip link delete eth0");
+	net_run(pair.x->ns, "ip link delete eth0");
+	NET_WAIT(host_log_has(pair.a, "new pods get the MTU 1364"));
+	cni_pod(pair.a, "stays");
+	net_set_mtu(pair.net, 1500);
+	host_stop(pair.a);
+	host_start(pair.a);
+	ATF_CHECK(new_pod_gets(pair.a, 1364));
+}
+
+TEST(given_mtu_holds_on_narrow_link)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	net_set_mtu(pair.net, 1450);
+	host_option(pair.a, "mtu", "1376");
+	start_with_pods(&pair);
+	ATF_CHECK(has_mtu(pair.x->ns, "eth0", 1376));
+	ATF_CHECK(has_mtu(pair.y->ns, "eth0", 1364));
+}
+
 TEST(unused_path_mtu_is_a_note)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);

@@ -281,16 +281,27 @@ set_bridge_mtu(struct netlink_link *bridge, char *error)
 	return set_mtu_and_up(bridge, mtu, error);
 }
 
-/* Adjusts the MTU of new pods to the host's link, and to IPv6's minimum. */
+/*
+ * Adjusts the MTU of new pods to the host's link, and to IPv6's minimum. The
+ * default follows the link only while there are no pods, because pods of one
+ * bridge lose large packets if their MTUs differ. A smaller pod that comes
+ * later does not lower it.
+ */
 static void
 choose_mtu(void)
 {
-	uint32_t mtu;
+	const uint32_t of_pods = links.ports.usual_mtu;
+	uint32_t mtu = 0;
 
-	if (links.conf.mtu_auto &&
-	    (mtu = underlay_mtu(links.netlink, links.bridge, links.conf.listen,
-		 links.conf.encrypted)) != 0)
+	if (links.conf.mtu_default && of_pods != 0)
+		mtu = MAX(of_pods, links.setup_done ? links.conf.mtu : MTU_MIN);
+	else if (links.conf.mtu_default || links.conf.mtu_auto)
+		mtu = underlay_mtu(links.netlink, links.bridge,
+		    links.conf.listen, links.conf.encrypted);
+	if (mtu != 0)
 		links.conf.mtu = mtu;
+	if (links.conf.mtu_default)
+		links.conf.mtu = MIN(links.conf.mtu, MTU_DEFAULT);
 	if (links.conf.ip6map.prefix.family != 0 &&
 	    links.conf.mtu < IP6_MTU_MIN)
 		links.conf.mtu = IP6_MTU_MIN;
@@ -544,6 +555,8 @@ scan_port(void *arg, const struct netlink_link *link)
 	    strcmp(link->name, links.conf.tap) != 0) {
 		current->has_pods = true;
 		current->mtu = MAX(current->mtu, MIN(link->mtu, MTU_MAX));
+		if (link->mtu <= MTU_DEFAULT)
+			current->usual_mtu = MAX(current->usual_mtu, link->mtu);
 		if (current->smallest.mtu == 0 ||
 		    link->mtu < current->smallest.mtu)
 			current->smallest = *link;

@@ -21,6 +21,8 @@ struct links_conf {
 	uint32_t mtu; /* MTU of new pods */
 	/* "mtu" follows the host's link; see underlay_mtu() */
 	bool mtu_auto;
+	/* the setting "mtu" is not given; see choose_mtu() */
+	bool mtu_default;
 	bool encrypted;
 	struct ipaddr listen;
 	char bridge[16];

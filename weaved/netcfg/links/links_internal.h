@@ -15,6 +15,7 @@ struct ports {
 	struct bridge_port *list; /* the ports, and the bridge itself */
 	size_t n;
 	uint32_t mtu; /* largest MTU of a pod's port, at most MTU_MAX */
+	uint32_t usual_mtu; /* the largest up to MTU_DEFAULT, or 0 */
 	struct netlink_link smallest, largest; /* ports by their MTU, if any */
 	bool has_pods; /* a port is none of weaved's own */
 	bool has_weave_mtu; /* the MTU of some pod is POD_MTU_WEAVE */
