@@ -61,10 +61,10 @@ TEST(new_mtu_applies_to_open_connections)
 	char out[1024];
 
 	reload_start(&pair);
-	net_write_file(reload_file, "mtu: 1200\n");
+	net_write_file(reload_file, "mtu: 1300\n");
 	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
 	NET_WAIT(!pod_pings_df(pair.y, pair.x, PAIR_MTU - 28));
-	ATF_CHECK_EQ(1200, pod_path_mtu(pair.y, pair.x));
+	ATF_CHECK_EQ(1300, pod_path_mtu(pair.y, pair.x));
 	net_write_file(reload_file, "mtu: 1376\n");
 	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
 	net_run(pair.y->ns, "ip route flush cache");

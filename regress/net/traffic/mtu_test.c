@@ -4,7 +4,6 @@
  * the underlay's MTU has room for the packet and the overhead. Otherwise the
  * pod is told which size fits. Broadcasts and multicasts always arrive.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,29 +13,22 @@
 
 #define OVERHEAD_ENCRYPTED 86 /* bytes, see protocol-weave.md 7.1 */
 #define OVERHEAD_PLAIN 62
-#define KERNEL_MIN 552 /* lowest path MTU, net.ipv4.route.min_pmtu */
+#define KERNEL_MIN 1280 /* some kernels store no lower path MTU */
 #define PING 28 /* length of the IP and ICMP headers of an echo request */
 
 static bool mtu_too_big(struct pod *, struct pod *, int);
 static void mtu_limit(struct pair *, int);
 static void mtu_underlay(enum net_cipher, int, int);
 
-/*
- * Returns true if ICMP has told the pod's kernel this path MTU, and the kernel
- * refuses larger packets. If the path MTU is below KERNEL_MIN, the kernel must
- * use KERNEL_MIN instead. It then does not refuse larger packets, but fragments
- * them even if they have the flag "don't fragment".
- */
+/* Returns true if ICMP refuses a larger ping, and tells the pod this MTU. */
 static bool
 mtu_too_big(struct pod *from, struct pod *to, int limit)
 {
-	bool refused;
-
-	refused = !pod_pings_df(from, to, (size_t)(limit + 1 - PING)) &&
-	    errno == EMSGSIZE;
-	if (limit < KERNEL_MIN)
-		return pod_path_mtu(from, to) == KERNEL_MIN;
-	return refused && pod_path_mtu(from, to) == limit;
+	return net_try(from->ns,
+		   "ip route flush cache && ping -c1 -W1 -Mdo -s %d %s | "
+		   "grep -q 'Frag needed.*mtu = %d)'",
+		   limit + 1 - PING, to->address, limit) == 0 &&
+	    (limit < KERNEL_MIN || pod_path_mtu(from, to) == limit);
 }
 
 static void
