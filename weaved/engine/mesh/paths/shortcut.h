@@ -75,6 +75,8 @@ struct shortcuts {
 
 /* In shortcut.c. Returns NULL if we have no shortcut state for this peer. */
 struct shortcut *shortcut_find(const struct paths *paths, uint64_t peer);
+/* Returns true if either parent had no time for the last handshake. */
+bool shortcut_was_refused_as_busy(const struct shortcut *shortcut);
 /* Returns false if this host's settings allow no shortcuts. */
 bool shortcuts_possible(const struct paths *paths);
 /*
@@ -85,8 +87,8 @@ bool shortcuts_reach_all(struct paths *paths, uint64_t now);
 /*
  * Call this while frames pass between this host and a peer. If the peer is no
  * neighbour, opens a shortcut to it or keeps that open. Also looks for a direct
- * path, or a better one. Returns true if the handshake has not failed, but only
- * waits for its turn.
+ * path, or a better one. Returns true if the handshake only waits for its turn,
+ * here or at a busy parent.
  */
 bool paths_want(struct paths *paths, uint64_t peer, uint64_t now);
 /* Ends the shortcut to a peer that has become a neighbour. */
