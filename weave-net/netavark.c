@@ -22,6 +22,19 @@
  */
 #define ROUTE_PRIORITY 1000
 
+/* "value" is NULL unless it is a string. */
+static bool
+is_option(const char *key, const char *value)
+{
+	uint32_t addr;
+
+	if (value == NULL)
+		return false;
+	if (strcmp(key, "guard") == 0)
+		return strcmp(value, "yes") == 0 || strcmp(value, "no") == 0;
+	return strcmp(key, "dns") == 0 && ipv4_parse(value, &addr);
+}
+
 /*
  * Handles "create". Disables podman's own IPAM and DNS, which know only this
  * host.
@@ -34,13 +47,11 @@ create(json_t *network, json_t **output, struct cni_error *error)
 	    json_object_get(network, "ipam_options"), "driver"));
 	const char *key;
 	json_t *value;
-	uint32_t addr;
 
 	json_object_foreach(json_object_get(network, "options"), key, value) {
-		if (strcmp(key, "dns") != 0 || !json_is_string(value) ||
-		    !ipv4_parse(json_string_value(value), &addr))
+		if (!is_option(key, json_string_value(value)))
 			return cni_fail(error, CNI_CONFIG, NULL,
-			    "the only option is dns=ADDRESS, of IPv4");
+			    "the only options are dns=ADDRESS, of IPv4, and guard=no");
 	}
 	if (json_is_true(json_object_get(network, "internal")) ||
 	    json_is_true(json_object_get(network, "ipv6_enabled")) ||
@@ -74,15 +85,18 @@ build_netconf(json_t *network, json_t *options)
 	    json_string_value(json_object_get(first, "subnet"));
 	const char *mac =
 	    json_string_value(json_object_get(options, "static_mac"));
+	const char *guard = json_string_value(
+	    json_object_get(json_object_get(network, "options"), "guard"));
 	json_t *ips = json_object_get(options, "static_ips");
 
 	if (!json_is_array(ips))
 		ips = NULL;
 	/* clang-format off */
-	return json_pack("{s:s, s:O, s:s, s:{s:s*}, s:{s:O*, s:s*}}",
+	return json_pack("{s:s, s:O, s:s, s:b, s:{s:s*}, s:{s:O*, s:s*}}",
 	    "cniVersion", "1.1.0",
 	    "name", json_object_get(network, "name"),
 	    "type", "weave-net",
+	    "guard", guard == NULL || strcmp(guard, "no") != 0,
 	    "ipam",
 		"subnet", subnet,
 	    "runtimeConfig",

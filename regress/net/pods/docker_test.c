@@ -162,6 +162,29 @@ TEST(address_of_weave_net_container_is_refused)
 	run(host, 8, "10.32.0.7");
 }
 
+static const char *
+create_endpoint_with_guard(struct host *host, const char *guard)
+{
+	return docker_call(host, "NetworkDriver.CreateEndpoint",
+	    "{'EndpointID':'" DOCKER_ID
+	    "','Interface':{'Address':'10.32.0.2/24'},'Options':{'guard':'%s'}}",
+	    2, 0, guard);
+}
+
+TEST(driver_option_exempts_a_container_from_the_guard)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+
+	host_start(host);
+	run(host, 1, "10.32.0.1");
+	docker_call(host, "IpamDriver.RequestAddress",
+	    "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.2'}");
+	DOCKER_HAS(create_endpoint_with_guard(host, "off"), "yes or no");
+	DOCKER_HAS(create_endpoint_with_guard(host, "no"), "MacAddress");
+	ATF_CHECK(
+	    exits_saying(host, "pod guard", 0, "on for 1 of this host's 2"));
+}
+
 TEST(invalid_requests_are_refused)
 {
 	static const char *const cases[][3] = {

@@ -93,6 +93,28 @@ TEST(no_option_is_silently_ignored)
 	}
 }
 
+TEST(option_exempts_containers_from_the_guard)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = guarded_host(net, 1);
+	char input[512], output[1024];
+
+	host_start(host);
+	ATF_CHECK(plugin(host, "create", host->ns,
+	    "{\"options\":{\"guard\":\"off\"}}", "guard=no.*status=1"));
+	for (int i = 1; i <= 2; i++) {
+		snprintf(input, sizeof(input),
+		    "{\"container_id\":\"c%d\",\"network\":{\"name\":\"weave\",\"options\":{\"guard\":\"%s\"}},"
+		    "\"network_options\":{\"interface_name\":\"eth0\"}}",
+		    i, i == 1 ? "yes" : "no");
+		ATF_REQUIRE(plugin(
+		    host, "setup", net_namespace(net), input, "status=0"));
+	}
+	host_ctl(host, output, sizeof(output), "pod guard");
+	ATF_CHECK_MSG(
+	    strstr(output, "on for 1 of this host's 2") != NULL, "%s", output);
+}
+
 /* Network N is 10.32.0.(16 N)/28, and container C has its address C there. */
 static void
 change(struct host *host, const char *command, int ns, int container, int n)
