@@ -138,8 +138,8 @@ TEST(daemon_is_confined)
 	char out[8192], file[256];
 
 	net_run(host->ns,
-	    "umask 077; mkdir a b; echo one >a/password; cp a/password b; "
-	    "echo two >new; ln -s a link");
+	    "umask 077; mkdir a b; echo first-one >a/password; cp a/password b; "
+	    "echo second-one >new; ln -s a link");
 	host->variable = true; /* the option takes precedence */
 	host_option(host, "password-file", "%s/link/password",
 	    getcwd(file, sizeof(file)));

@@ -304,8 +304,8 @@ live(struct pair *pair)
 	pair_require(pair);
 	/* Add a peer that is refused. */
 	unknown_src = net_host(pair->net);
-	snprintf(
-	    unknown_src->password, sizeof(unknown_src->password), "another");
+	snprintf(unknown_src->password, sizeof(unknown_src->password),
+	    "another password");
 	host_start(unknown_src);
 	snprintf(out, sizeof(out), "connect %s", unknown_src->address);
 	host_ctl(pair->a, out, sizeof(out), out);

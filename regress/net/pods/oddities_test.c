@@ -40,13 +40,13 @@ TEST(split_default_routes_are_no_overlap)
 	    "ip route add $to via 10.77.0.254 || exit; done");
 	start_with_pods(&pair);
 	net_run(
-	    pair.a->ns, "%s netcheck 10.32.0.0/12", net_program("weavectl"));
+	    pair.a->ns, "%s ip check 10.32.0.0/12", net_program("weavectl"));
 	ATF_CHECK(!host_doctor_says(pair.a, "overlaps"));
 	net_run(pair.a->ns, "ip route add 10.0.0.0/8 via 10.77.0.254");
 	ATF_CHECK(
 	    host_doctor_says(pair.a, "overlaps this host's route 10.0.0.0/8"));
 	net_run(
-	    pair.a->ns, "! %s netcheck 10.32.0.0/12", net_program("weavectl"));
+	    pair.a->ns, "! %s ip check 10.32.0.0/12", net_program("weavectl"));
 }
 
 static void
@@ -110,7 +110,7 @@ notified(struct host *host, const char *mode)
 		net_leave(host->net);
 	}
 	net_run(host->ns,
-	    "echo secret >password; chmod %s password; rm -f ended", mode);
+	    "echo long-enough >password; chmod %s password; rm -f ended", mode);
 	if (net_fork() == 0)
 		_exit(net_try(host->ns,
 		    "NOTIFY_SOCKET=@notify %s -d -f /dev/null -o password-file=$PWD/password -o ipalloc-range=10.32.0.0/12 "

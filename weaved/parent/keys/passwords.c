@@ -32,6 +32,7 @@
 #include "weaved/privsep/child.h"
 
 #define HOUR_MS 3600000
+#define PASSWORD_LEN_MIN 8
 
 static struct {
 	/* NULL if that password is not needed */
@@ -155,6 +156,27 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 	return false;
 }
 
+/*
+ * Returns advice if anybody can guess the password, or else NULL. A mesh that
+ * comes from Weave Net must be able to start with the short one that it has.
+ */
+static const char *
+guessable_advice(const struct conf *conf, const struct password *password)
+{
+	if (password->len < PASSWORD_LEN_MIN &&
+	    conf->set.protocol == CONF_PROTOCOL_HARDENED)
+		return "give all hosts one of at least 8 characters; a mesh "
+		       "that runs gets it by: weavectl password rotate --mesh "
+		       "--generate";
+	return password_placeholder_advice(password);
+}
+
+bool
+passwords_is_guessable(const struct password *password)
+{
+	return guessable_advice(parent.conf, password) != NULL;
+}
+
 /* Returns true if the daemon saves its passwords for its next start. */
 static bool
 keeps_passwords(const struct conf *conf)
@@ -189,7 +211,7 @@ has_saved_secret(
 	explicit_bzero(secret, sizeof(secret));
 	prev_password_load(file, entries);
 	last = last_in_use(entries);
-	has = last != NULL && password_placeholder_advice(last) == NULL;
+	has = last != NULL && guessable_advice(conf, last) == NULL;
 	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
 		password_free(entries[i].password);
 	prev_password_free(file);
@@ -203,24 +225,25 @@ passwords_are_secret(const struct conf *conf, const struct state *state,
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		const char *advice = read->password[i] == NULL
 		    ? NULL
-		    : password_placeholder_advice(read->password[i]);
+		    : guessable_advice(conf, read->password[i]);
 
 		if (advice == NULL || has_saved_secret(conf, state, i))
 			continue;
 		snprintf(error, CONF_ERROR_MAX,
-		    "the password in %.200s is a public text, so anybody could join this mesh; %s",
+		    "the password in %.200s is a public text or too short, so anybody could join this mesh; %s",
 		    read->source[i].path, advice);
 		return false;
 	}
 	return true;
 }
 
-/* Returns true, with a warning, if the password just read is a placeholder. */
+/* Returns true, with a warning, if the password just read is guessable. */
 static bool
-refuse_placeholder(
+refuse_guessable(
     const struct passwords_read *read, size_t kind, struct reason *warning)
 {
-	const char *advice = password_placeholder_advice(read->password[kind]);
+	const char *advice =
+	    guessable_advice(parent.conf, read->password[kind]);
 
 	if (advice != NULL)
 		reason_set(warning, CAUSE_PASSWORD_KEPT,
@@ -307,8 +330,8 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 	bool peer_accepted;
 
 	prev_password_load(passwords.previous[kind], entries);
-	/* Go on with the last password instead of a placeholder. */
-	if (refuse_placeholder(read, kind, &passwords.not_used)) {
+	/* Go on with the last password instead of a guessable one. */
+	if (refuse_guessable(read, kind, &passwords.not_used)) {
 		if (last_in_use(entries) == NULL)
 			fatalx("the saved password has gone");
 		**password = *last_in_use(entries);
@@ -483,7 +506,7 @@ passwords_reload(struct passwords_read *read, const struct conf *conf,
 		const struct keyring *keyring = passwords.keyring[i];
 
 		if (keyring == NULL ||
-		    refuse_placeholder(read, i, &change.not_used))
+		    refuse_guessable(read, i, &change.not_used))
 			continue;
 		if ((change.next[i] = keyring_copy(keyring, &change.why)) ==
 		    NULL) {
@@ -786,9 +809,11 @@ passwords_change(enum password_kind kind, enum ctl_rotate_action action,
 	const struct keyring *keyring = passwords.keyring[kind];
 	const bool has_history = action == CTL_ROTATE_COMMIT &&
 	    keyring_source(keyring)->origin == PASSWORD_FILE;
+	const struct password *next = keyring_slot(keyring, 1).password;
 
-	if (action == CTL_ROTATE_STAGE &&
-	    password_placeholder_advice(password) != NULL) {
+	/* The operator may have written FILE.next, without "stage". */
+	if (action == CTL_ROTATE_COMMIT && next != NULL &&
+	    passwords_is_guessable(next)) {
 		done(REASON(ROTATION_PUBLIC));
 		return;
 	}

@@ -44,11 +44,13 @@ bool passwords_read(const struct conf *conf, struct passwords_read *read,
     char error[CONF_ERROR_MAX]);
 /*
  * Returns false, with the reason in "error", if a password that was read is a
- * well-known placeholder. With a "state", a placeholder passes if the previous
- * daemon has saved a secret password, which passwords_start() then takes.
+ * well-known placeholder, or too short. With a "state", it passes if the
+ * previous daemon has saved a secret one, which passwords_start() then takes.
  */
 bool passwords_are_secret(const struct conf *conf, const struct state *state,
     const struct passwords_read *read, char error[CONF_ERROR_MAX]);
+/* Returns true if the daemon would not start with this password. */
+bool passwords_is_guessable(const struct password *password);
 /*
  * Sets *warning if a password has stray text, such as an editor's whitespace.
  * passwords_check_read() checks those that were just read,

@@ -170,12 +170,20 @@ op_password(void *arg, size_t slot, size_t *len)
 static struct password *
 new_password(const uint8_t *bytes, size_t len, struct reason *why)
 {
+	struct password *password;
+
 	if (bytes != NULL && memchr(bytes, '\0', len) != NULL) {
 		reason_set(why, CAUSE_PASSWORD_NUL);
 		return NULL;
 	}
 	reason_set(why, CAUSE_ROTATION_MEMORY);
-	return bytes == NULL ? password_generate() : password_of(bytes, len);
+	password =
+	    bytes == NULL ? password_generate() : password_of(bytes, len);
+	if (password == NULL || !passwords_is_guessable(password))
+		return password;
+	reason_set(why, CAUSE_ROTATION_PUBLIC);
+	password_free(password);
+	return NULL;
 }
 
 static void

@@ -112,7 +112,7 @@ TEST(advice_for_a_weak_password_fits_the_installation)
 {
 	conf.set.protocol = CONF_PROTOCOL_HARDENED;
 	conf.set.mesh_rotation = true;
-	setup("a");
+	setup("aaaaaaaa");
 	parent_passwords_changed();
 	CHECK_HAS(finding_detail(CAUSE_WEAK_PASSWORD),
 	    "weavectl password rotate --generate");
