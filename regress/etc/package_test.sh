@@ -31,7 +31,7 @@ make_package() {	# version
 	# This daemon accepts the configuration, and then does not start.
 	# shellcheck disable=SC2016 # for the other shell
 	[ "${BROKEN:-}" != yes ] ||
-	    printf '#!/bin/sh\n[ "$1" = -nv ]\n' >package/usr/sbin/weaved
+	    printf '#!/bin/sh\n[ "$1" = -n ]\n' >package/usr/sbin/weaved
 	"$WEAVED_SRCDIR/etc/debian/package.sh" package \
 	    "$(dpkg --print-architecture)" "$1" debs >/dev/null ||
 	    atf_fail "no package"
@@ -195,6 +195,9 @@ package_installs_upgrades_and_purges_body() {
 
 	# If the new daemon would refuse to start, the former one stays.
 	former=$(./host "pgrep -o -x weaved")
+	./host 'echo weave >/etc/weaved/password'
+	atf_check -o match:"still runs" -o match:"password rotate" -e ignore \
+	    ./host "apt-get install -y --reinstall /debs/weaved_0.0.2_*.deb"
 	./host 'echo "mtu: few" >>/etc/weaved/weaved.conf'
 	atf_check -o match:"still runs" -o match:"mtu" -e ignore \
 	    ./host "apt-get install -y --reinstall /debs/weaved_0.0.2_*.deb"
