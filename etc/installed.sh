@@ -20,7 +20,7 @@ fi
 case $units in
 /etc/systemd/system | /lib/systemd/system | /usr/lib/systemd/system | \
     /usr/local/lib/systemd/system) ;;
-*) echo "    cp $units/weaved.service /etc/systemd/system" ;;
+*) echo "    cp $units/weaved*.service /etc/systemd/system" ;;
 esac
 echo "    systemctl daemon-reload"
 echo "Then run \"weavectl init\" on the first host, and \"weavectl join\" on the others."

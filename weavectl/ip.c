@@ -209,10 +209,13 @@ parse_exposure(struct call *call, struct exposure *wanted)
 {
 	bool exposes = call->command->request == CTL_EXPOSE;
 	const char *error = NULL;
+	bool gateway = false;
 
 	for (char *const *word = call->arguments; *word != NULL; word++) {
 		if (exposes && strcmp(*word, "--without-masquerade") == 0)
-			wanted->address.no_masquerade = 1;
+			wanted->address.mode = CTL_EXPOSE_ROUTED;
+		else if (exposes && strcmp(*word, "--gateway") == 0)
+			gateway = true;
 		else if (exposes && strcmp(*word, "--name") == 0 &&
 		    word[1] != NULL)
 			wanted->name = *++word;
@@ -222,6 +225,9 @@ parse_exposure(struct call *call, struct exposure *wanted)
 			return false;
 		}
 	}
+	/* A host that does not masquerade is a gateway anyway. */
+	if (gateway && wanted->address.mode == CTL_EXPOSE_CLOSED)
+		wanted->address.mode = CTL_EXPOSE_GATEWAY;
 	return true;
 }
 

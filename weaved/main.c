@@ -24,10 +24,11 @@ static void
 usage(FILE *out)
 {
 	fprintf(out,
-	    "usage: weaved [-dhnVv] [-f file] [-o setting=value]... "
+	    "usage: weaved [-dhlnVv] [-f file] [-o setting=value]... "
 	    "[peer ...]\n"
 	    "  -d                stay in the foreground, log to standard error\n"
 	    "  -f file           configuration instead of %s\n"
+	    "  -l                only keep packets for pods off other interfaces\n"
 	    "  -n                check the configuration; with -v print it\n"
 	    "  -o setting=value  override a setting of weaved.conf(5)\n"
 	    "  -V                print the version\n"
@@ -85,18 +86,30 @@ absolute(const char *file)
 	return path;
 }
 
+/* For option -l. Returns the exit status. */
+static int
+drop_leaks(const struct parent_options *options)
+{
+	struct settings set;
+
+	if (!parent_last_settings(options, &set))
+		return 0;
+	return netcfg_drop_leaks(&set) ? 0 : 1;
+}
+
 int
 main(int argc, char *argv[])
 {
 	const char *keys[OPTIONS_MAX];
-	struct parent_options options = {.source.options = keys};
-	bool check = false, verbose = false;
+	struct parent_options options = {
+	    .source.options = keys, .check_host = netcfg_check};
+	bool check = false, leaks_only = false, verbose = false;
 	int c, result;
 
 	if (streams_open() == -1)
 		return 1;
 	while ((c = getopt_long(
-		    argc, argv, "+df:hno:P:Vv", long_options, NULL)) != -1) {
+		    argc, argv, "+df:hlno:P:Vv", long_options, NULL)) != -1) {
 		switch (c) {
 		case 'd':
 			options.foreground = true;
@@ -107,6 +120,9 @@ main(int argc, char *argv[])
 		case 'h':
 			usage(stdout);
 			return streams_flush("weaved") ? 0 : 1;
+		case 'l':
+			leaks_only = true;
+			break;
 		case 'n':
 			check = true;
 			break;
@@ -141,6 +157,8 @@ main(int argc, char *argv[])
 	options.source.peers = (const char **)(uintptr_t)(argv + optind);
 	options.source.npeers = (size_t)(argc - optind);
 	options.source.environment = environ;
+	if (leaks_only)
+		return drop_leaks(&options);
 	if (!check)
 		return parent_main(&options);
 	result = parent_check_or_print(&options, verbose);

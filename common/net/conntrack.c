@@ -30,6 +30,7 @@ enum direction {
 struct search {
 	const struct ipnet *addresses;
 	size_t n;
+	bool subnets; /* each address stands for its whole subnet */
 	/*
 	 * A dump had an entry of another address. The kernel has then ignored
 	 * the filter, and that dump has covered all addresses.
@@ -52,16 +53,30 @@ is_from(const struct search *search, const struct nlattr *tuple)
 	    : nla_find(nla_data(tuple), nla_len(tuple), CTA_TUPLE_IP);
 
 	for (size_t i = 0; ip != NULL && i < search->n; i++) {
-		const struct ipnet *address = &search->addresses[i];
-		const bool ipv4 = address->family == AF_INET;
+		struct ipnet wanted = search->addresses[i],
+			     found = {wanted.family};
+		const size_t size = ipnet_size(&wanted);
 		const struct nlattr *source = nla_find(nla_data(ip),
-		    nla_len(ip), ipv4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC);
+		    nla_len(ip),
+		    wanted.family == AF_INET ? CTA_IP_V4_SRC : CTA_IP_V6_SRC);
 
-		if (source != NULL &&
-		    nla_memcmp(source, address->bytes, ipv4 ? 4 : 16) == 0)
+		if (source == NULL || nla_len(source) != (int)size)
+			continue;
+		memcpy(found.bytes, nla_data(source), size);
+		if (search->subnets ? ipnet_contains(&wanted, &found)
+				    : ipnet_equal_address(&wanted, &found))
 			return true;
 	}
 	return false;
+}
+
+static void
+delete_entry(struct nlmsghdr *hdr)
+{
+	/* The dumped attributes identify the entry, so send them back. */
+	netlink_request(sockets.deleter,
+	    netlink_message(TYPE(IPCTNL_MSG_CT_DELETE), 0, nlmsg_data(hdr),
+		(size_t)nlmsg_datalen(hdr)));
 }
 
 /*
@@ -80,10 +95,15 @@ delete_if_matching(struct nlmsghdr *hdr, void *arg)
 		search->saw_other_address = true;
 		return;
 	}
-	/* The dumped attributes identify the entry, so send them back. */
-	netlink_request(sockets.deleter,
-	    netlink_message(TYPE(IPCTNL_MSG_CT_DELETE), 0, nlmsg_data(hdr),
-		(size_t)nlmsg_datalen(hdr)));
+	delete_entry(hdr);
+}
+
+static void
+delete_if_client(struct nlmsghdr *hdr, void *arg)
+{
+	if (is_from(arg,
+		nlmsg_find_attr(hdr, sizeof(struct nfgenmsg), CTA_TUPLE_ORIG)))
+		delete_entry(hdr);
 }
 
 static void
@@ -239,4 +259,16 @@ conntrack_forget(const struct ipnet *addresses, size_t n)
 		netlink_close(sockets.deleter);
 		sockets.open = false;
 	}
+}
+
+void
+conntrack_forget_clients(const struct ipnet *subnets, size_t n)
+{
+	const struct nfgenmsg head = {AF_UNSPEC, NFNETLINK_V0};
+	struct search search = {subnets, n, true};
+
+	if (sockets.lister != NULL && sockets.deleter != NULL)
+		netlink_query(sockets.lister,
+		    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET), NLM_F_DUMP, head),
+		    delete_if_client, &search);
 }

@@ -17,5 +17,10 @@ void conntrack_open(void);
  * failures, because the kernel may lack conntrack.
  */
 void conntrack_forget(const struct ipnet *addresses, size_t n);
+/*
+ * Deletes the entries whose client is in one of these subnets. Needs
+ * conntrack_open().
+ */
+void conntrack_forget_clients(const struct ipnet *subnets, size_t n);
 
 #endif

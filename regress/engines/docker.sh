@@ -197,9 +197,9 @@ step_networks() {
 	on 2 nft 'table ip uplink { set seen { type ipv4_addr; flags dynamic; }
 	    chain c { type filter hook postrouting priority 200; oif eth0 add @seen { ip daddr }; }; }'
 	! leaks "$hello" || fail "a packet for a container has left in clear"
-	on 2 sh -c 'sed -i /^drop-leaks/d /etc/weaved/weaved.conf && weavectl config reload'
+	on 2 sh -c 'echo "drop-leaks: no" >>/etc/weaved/weaved.conf && weavectl config reload'
 	leaks "$hello" || fail "the test sees no leak without drop-leaks"
-	on 2 weavectl join --docker </dev/null
+	on 2 sh -c 'sed -i /^drop-leaks/d /etc/weaved/weaved.conf && weavectl config reload'
 	on 2 nft flush set ip uplink seen
 	! on 2 docker run --rm --net=host busybox ping -c 1 -W 1 "$hello" || fail "host 2 is in the mesh"
 	! on 2 nft list set ip uplink seen | grep -wF "$hello" || fail "the host's packet has left in clear"

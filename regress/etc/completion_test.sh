@@ -23,7 +23,7 @@ bash_completes_commands_and_options_body() {
 	offer "claim" -s /run/blue.sock ip cl
 	offer "connections" peer c
 	offer "--watch" peer list ""
-	offer "--without-masquerade --name" ip expose -
+	offer "--gateway --without-masquerade --name" ip expose -
 	offer "--generate" password stage --hardened --g
 	offer "migrate" help mi
 	offer "--no-guard --name" pod attach 10.32.0.7/12 ""

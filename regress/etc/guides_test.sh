@@ -323,7 +323,7 @@ is_restored() {
 restores() {		# [script of sed]
 	holds router 'echo "peers: [192.168.5.2]" >>/etc/weaved/weaved.conf'
 	for event in status 'rotate-key --mesh --generate' 'peer evict --yes router'; do
-		if [ "${event%% *}" = evict ]; then
+		if [ "${event%% *}" = peer ]; then
 			cp -p host1/etc/weaved/password router/etc/weaved/
 			holds router 'systemctl start weaved'
 			await "it joins" on host1 'grep router /var/lib/weaved/hosts'
@@ -544,9 +544,9 @@ failed_join_changes_nothing_body() {
 	holds host2 'mkdir /etc/weaved/password.new'
 	refuses host2 /etc/weaved/password 'weavectl join <../token'
 	holds host2 'rmdir /etc/weaved/password.new'
-	holds host2 'ip route add 10.65.0.0/24 via 10.0.1.11'
+	holds host2 'ip route add 10.64.7.0/24 via 10.0.1.11'
 	refuses host2 overlaps 'weavectl join <../token'
-	holds host2 'ip route del 10.65.0.0/24 && ip link set eth0 down'
+	holds host2 'ip route del 10.64.7.0/24 && ip link set eth0 down'
 	refuses host2 'no member answers' 'weavectl -w 2 join <../token'
 	holds host2 'ip link set eth0 up && printf "#" >>/etc/weaved/weaved.conf &&
 	    sed "s/.*/ & \r/" ../token | weavectl join && weavectl peer token >../second'
@@ -564,13 +564,13 @@ advice_for_weak_password_works_head() {
 }
 advice_for_weak_password_works_body() {
 	begin
-	holds host1 'umask 077; echo Xk7#pq2 >/etc/weaved/password'
+	holds host1 'umask 077; echo Xk7#pq2w >/etc/weaved/password'
 	follow hosts 'Connect hosts by files'
 	holds host1 'weavectl -j compliance | jq -e .WeakPassword'
 	holds host1 'weavectl compliance | sed -n "s/.*Note: .* weak.*run: //p" | grep . >advice && sh advice'
 	for name in host1 host2; do
 		holds $name '! { weavectl status; weavectl -j compliance; } | grep -i weak'
-		holds $name 'umask 077; echo Yk7#pq2 >/etc/weaved/second &&
+		holds $name 'umask 077; echo Yk7#pq2w >/etc/weaved/second &&
 		    echo "password-hardened: /etc/weaved/second" >>/etc/weaved/weaved.conf &&
 		    systemctl restart weaved'
 	done
@@ -578,7 +578,7 @@ advice_for_weak_password_works_body() {
 	holds host1 'weavectl status | sed -n "s/.* weak.*run: //p" | grep . >advice && sh advice'
 	holds host1 '! weavectl status | grep weak'
 	# No command can change a variable.
-	holds router 'WEAVE_PASSWORD=Xk7#pq2 systemctl start weaved &&
+	holds router 'WEAVE_PASSWORD=Xk7#pq2w systemctl start weaved &&
 	    weavectl status | grep "weak.*WEAVE_PASSWORD" | grep -v run:'
 }
 advice_for_weak_password_works_cleanup() { end; }
@@ -590,7 +590,7 @@ advice_for_weak_password_works_without_mesh_rotation_head() {
 advice_for_weak_password_works_without_mesh_rotation_body() {
 	begin
 	echo 'mesh-rotation: no' | tee -a host?/etc/weaved/weaved.conf
-	holds host1 'umask 077; echo Xk7#pq2 >/etc/weaved/password'
+	holds host1 'umask 077; echo Xk7#pq2w >/etc/weaved/password'
 	follow hosts 'Connect hosts by files'
 	holds host1 'weavectl status | sed -n "s/.* weak.*run: //p" | grep . >advice && sh advice'
 }

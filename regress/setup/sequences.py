@@ -82,7 +82,7 @@ class Guides:
 
     def route(self, host):
         host.must('ip route replace 10.45.117.0/24 dev eth0')
-        wait(lambda: f'{host} names the route: {host.verdict()}', lambda: '10.45.117.0/24' in host.verdict())
+        wait(f'{host} names the route', lambda: '10.45.117.0/24' in host.must('weavectl status'))
         self.routed.add(host)
         self.restart(host)
 

@@ -132,7 +132,7 @@ def check_second_alone(b, a):
     if FORMAT < 10:
         wait('the route of the range', lambda: b.must('ip route show 10.32.0.0/12'))
     else:
-        await_finding(b, 783)
+        b.must('weavectl ip expose net:default', says='routes only its own subnets')
         same('the route of the range', '', b.must('ip route show 10.32.0.0/12'))
     return keys(b)
 

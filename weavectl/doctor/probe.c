@@ -259,7 +259,7 @@ doctor_range_is_free(const struct report *report, struct reason *why)
 		return true;
 	if (doctor_find_bridge(netlink, &report->status, &link))
 		netcheck_find_overlap(netlink,
-		    (struct subnet){ipam->range_addr, ipam->range_len},
+		    (struct subnet){ipam->subnet_addr, ipam->subnet_len},
 		    report_ip6map(report), report->status.bridge, &overlap);
 	netlink_close(netlink);
 	if (overlap.route.family == 0)

@@ -66,7 +66,7 @@ reach_explain_range(const struct ctlip_status *status, uint8_t len)
 	else
 		print_error(
 		    "this host routes only its own subnets into the mesh; "
-		    "its packets for the rest of %s follow the default route, in clear",
+		    "it reaches no pod in the rest of %s",
 		    text);
 }
 

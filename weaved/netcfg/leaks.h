@@ -1,10 +1,44 @@
-/* Notes on packets for the mesh that follow the default route, in clear. */
+/*
+ * Keeps packets for the pods' range from leaving by another interface than the
+ * bridge, where they would be unencrypted.
+ */
 #ifndef NETCFG_LEAKS_H
 #define NETCFG_LEAKS_H
 
-#include "weaved/weaved.h"
+#include "common/finding.h"
+#include "common/net/netlink.h"
+#include "weaved/netcfg/nft/nft.h"
+#include "weaved/shared/settings.h"
 
-/* Sets or ends the notes. An explicit "no" for a setting ends its note. */
-void leaks_check(const struct imsg_conf *conf);
+#define LEAKS_ROUTES_MAX 4096 /* routes into the range that are exceptions */
+
+struct leaks {
+	char bridge[16];
+	int vrf; /* index of the bridge's VRF, or 0 */
+	struct ipnet range[2]; /* in each family of the pods */
+	size_t nranges; /* 0 if nothing is dropped */
+	bool forwarded; /* drop what the host would forward */
+	bool own; /* drop what the host itself would send */
+	bool tracked; /* conntrack runs anyway, for Docker */
+	bool masqueraded; /* connections to pods may have passed this host */
+	bool holds_answers; /* drop them, too, while an address goes */
+	/* parts of the range with a route by another interface; disjoint */
+	struct ipnet routed[LEAKS_ROUTES_MAX];
+	size_t nrouted;
+	size_t routes_read; /* by the last leaks_read_routes() */
+};
+
+/* Takes over the settings, and keeps all else. */
+void leaks_configure(struct leaks *leaks, const struct settings *set);
+/* Returns true if the exceptions have changed, so that the rules must, too. */
+bool leaks_read_routes(struct leaks *leaks, struct netlink *netlink);
+/* Adds the chains to a table of the family inet. */
+void leaks_write(
+    struct nft_batch *batch, const struct leaks *leaks, int priority);
+/* Returns true if the rules in this table were written with "masqueraded". */
+bool leaks_were_masqueraded(const char *table);
+/* Names a destination that this table has dropped lately, and an exception. */
+void leaks_check(
+    const struct leaks *leaks, const char *table, const struct settings *set);
 
 #endif

@@ -69,6 +69,7 @@ static struct {
 	bool old_unused;
 } host;
 
+static struct ctl_expose *list_find(uint32_t);
 static void list_put(struct list *, const struct ctl_expose *);
 
 /*
@@ -107,8 +108,12 @@ exposed_load(void)
 		    (at->len != pods.len || !subnet_contains(pods, at->addr)))
 			at->origin = CTL_ORIGIN_PREVIOUS;
 	if (set->expose.addr != 0) {
-		const struct ctl_expose configured = choose_reach(set->expose);
+		const struct ctl_expose *saved = list_find(set->expose.addr);
+		struct ctl_expose configured = choose_reach(set->expose);
 
+		/* The setting cannot say that the host is a gateway. */
+		if (saved != NULL && saved->mode == CTL_EXPOSE_GATEWAY)
+			configured.mode = saved->mode;
 		list_put(&host.current, &configured);
 	}
 }
@@ -282,9 +287,10 @@ static void
 expose_assigned(void)
 {
 	const struct ctl_expose *present = list_find(host.assigned.addr);
-	/* Take over an entry of another origin, unless it has no_masquerade. */
+	/* Take over an entry of another origin, if it masquerades. */
 	const bool needs_request = present == NULL ||
-	    (present->origin != CTL_ORIGIN_IPAM && !present->no_masquerade);
+	    (present->origin != CTL_ORIGIN_IPAM &&
+		present->mode != CTL_EXPOSE_ROUTED);
 
 	host.assigned = choose_reach(host.assigned);
 	if (host.assigned.addr != 0 && needs_request &&

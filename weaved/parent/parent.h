@@ -13,6 +13,9 @@
 struct parent_options {
 	struct conf_source source;
 	bool foreground; /* -d */
+	/* for -n: what a child would find at its start */
+	bool (*check_host)(
+	    const struct settings *set, char *error, size_t size);
 };
 
 /* Runs the daemon. Returns its exit status. */
@@ -22,5 +25,12 @@ int parent_main(const struct parent_options *options);
  * set, prints the configuration in its canonical form. Returns the exit status.
  */
 int parent_check_or_print(const struct parent_options *options, bool print);
+/*
+ * Gets the settings, with the range with which a daemon has last run. If the
+ * configuration is wrong, the others are the defaults. Returns false if no
+ * daemon has saved a range.
+ */
+bool parent_last_settings(
+    const struct parent_options *options, struct settings *set);
 
 #endif

@@ -47,6 +47,17 @@ void learner_main(void) __attribute__((noreturn));
 void health_main(void) __attribute__((noreturn));
 void docker_main(void) __attribute__((noreturn));
 
+/*
+ * For weaved -l: netcfg's rules against leaks, without a daemon. Prints the
+ * error and returns false on failure.
+ */
+bool netcfg_drop_leaks(const struct settings *set);
+/*
+ * For weaved -n: returns false, with the reason in "error", if this kernel
+ * cannot guard pods, although the settings ask for that.
+ */
+bool netcfg_check(const struct settings *set, char *error, size_t size);
+
 struct event_base *child_base(void);
 /* Returns the settings of the last IMSG_CONF; all are zero before the first. */
 const struct settings *child_settings(void);

@@ -15,6 +15,7 @@
 #include <poll.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/net/firewall/firewall_fixture.h"
 
@@ -39,6 +40,7 @@
 
 static struct net *net;
 static struct host *host;
+static bool is_gateway;
 static int x, outside, container = -1;
 
 static const struct {
@@ -135,6 +137,7 @@ begin_gateway(void)
 {
 	begin();
 	host_option(host, "expose", GATEWAY "/16");
+	is_gateway = true;
 }
 
 static void
@@ -154,6 +157,9 @@ start(void)
 	int y;
 
 	host_start(host);
+	if (is_gateway)
+		ATF_REQUIRE(exits_saying(
+		    host, "ip expose --gateway " GATEWAY "/16", 0, ""));
 	x = net_pod(host, PAIR_MTU)->ns;
 	y = net_pod(host, PAIR_MTU)->ns;
 	net_run(x, "ip route add default via " GATEWAY);

@@ -186,6 +186,8 @@ TEST(unreadable_pods_are_a_note)
 {
 	begin();
 	kubeapi_set_fault(api, KUBEAPI_FORBIDDEN);
+	/* With the guard, the kube process would watch namespaces, too. */
+	host_option(host, "guard", "no");
 	host_start(host);
 	NET_WAIT(says(host, "doctor", "does not let it list pods"));
 	NET_WAIT(is_well());

@@ -149,6 +149,8 @@ TEST(bad_server_answers_are_survived)
 	pid_t pid;
 
 	kubeapi_node(it.api, "a", "10.77.0.80");
+	/* With the guard, the kube process would watch namespaces, too. */
+	host_option(host, "guard", "no");
 	host_start(host);
 	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 	ATF_REQUIRE((pid = host_process(host, "kube")) > 0);
@@ -451,7 +453,7 @@ TEST(request_is_repeated_while_engine_is_away)
 
 	kubeapi_pause(it.api);
 	host_start(host);
-	NET_WAIT(host_log_has(host, "nodes: "));
+	NET_WAIT(host_log_has(host, "cannot read the "));
 	control = takeover_begin(host_process(host, "control"));
 	kubeapi_resume(it.api);
 	for (unsigned i = 0; i < 3; i++) {
@@ -484,7 +486,7 @@ TEST(refused_target_is_sent_again)
 	kubeapi_node(it.api, "other", "10.77.0.80");
 	kubeapi_pause(it.api);
 	host_start(host);
-	NET_WAIT(host_log_has(host, "nodes: "));
+	NET_WAIT(host_log_has(host, "cannot read the "));
 	control = takeover_begin(host_process(host, "control"));
 	kubeapi_resume(it.api);
 	for (unsigned refused = 0; refused < 2;) {

@@ -44,6 +44,7 @@ begin(bool defined)
 	kubeapi_option(api, host);
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "expect-npc", "yes");
+	host_option(host, "guard", "no"); /* a Deny must hold by itself */
 	host_option(host, "ipalloc-range", "10.32.0.0/24");
 	if (dual_stack) {
 		net_run(host->ns,

@@ -22,8 +22,12 @@ static int peer_ns;
 static void
 apply_rules(void)
 {
-	const struct rules rules = {
-	    "weave", VXLAN_PORT, .fast = true, .esp_only = true};
+	static const struct leaks none;
+	const struct rules rules = {.leaks = &none,
+	    .bridge = "weave",
+	    .vxlan_port = VXLAN_PORT,
+	    .fast = true,
+	    .esp_only = true};
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
 
@@ -131,6 +135,8 @@ TEST(saved_ruleset_loads_again)
 {
 	begin();
 	vxlan_filter_trust(&connection, true);
+	/* The copy ends with the daemon, which is this process here. */
+	rules_remove_copy("weave");
 	SH("nft list ruleset | tee saved && nft flush ruleset && "
 	   "nft -f saved && nft list ruleset | diff saved -");
 }

@@ -320,8 +320,8 @@ TEST(outside_traffic_is_masqueraded)
 
 	net_run(
 	    outside->ns, "ip route add 10.32.0.0/16 via %s", pair.a->address);
-	ATF_REQUIRE_STREQ(
-	    ADDRESS "/16", weavectl_line(pair.a, "expose " ADDRESS "/16"));
+	ATF_REQUIRE_STREQ(ADDRESS "/16",
+	    weavectl_line(pair.a, "expose --gateway " ADDRESS "/16"));
 	NET_WAIT(pings(pair.x->ns, ADDRESS));
 	NET_WAIT(pings(pair.y->ns, ADDRESS));
 	NET_WAIT(pings(pair.a->ns, pair.y->address));
@@ -355,8 +355,8 @@ TEST(no_masq_local_shows_client_to_local_pods)
 
 	net_run(
 	    outside->ns, "ip route add 10.32.0.0/16 via %s", pair.a->address);
-	ATF_REQUIRE_STREQ(
-	    ADDRESS "/16", weavectl_line(pair.a, "expose " ADDRESS "/16"));
+	ATF_REQUIRE_STREQ(ADDRESS "/16",
+	    weavectl_line(pair.a, "expose --gateway " ADDRESS "/16"));
 	give(pair.x, "10.32.20.0/24", x);
 	give(pair.y, "10.32.30.0/24", y);
 	NET_WAIT(sees(pair.x, outside, x, ADDRESS));

@@ -50,6 +50,8 @@ start(void)
 
 	enable_ipv6(pair.a->ns);
 	enable_ipv6(pair.b->ns);
+	host_option(pair.a, "expose", "10.32.9.1/16");
+	host_option(pair.b, "expose", "10.32.9.2/16");
 	return pair;
 }
 
@@ -326,7 +328,7 @@ TEST(range_overlapping_a_route_is_refused)
 	char command[256], output[1024];
 	pid_t old;
 
-	snprintf(command, sizeof(command), "%s netcheck 10.32.0.0/12",
+	snprintf(command, sizeof(command), "%s ip check 10.32.0.0/12",
 	    net_program("weavectl"));
 	host_option(host, "ipalloc-range", "10.32.0.0/12");
 	net_run(host->ns, "ip route add default via 10.77.0.254");
@@ -434,6 +436,11 @@ TEST(reset_leaves_host_as_it_was)
 	net_run(host->ns, "cd %s && rm state/other state/left && rmdir state",
 	    host->directory);
 	net_run(host->ns, "ip link del p%d", pair.x->number);
+	/* Only the rules against leaks stay. */
+	net_run(host->ns,
+	    "nft list chain inet weaved-weave leaks && "
+	    "! nft list chain inet weaved-weave forward && "
+	    "nft delete table inet weaved-weave");
 	describe(host, "after");
 	net_run(host->ns, "diff %s/before %s/after", host->directory,
 	    host->directory);

@@ -11,6 +11,7 @@
 
 #include "common/addr.h"
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -48,6 +49,8 @@ static void
 start(void)
 {
 	host_start(host);
+	/* Otherwise the outsider's honest packets would be refused, too. */
+	ATF_REQUIRE(exits_saying(host, "ip expose --gateway", 0, ""));
 	db = guarded_pod(host, "shop", "db", "");
 	snprintf(db_ip6, sizeof(db_ip6), "fd00:32::a20:%x",
 	    ntohl(inet_addr(db->address)) & 0xff);

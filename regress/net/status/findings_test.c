@@ -138,7 +138,7 @@ reload_after(bool on)
 static void
 weak_password(bool on)
 {
-	strlcpy(a->password, on ? "abc" : "Zr4-kq8T/w1x+Lm9_vB2sYe7Hd",
+	strlcpy(a->password, on ? "abcdefgh" : "Zr4-kq8T/w1x+Lm9_vB2sYe7Hd",
 	    sizeof(a->password));
 }
 
@@ -905,7 +905,8 @@ static const enum cause exempt[] = {
     /* net/pods/docker_names_test has this. */
     CAUSE_DNS_BYPASSED,
     /* setup/setup_test has these. */
-    CAUSE_DOCKER_LEAKS, CAUSE_HOST_LEAKS, CAUSE_SUBNETS_ONLY,
+    CAUSE_LEAK_DROPPED, CAUSE_RANGE_ROUTED, CAUSE_ENTRY_REFUSED,
+    CAUSE_GUARD_REFUSES,
     /* health_check_test.c has these. */
     CAUSE_HEALTH_BRIDGE, CAUSE_HEALTH_SOURCE, CAUSE_HEALTH_GATEWAY,
     CAUSE_HEALTH_DNS, CAUSE_HEALTH_TARGET, CAUSE_POD_ROUTE, CAUSE_MAC_FLAPS,

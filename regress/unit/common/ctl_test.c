@@ -8,7 +8,7 @@ TEST(every_row_has_a_sender)
 {
 	for (uint32_t type = 0; type <= CTL_TYPE_MAX; type++) {
 		bool row = type > CTL_END && type < CTL_TYPE_MAX &&
-		    type != CTL_WARNING;
+		    type != CTL_WARNING && type != CTL_UNSET;
 
 		ATF_CHECK_MSG(row == (ctl_sender(type) != CTL_BY_NOBODY),
 		    "type %u: only rows have a sender, and each needs one",

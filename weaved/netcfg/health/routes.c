@@ -13,12 +13,6 @@
 #include "weaved/netcfg/links/link_cache.h"
 #include "weaved/netcfg/links/links.h"
 
-/*
- * The searches for diverted parts and for overlaps read all routes. They skip
- * one round for every ROUTES_PER_ROUND routes, so that a large table costs no
- * more CPU time than a small one.
- */
-#define ROUTES_PER_ROUND 10000
 /* stands for any host beyond the default route: 203.0.113.1 (RFC 5737) */
 #define OUTSIDE_ADDRESS 0xcb007101
 #define SERVERS_MAX 64
@@ -134,7 +128,7 @@ find_diverted_part(const struct search *search, struct reason *why)
 			    ipnet_format(&diversion.part, part),
 			    diversion.route[0] == '\0' ? "no route"
 						       : diversion.route);
-	rounds_to_skip = diversion.entries_read / ROUTES_PER_ROUND;
+	rounds_to_skip = diversion.entries_read / LINKS_ROUTES_PER_ROUND;
 	*why = found;
 }
 
@@ -280,7 +274,7 @@ health_check_overlap(const struct settings *set)
 		return &found;
 	}
 	if (set->ipalloc_range.len == 0 ||
-	    netcheck_find_overlap(links_netlink(), set->ipalloc_range,
+	    netcheck_find_overlap(links_netlink(), settings_default_subnet(set),
 		&set->ip6map, set->bridge, &overlap) == -1)
 		return &found;
 	reason_set(&found, CAUSE_NONE);
@@ -288,6 +282,6 @@ health_check_overlap(const struct settings *set)
 		reason_set(&found, CAUSE_RANGE_OVERLAPS,
 		    ipnet_format(&overlap.range, range),
 		    ipnet_format(&overlap.route, route));
-	rounds_to_skip = overlap.routes_read / ROUTES_PER_ROUND;
+	rounds_to_skip = overlap.routes_read / LINKS_ROUTES_PER_ROUND;
 	return &found;
 }

@@ -4,7 +4,7 @@
  *
  * If their subnets cover only a part of the pods' range, a "range route" leads
  * the rest to the bridge, too. Packets for containers of other subnets would
- * otherwise follow the default route, in clear. The parent decides which hosts
+ * otherwise be dropped (leaks.c). The parent decides which hosts
  * do without that route (ctl_expose.subnet_only).
  */
 #include <sys/socket.h>
@@ -86,14 +86,6 @@ list_range_routes(struct ipnet nets[2])
 		if (links.conf.exposed[i].subnet_only)
 			return 0;
 	return ip6map_expand(&links.conf.ip6map, range.addr, range.len, nets);
-}
-
-bool
-links_range_is_routed(void)
-{
-	struct ipnet nets[2];
-
-	return subnet_covers_range() || list_range_routes(nets) > 0;
 }
 
 /* In a VRF, the bridge's routes are not in the main table. */

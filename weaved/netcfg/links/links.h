@@ -15,6 +15,12 @@
 #include "weaved/netcfg/links/in_use.h"
 #include "weaved/weaved.h"
 
+/*
+ * A periodic check that reads all routes skips one round for this many of them,
+ * so that a large table costs no more CPU time than a small one.
+ */
+#define LINKS_ROUTES_PER_ROUND 10000
+
 struct links_conf {
 	/* this host's peer ID, used as the bridge's MAC address */
 	uint64_t name;
@@ -87,8 +93,6 @@ bool links_find_exposed(
  * until another links function is called.
  */
 const struct ctl_expose *links_exposed(size_t *n);
-/* Returns true if the host routes the whole range to the bridge. */
-bool links_range_is_routed(void);
 /* Returns the number of the bridge's ports. */
 uint32_t links_count_ports(void);
 /* Returns true if a pod or a virtual machine is attached. */

@@ -111,6 +111,8 @@ void nft_replace_table(struct nft_batch *batch);
  */
 void nft_replace_owned_table(struct nft_batch *batch);
 bool nft_can_own(void);
+/* Makes an owned table that ends with this process (Linux 5.13). */
+void nft_replace_transient_table(struct nft_batch *batch);
 /* Succeeds also if there is no such table. */
 void nft_remove_table(struct nft_batch *batch);
 
@@ -184,6 +186,11 @@ void nft_add_range(struct nft_batch *batch, const char *set,
 void nft_delete_element(
     struct nft_batch *batch, const char *set, const struct nft_key *key);
 
+/*
+ * Returns true if a routed packet has its input interface at the hook
+ * postrouting, unlike a bridged one (Linux 5.5).
+ */
+bool nft_postrouting_has_iif(void);
 bool nft_has_set(uint8_t family, const char *table, const char *set);
 /* Returns the time that an element has left, ms, or 0 if it is missing. */
 uint64_t nft_time_left(uint8_t family, const char *table, const char *set,

@@ -28,7 +28,8 @@
 #define ELEMENTS_MAX 128
 #define NAME_MAX_LEN 127 /* longest chain name in an element */
 /* NFT_TABLE_F_OWNER and NFT_TABLE_F_PERSIST, missing in older headers */
-#define TABLE_OWNED (0x2 | 0x4)
+#define TABLE_OWNER 0x2
+#define TABLE_PERSIST 0x4
 #define TYPE_BITS 6 /* bits per part in a concatenated key's type */
 
 /*
@@ -221,13 +222,25 @@ nft_replace_table(struct nft_batch *batch)
 	put_named(batch, NFT_MSG_NEWTABLE, 0, NULL);
 }
 
-void
-nft_replace_owned_table(struct nft_batch *batch)
+static void
+replace_with_flags(struct nft_batch *batch, uint32_t flags)
 {
 	nft_replace_table(batch);
 	if (batch->failure.cause == CAUSE_NONE)
 		mnl_attr_put_u32(
-		    last_message(batch), NFTA_TABLE_FLAGS, htonl(TABLE_OWNED));
+		    last_message(batch), NFTA_TABLE_FLAGS, htonl(flags));
+}
+
+void
+nft_replace_owned_table(struct nft_batch *batch)
+{
+	replace_with_flags(batch, TABLE_OWNER | TABLE_PERSIST);
+}
+
+void
+nft_replace_transient_table(struct nft_batch *batch)
+{
+	replace_with_flags(batch, TABLE_OWNER);
 }
 
 bool

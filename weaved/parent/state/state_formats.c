@@ -21,6 +21,7 @@
 
 /* not files, but words in the file STATE_EXPOSED */
 #define WORD_NO_MASQUERADE "no-masquerade"
+#define WORD_GATEWAY "gateway"
 #define WORD_FROM_IPAM "ipam"
 
 /* a line of STATE_MEMBERS: peer ID, blank, 64-bit time and newline, bytes */
@@ -309,7 +310,7 @@ state_save_neighbours(const struct state *state, const char *key,
 
 /*
  * Parses a line such as "10.32.0.1/12", which may end in the word
- * "no-masquerade" or "ipam".
+ * "no-masquerade", "gateway" or "ipam".
  */
 static bool
 state_parse_exposed(char *line, struct ctl_expose *exposed)
@@ -325,8 +326,10 @@ state_parse_exposed(char *line, struct ctl_expose *exposed)
 		return false;
 	exposed->addr = ipnet_ipv4(&net);
 	exposed->len = net.len;
-	exposed->no_masquerade =
-	    word != NULL && strcmp(word, WORD_NO_MASQUERADE) == 0;
+	if (word != NULL && strcmp(word, WORD_NO_MASQUERADE) == 0)
+		exposed->mode = CTL_EXPOSE_ROUTED;
+	if (word != NULL && strcmp(word, WORD_GATEWAY) == 0)
+		exposed->mode = CTL_EXPOSE_GATEWAY;
 	if (word != NULL && strcmp(word, WORD_FROM_IPAM) == 0)
 		exposed->origin = CTL_ORIGIN_IPAM;
 	return ctl_expose_ok(exposed);
@@ -370,8 +373,10 @@ state_save_exposed(
 		    ipnet_from_ipv4(exposed[i].addr, exposed[i].len);
 
 		strlcat(text, ipnet_format(&address, net), sizeof(text));
-		if (exposed[i].no_masquerade)
+		if (exposed[i].mode == CTL_EXPOSE_ROUTED)
 			strlcat(text, " " WORD_NO_MASQUERADE, sizeof(text));
+		else if (exposed[i].mode == CTL_EXPOSE_GATEWAY)
+			strlcat(text, " " WORD_GATEWAY, sizeof(text));
 		else if (exposed[i].origin != CTL_ORIGIN_OPERATOR)
 			strlcat(text, " " WORD_FROM_IPAM, sizeof(text));
 		strlcat(text, "\n", sizeof(text));

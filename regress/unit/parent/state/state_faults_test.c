@@ -105,7 +105,7 @@ TEST(host_key_of_an_older_release_is_kept)
 TEST(exposed_addresses_keep_their_flags)
 {
 	const struct ctl_expose list[] = {{POD(1), 12},
-	    {POD(2), 12, .no_masquerade = 1},
+	    {POD(2), 12, .mode = CTL_EXPOSE_ROUTED},
 	    {POD(3), 12, .origin = CTL_ORIGIN_IPAM}};
 	struct ctl_expose loaded[CTL_EXPOSE_MAX];
 	size_t n;

@@ -1,0 +1,91 @@
+#include <sys/socket.h>
+
+#include "common/finding.h"
+#include "weaved/netcfg/entry.h"
+#include "weaved/netcfg/recent.h"
+
+/*
+ * A host without an address is not in the mesh. But its bridge has a link-local
+ * address, and Linux takes packets for any of the host's addresses from there.
+ */
+static void
+write_hidden(struct nft_batch *batch, const struct rules *rules, int priority)
+{
+	char dns[IPADDR_STRLEN];
+
+	nft_add_hook(batch, "hidden", "filter", NF_INET_LOCAL_IN, priority);
+	nft_add_rule(
+	    batch, "hidden", "iifname != \"%s\" accept", rules->bridge);
+	if (rules->dns.port != 0)
+		nft_add_rule(batch, "hidden",
+		    "%s daddr %s meta l4proto { tcp, udp } th dport %u accept",
+		    ipaddr_is_ipv6(rules->dns.addr) ? "ip6" : "ip",
+		    ipaddr_format(rules->dns.addr, dns), rules->dns.port);
+	nft_add_rule(batch, "hidden", "counter drop");
+	nft_add_hook(batch, "entry", "filter", NF_INET_FORWARD, priority);
+	nft_add_rule(batch, "entry",
+	    "iifname \"%s\" oifname != \"%s\" counter drop", rules->bridge,
+	    rules->bridge);
+	nft_add_rule(batch, "entry",
+	    "iifname != \"%s\" oifname \"%s\" counter drop", rules->bridge,
+	    rules->bridge);
+}
+
+/* Forwards only answers and published ports, and what the settings route. */
+static void
+write_closed(struct nft_batch *batch, const struct rules *rules, int priority)
+{
+	char net[IPNET_STRLEN];
+
+	recent_write_drop(batch, "refuse_entry", "saddr");
+	nft_add_hook(batch, "entry", "filter", NF_INET_FORWARD, priority);
+	nft_add_rule(batch, "entry", "iifname \"%s\" accept", rules->bridge);
+	nft_add_rule(batch, "entry", "oifname != \"%s\" accept", rules->bridge);
+	nft_add_rule(batch, "entry", "ct state established,related accept");
+	nft_add_rule(batch, "entry", "ct status dnat accept");
+	for (size_t i = 0; i < rules->nno_masq; i++)
+		nft_add_rule(batch, "entry", "%s saddr %s accept",
+		    rules->no_masq[i].family == AF_INET6 ? "ip6" : "ip",
+		    ipnet_format(&rules->no_masq[i], net));
+	if (!rules->masquerade6)
+		nft_add_rule(batch, "entry", "meta nfproto ipv6 accept");
+	nft_add_rule(batch, "entry", "ct state new goto refuse_entry");
+	nft_add_rule(batch, "entry", "counter drop");
+}
+
+static bool
+is_gateway(const struct rules *rules)
+{
+	for (size_t i = 0; i < rules->nexposed; i++)
+		if (rules->exposed[i].mode != CTL_EXPOSE_CLOSED)
+			return true;
+	return false;
+}
+
+/* A node of Kubernetes forwards to pods, and network policies restrict that. */
+void
+entry_write(struct nft_batch *batch, const struct rules *rules, int priority)
+{
+	if (rules->kubernetes)
+		return;
+	if (rules->nexposed == 0)
+		write_hidden(batch, rules, priority);
+	else if (!is_gateway(rules))
+		write_closed(batch, rules, priority);
+}
+
+void
+entry_check(const char *table, const struct ctl_expose *exposed)
+{
+	static struct finding_slot slot;
+	char client[IPNET_STRLEN], own[IPNET_STRLEN];
+
+	if (exposed != NULL && recent_find(table, "refuse_entry", client)) {
+		const struct ipnet address =
+		    ipnet_from_ipv4(exposed->addr, exposed->len);
+
+		finding_add(&slot,
+		    REASON(ENTRY_REFUSED, client, ipnet_format(&address, own)));
+	}
+	finding_commit(&slot);
+}

@@ -1,0 +1,20 @@
+/*
+ * Keeps the mesh and the other networks of a plain host apart. The password
+ * admits a host, but not the machines around it.
+ */
+#ifndef NETCFG_ENTRY_H
+#define NETCFG_ENTRY_H
+
+#include "weaved/netcfg/nft/nft.h"
+#include "weaved/netcfg/rules.h"
+
+/* Adds the chains to a table of the family inet. */
+void entry_write(
+    struct nft_batch *batch, const struct rules *rules, int priority);
+/*
+ * Warns if this table has lately refused to forward a connection. "exposed" is
+ * an address of this host, or NULL.
+ */
+void entry_check(const char *table, const struct ctl_expose *exposed);
+
+#endif

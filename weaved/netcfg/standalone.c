@@ -1,0 +1,46 @@
+/* What weaved's options ask of netcfg's code while no daemon starts. */
+#include <stdio.h>
+
+#include "weaved/netcfg/guard/guard.h"
+#include "weaved/netcfg/rules.h"
+#include "weaved/privsep/child.h"
+
+/* Leaves a daemon's table alone, which has these rules and more. */
+bool
+netcfg_drop_leaks(const struct settings *set)
+{
+	static struct leaks leaks;
+	char table[RULES_TABLE_NAME_SIZE], text[CAUSE_TEXT_MAX];
+	struct netlink *netlink;
+	struct reason why;
+
+	leaks_configure(&leaks, set);
+	if (leaks.nranges == 0 || !rules_name_ok(set->bridge))
+		return true;
+	if (nft_open() && rules_exist(set->bridge))
+		return true;
+	leaks.masqueraded =
+	    leaks_were_masqueraded(rules_table(set->bridge, table));
+	if ((netlink = netlink_open(-1)) != NULL)
+		leaks_read_routes(&leaks, netlink);
+	netlink_close(netlink);
+	if (rules_keep_only_leaks(&leaks, &why))
+		return true;
+	fprintf(stderr, "weaved: %s\n", reason_text(&why, text));
+	return false;
+}
+
+/* Without CAP_NET_ADMIN, nft_open() fails, and nothing can be known. */
+bool
+netcfg_check(const struct settings *set, char *error, size_t size)
+{
+	char text[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	if (!set->guard || !nft_open() || guard_is_possible(set, &why))
+		return true;
+	snprintf(error, size,
+	    "no pod could be attached, because the guard cannot work: %s; use a kernel with nftables for bridges, or set guard: no",
+	    reason_text(&why, text));
+	return false;
+}
