@@ -311,7 +311,7 @@ TEST(dead_host_is_not_blamed_on_udp)
 	report_free(&report);
 }
 
-TEST(absent_host_is_judged_by_the_number_of_its_cause)
+TEST(absent_host_is_evaluated_by_the_number_of_its_cause)
 {
 	const struct ctl_absent absent = {
 	    NAME3 + 1, "192.168.77.20:6783", "any words"};
