@@ -261,9 +261,8 @@ TEST(claim_reads_owners_from_cni_cache)
 	ATF_CHECK_STREQ(OLD, cni_text(rows, "0.ID"));
 	ATF_CHECK_STREQ("10.32.0.2/24", cni_text(rows, "0.Address"));
 	json_decref(rows);
-	rows = host_show(host, "claim /nonexistent");
-	ATF_CHECK(json_is_array(rows) && json_array_size(rows) == 0);
-	json_decref(rows);
+	host_ctl(host, output, sizeof(output), "claim /nonexistent");
+	ATF_CHECK_MSG(strstr(output, "no directory") != NULL, "%s", output);
 	/*
 	 * After a restart the container still owns the address, even though its
 	 * port on the bridge has no alias with the container's id.
