@@ -5,7 +5,7 @@
  * change.
  *
  * A workload is described in JSON: Name ("NAMESPACE/NAME"), Namespace, Labels,
- * and Kind, which is the owner's kind, "Job" or "None". A record of weaved 0.3
+ * and Kind, which is the owner's kind, "Job" or "None". A record of format 4
  * has no Kind, and groups all pods by labels.
  */
 #ifndef KUBE_FLOWS_WORKLOAD_H

@@ -17,7 +17,7 @@ def volatile: test("version|revision|hash|chart|commit|build|checksum|sha$"; "i"
 def lasting: with_entries(select(.key | volatile | not));
 def is_job: .Kind == "CronJob" or .Kind == "Job";
 
-# weaved 0.3 has recorded labels, but no controllers.
+# A record of format 4 has labels, but no controllers.
 def with_controller: . as $self | if .Kind then . else
 	[$context[0][] | select(.controller and .namespace == $self.Namespace) | select(if .selector
 		then .selector | selects($self.Labels)
