@@ -188,7 +188,8 @@ state_of(struct host *host)
 	net_run(host->ns,
 	    "{ ip -o link | sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/' | sort; "
 	    "ip rule; ip route; "
-	    "nft list ruleset | sed 's/counter packets.*//; s/handle.*//'; "
+	    "nft list ruleset | sed 's/counter packets.*//; s/handle.*//' | "
+	    "sed -E '/set (sent|passed) /,/^\t}/d'; " /* snooping counts there */
 	    "cd %s && find . | grep -v 'log$' | sort; } > %s",
 	    host->directory, path);
 	ATF_REQUIRE((f = fopen(path, "r")) != NULL);
