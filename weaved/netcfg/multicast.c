@@ -74,6 +74,7 @@ static struct {
 	uint32_t tap_dropped;
 	uint64_t guard_dropped;
 	int64_t bridge_dropped, host_dropped; /* by a firewall */
+	size_t exposed; /* the host's addresses at the last poll */
 	struct log_problem refused, firewall;
 } multicast;
 
@@ -368,13 +369,15 @@ poll_firewall_drops(void)
 	    record_new_drops(NFPROTO_BRIDGE, &multicast.bridge_dropped);
 	const bool at_host =
 	    record_new_drops(NFPROTO_INET, &multicast.host_dropped);
-	size_t exposed;
+	const bool was_exposed = multicast.exposed > 0;
 
-	links_exposed(&exposed);
-	if (!on_bridge && !(at_host && exposed > 0))
+	links_exposed(&multicast.exposed);
+	if (!on_bridge && !(at_host && multicast.exposed > 0))
 		return false;
-	log_problem(&multicast.firewall,
-	    "a firewall has dropped IGMP or MLD on the bridge; while it does, this host gets all multicast");
+	/* Until the host got its address, entry.c has dropped the queries. */
+	if (on_bridge || was_exposed)
+		log_problem(&multicast.firewall,
+		    "a firewall has dropped IGMP or MLD on the bridge; while it does, this host gets all multicast");
 	return true;
 }
 
