@@ -548,6 +548,10 @@ TEST(flapping_mac_warns)
 TEST(flapping_peer_warns)
 {
 	begin(true);
+	/* If both dial, the loser's end can count as one more departure. */
+	net_run(a->ns,
+	    "nft 'table ip t { chain c { type filter hook output priority 0; "
+	    "tcp dport 6783 drop; }; }'");
 	for (int i = 0; i < 4; i++) {
 		ATF_CHECK(!exits_saying(a, "status", 0, "keeps dropping"));
 		host_kill(b, 9);
