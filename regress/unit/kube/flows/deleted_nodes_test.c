@@ -86,6 +86,30 @@ TEST(record_has_room_although_200_nodes_a_day_are_replaced)
 	end();
 }
 
+TEST(record_has_room_although_1100_nodes_are_replaced_in_two_minutes)
+{
+	struct replicas *replicas;
+	char name[16];
+
+	begin();
+	set_node("n0", 0);
+	replicas = replicas_new(flows, nodes, NULL, NULL);
+	for (unsigned n = 0; n < 1100; n++) {
+		const int64_t at = NOW - 110 + n / 10;
+
+		snprintf(name, sizeof(name), "n%u", n % 100);
+		set_node(name, n);
+		for (unsigned port = 9100; port < 9104; port++)
+			remember(ADDR(1), NODE_ADDR(n), port, true, at);
+		if (n % 100 == 0)
+			replicas_tick(replicas, at);
+	}
+	ATF_CHECK_EQ(0, json_object_size(flows->losses));
+	ATF_CHECK_STREQ("harmless", verdict(ONLY_TO("172.16.0.0/16")));
+	replicas_free(replicas);
+	end();
+}
+
 TEST(no_network_policy_refuses_a_pods_own_node_after_the_merge)
 {
 	begin();
