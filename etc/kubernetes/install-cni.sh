@@ -10,7 +10,8 @@
 #
 # With "stay", it looks at the configuration again whenever that has changed, and
 # restores a deleted plugin. A deleted configuration may make way for another
-# network, so it stays away.
+# network, so it stays away. It also keeps what it finds in a file that the pod's
+# containers share, so that "kubectl weave" needs only one call for each node.
 #
 # The kubelet reports its node as Ready as soon as there is a configuration. So
 # with WAIT_FOR_BRIDGE, the configuration appears only when that bridge has an
@@ -32,6 +33,7 @@ new_plugin=$bin/.weave-$unique
 from=${CNI_FROM:-/opt/cni/bin}
 others=${CNI_OTHERS:-/usr/lib/cni}
 conflist=${CNI_CONFLIST:-/usr/lib/weaved/10-weave.conflist}
+report=${WEAVED_HANDOVER:-/dev/shm/weaved-role}.cni
 node=${WATCH_NODE:-}
 runtime= # such as containerd://2.1.0; empty until the API server has answered
 s='[[:space:]]*'
@@ -75,10 +77,16 @@ other_configurations() {
 
 # The runtime takes the first configuration. Ours does not push ahead, because
 # another may be there on purpose and pass pods on to us, as that of Multus does.
+# Prints the name of the first one, unless that leads to weaved.
+foreign_configuration() {
+	first=$({ [ ! -e "$ours" ] || echo "$ours"; other_configurations; } | LC_ALL=C sort | head -n 1)
+	[ "${first:-$ours}" = "$ours" ] || grep -qE 'weave|multus' "$first" || echo "${first##*/}"
+}
+
 name_first_configuration() {
-	first=$({ echo "$ours"; other_configurations; } | LC_ALL=C sort | head -n 1)
-	grep -qE 'weave|multus' "$first" || [ "$first" = "$ours" ] ||
-	    echo "warning: ${first##*/} comes before ${ours##*/}, so new pods get" \
+	foreign=$(foreign_configuration)
+	[ -z "$foreign" ] ||
+	    echo "warning: $foreign comes before ${ours##*/}, so new pods get" \
 	    "another network, without encryption and policies;" \
 	    "see docs/guides/migrate-flannel.md"
 }
@@ -200,10 +208,25 @@ decline_gc_and_check() {
 	fi
 }
 
-# Changes when the configuration or a plugin does, or the runtime becomes known.
+# Prints a line with a foreign configuration, a line with the plugins that are
+# missing or too old, and our configuration.
+describe_node() {
+	printf '%s\n' "$(foreign_configuration)"
+	[ -e "$ours" ] || return 0
+	version=$(values cniVersion | head -n 1)
+	for name in $(values type); do
+		if [ ! -e "$bin/$name" ] || lacks "$bin/$name" "$version"; then
+			printf '%s ' "$name"
+		fi
+	done
+	echo
+	head -c 65536 "$ours"
+}
+
+# Changes when a configuration or a plugin does, or the runtime becomes known.
 fingerprint() {
 	echo "$runtime"
-	stat -L -c '%n %i %s %z' "$ours" "$bin"/* 2>&1 || :
+	stat -L -c '%n %i %s %z' "$conf"/* "$bin"/* 2>&1 || :
 }
 
 fit_chain() {
@@ -261,7 +284,11 @@ if [ "${1:-}" = stay ]; then
 		fi
 		find_runtime
 		now=$(fingerprint)
-		[ "$now" = "$seen" ] || [ ! -s "$ours" ] || fit_chain || :
+		if [ "$now" != "$seen" ]; then
+			[ ! -s "$ours" ] || fit_chain || :
+			found=$(describe_node || :)
+		fi
 		seen=$now
+		printf '%s\n' "$found" 2>/dev/null >"$report" || :
 	done
 fi

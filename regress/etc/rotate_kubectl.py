@@ -83,7 +83,7 @@ def run(node, script):
     if former:
         node['former'] -= 1
     subprocess.run(['sh', '-c', 'weavectl() { case $2 in password) echo "$STATUS" ;;'
-                    'peer) echo "$KEYS" ;; esac; }; ' + script], env={
+                    'peer) echo "$KEYS" ;; esac; }; ' + script], input=given.encode(), env={
         'PATH': os.environ['PATH'], 'STATUS': json.dumps([{'Step': node['step']}]),
         'KEYS': json.dumps([{'Password': 'former' if former else 'primary'}]),
         'WEAVE_PASSWORD': base64.b64decode(node['password']).decode()})

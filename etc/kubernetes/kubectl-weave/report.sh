@@ -27,7 +27,7 @@ command_report() {	# [file]
 	find_nodes
 	ask_nodes
 	mkdir "$work/weave-report"
-	print_status >"$work/weave-report/status.txt"
+	print_status >"$work/weave-report/status.txt" || :
 	kube version >"$work/weave-report/version.txt" 2>&1 || :
 	report_objects nodes nodes
 	report_objects daemonset -n kube-system daemonsets,pods -l name=weave-net

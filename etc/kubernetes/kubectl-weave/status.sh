@@ -1,5 +1,6 @@
 # "status": warnings, and a line for each node.
 
+# Fails if there is a warning.
 print_status() {
 	query "$jq_status" --argjson json "$json"
 }
@@ -8,5 +9,4 @@ command_status() {
 	find_nodes
 	ask_nodes
 	print_status
-	[ "$(query 'findings(warnings) == []')" = true ]
 }
