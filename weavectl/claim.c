@@ -18,7 +18,6 @@ struct claim {
 	struct ctlclient *link;
 	struct subnet range;
 	const struct ip6map *ip6map;
-	FILE *out;
 	json_t *list; /* array for JSON output, or NULL for text output */
 	bool any; /* a pod has an address in "range" */
 	bool failed; /* IPAM has refused a claim; "error" says why */
@@ -112,55 +111,62 @@ claim_address(void *arg, const struct cni_cache_address *row)
 		    json_pack("{s:s, s:s}", "ID", id, "Address",
 			ipnet_format(&row->address, text)));
 	else
-		fprintf(claim->out, "%s %s\n", id,
-		    ipnet_format_address(&row->address, text));
+		printf(
+		    "%s %s\n", id, ipnet_format_address(&row->address, text));
 }
 
 /*
  * Reads the pods' addresses from the results of network plugins (cni_cache.h),
- * claims those that are in IPAM's range, and prints them to "out". The optional
+ * claims those that are in IPAM's range, and prints them. The optional
  * argument names the directory with the results. If several claims were
  * refused, the last reason is in "error".
  */
 int
-claim_running(struct ctlclient *link, char *const *arguments, bool json,
-    FILE *out, char error[CTLCLIENT_ERROR_MAX])
+claim_running(const struct call *call, char error[CTLCLIENT_ERROR_MAX])
 {
-	struct claim claim = {.link = link, .out = out, .error = error};
+	struct claim claim = {.link = call->link, .error = error};
+	const char *directory = call->arguments[0];
 	struct ctlip_status status;
 	struct ipnet net;
 	int ndirectories;
 
-	if (arguments[0] != NULL &&
-	    (ipnet_parse(arguments[0], &net) ||
-		ipnet_parse_address(arguments[0], &net)))
+	if (directory != NULL &&
+	    (ipnet_parse(directory, &net) ||
+		ipnet_parse_address(directory, &net)))
 		return ctlclient_fail(error,
 		    "%s is no directory; to reserve it, run: weavectl ip claim ID ADDRESS/LENGTH",
-		    arguments[0]);
-	if (ctlip_status(link, &status, error) == -1)
+		    directory);
+	if (ctlip_status(call->link, &status, error) == -1)
 		return -1;
 	if (!status.has_ipam)
 		return ctlclient_fail_reason(error, REASON(IPAM_OFF));
 	claim.ip6map = &status.ip6map;
 	claim.range.addr = status.ipam.range_addr;
 	claim.range.len = status.ipam.range_len;
-	claim.list = json ? json_array() : NULL;
+	claim.list = call->json ? json_array() : NULL;
 	if ((claim.netlink = netlink_open(-1)) != NULL)
 		pod_list(status.status.bridge, keep_pod, &claim, error);
-	ndirectories =
-	    cni_cache_read(arguments[0], claim_address, &claim, error);
+	ndirectories = cni_cache_read(directory, claim_address, &claim, error);
 	netlink_close(claim.netlink);
 	free(claim.pods);
-	if (json)
-		output_json_print(claim.list, out);
+	if (call->json)
+		output_json_print(claim.list, stdout);
 	if (ndirectories == -1 || claim.failed)
 		return -1;
-	if (ndirectories == 0 && arguments[0] != NULL) {
+	if (ndirectories == 0 && directory != NULL) {
 		ctlclient_fail(
-		    error, "there is no directory %.256s", arguments[0]);
+		    error, "there is no directory %.256s", directory);
 		return 1;
 	}
-	if (!claim.any && !json)
+	if (!claim.any && !call->json)
 		print_error("found no running pod with an address to claim");
 	return 0;
+}
+
+int
+claim_run(struct call *call)
+{
+	if (call->options[OPTION_WEAVE_NET] != NULL)
+		return claim_weave(call);
+	return call_local(call);
 }

@@ -48,44 +48,25 @@ struct plan {
 	struct ctl_evict request;
 };
 
+/* Prints an error and returns false if the call asks for the impossible. */
 static bool
-parse_options(char *const *arg, struct plan *plan)
+begin_plan(const struct call *call, struct plan *plan)
 {
+	const char *known_for = call->options[OPTION_KNOWN_FOR];
 	size_t peers = 0;
 
-	for (; *arg != NULL; arg++) {
-		if (strcmp(*arg, "--yes") == 0) {
-			plan->yes = true;
-		} else if (strcmp(*arg, "--known-for") == 0) {
-			arg++;
-			if (!hosts_parse_duration(*arg, &plan->known_for)) {
-				print_error(
-				    "peer evict: --known-for needs a time such as 7d, "
-				    "12h, 30m or 90s");
-				return false;
-			}
-		} else if (**arg == '-') {
-			print_error(
-			    "peer evict: unexpected argument: %.100s", *arg);
-			return false;
-		} else {
-			peers++;
-		}
-	}
-	if (peers == 0 || peers > CTL_EVICT_MAX) {
-		print_error("peer evict: give 1 to %d peers", CTL_EVICT_MAX);
+	plan->yes = call->options[OPTION_YES] != NULL;
+	if (known_for != NULL &&
+	    !hosts_parse_duration(known_for, &plan->known_for)) {
+		print_error(
+		    "peer evict: --known-for needs a time such as 7d, 12h, 30m or 90s");
 		return false;
 	}
-	return true;
-}
-
-/* Skips the options. */
-static char *const *
-next_host(char *const *arg)
-{
-	while (*arg != NULL && **arg == '-')
-		arg += strcmp(*arg, "--known-for") == 0 ? 2 : 1;
-	return arg;
+	while (call->arguments[peers] != NULL)
+		peers++;
+	if (peers > CTL_EVICT_MAX)
+		print_error("peer evict: give 1 to %d peers", CTL_EVICT_MAX);
+	return peers <= CTL_EVICT_MAX;
 }
 
 /*
@@ -97,7 +78,7 @@ mark_evicted(char *const *arg, struct plan *plan)
 {
 	const struct ctl_host *host;
 
-	for (arg = next_host(arg); *arg != NULL; arg = next_host(arg + 1)) {
+	for (; *arg != NULL; arg++) {
 		if ((host = hosts_find(&plan->report, *arg, false)) == NULL)
 			return false;
 		plan->request.names[plan->request.count++] = host->name;
@@ -381,8 +362,7 @@ query_hosts(struct call *call, struct plan *plan)
 	 * Accept an unknown peer ID only if the operator confirms, because a
 	 * mistyped ID would leave the stolen host in the mesh.
 	 */
-	for (char *const *arg = next_host(call->arguments); *arg != NULL;
-	    arg = next_host(arg + 1))
+	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (!hosts_add_gone(call, &plan->report, *arg, !plan->yes))
 			return false;
 	return true;
@@ -412,7 +392,7 @@ evict_run(struct call *call)
 	struct plan plan = {0};
 	bool ok;
 
-	if (!parse_options(call->arguments, &plan))
+	if (!begin_plan(call, &plan))
 		return EXIT_USAGE;
 	ok = query_hosts(call, &plan) && make_plan(call->arguments, &plan) &&
 	    confirm(&plan, call->json ? stderr : stdout) &&

@@ -316,22 +316,16 @@ int
 flows_show(struct call *call)
 {
 	const struct ctl_flows request = {CTL_FLOWS_LIST};
-	char *const *arguments = call->arguments;
+	const char *namespace = call->options[OPTION_NAMESPACE];
 	char age[TEXT_AGE_MAX];
 	json_t *answer;
 
-	if (arguments[0] != NULL &&
-	    (strcmp(arguments[0], "-n") != 0 || arguments[1] == NULL)) {
-		print_error(
-		    "policy flows: usage: weavectl policy flows [-n NAMESPACE]");
-		return EXIT_USAGE;
-	}
 	if ((answer = query_flows(call, &request)) == NULL)
 		return EXIT_FAILED;
-	if (arguments[0] != NULL) {
-		keep_namespace(answer, "Flows", arguments[1]);
-		keep_namespace(answer, "FromOwnNode", arguments[1]);
-		keep_namespace(answer, "Losses", arguments[1]);
+	if (namespace != NULL) {
+		keep_namespace(answer, "Flows", namespace);
+		keep_namespace(answer, "FromOwnNode", namespace);
+		keep_namespace(answer, "Losses", namespace);
 	}
 	json_object_del(answer, "Namespaces");
 	json_object_del(answer, "Passing");
@@ -547,11 +541,7 @@ flows_try(struct call *call)
 	json_t *answer;
 	int status;
 
-	if (strcmp(call->arguments[0], "-f") != 0) {
-		print_error("policy try: usage: weavectl policy try -f FILE");
-		return EXIT_USAGE;
-	}
-	if ((answer = send_file(call, call->arguments[1])) == NULL)
+	if ((answer = send_file(call, call->options[OPTION_POLICIES])) == NULL)
 		return EXIT_UNCERTAIN;
 	if (call->json) {
 		json_dumpf(answer, stdout, JSON_INDENT(2));

@@ -471,7 +471,7 @@ hosts_parse_duration(const char *text, uint64_t *seconds)
 {
 	static const char units[] = "smhd";
 	static const unsigned factors[] = {1, 60, 3600, 86400};
-	size_t digits = text == NULL ? 0 : strspn(text, "0123456789");
+	size_t digits = strspn(text, "0123456789");
 	const char *unit;
 
 	if (digits == 0 || digits > 9 || strlen(text) != digits + 1 ||

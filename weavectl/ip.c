@@ -182,8 +182,6 @@ parse_exposed(struct call *call, const char *word, struct exposure *wanted)
 	struct ctl_expose *expose = &wanted->address;
 	bool exposes = call->command->request == CTL_EXPOSE;
 
-	if (wanted->any_in_subnet || expose->addr != 0)
-		return "is one address too many";
 	wanted->any_in_subnet =
 	    exposes && strncmp(word, SUBNET_PREFIX, strlen(SUBNET_PREFIX)) == 0;
 	if (wanted->any_in_subnet && strcmp(word, "net:default") == 0)
@@ -207,26 +205,18 @@ parse_exposed(struct call *call, const char *word, struct exposure *wanted)
 static bool
 parse_exposure(struct call *call, struct exposure *wanted)
 {
-	bool exposes = call->command->request == CTL_EXPOSE;
-	const char *error = NULL;
-	bool gateway = false;
+	const char *word = call->arguments[0], *error;
 
-	for (char *const *word = call->arguments; *word != NULL; word++) {
-		if (exposes && strcmp(*word, "--without-masquerade") == 0)
-			wanted->address.mode = CTL_EXPOSE_ROUTED;
-		else if (exposes && strcmp(*word, "--gateway") == 0)
-			gateway = true;
-		else if (exposes && strcmp(*word, "--name") == 0 &&
-		    word[1] != NULL)
-			wanted->name = *++word;
-		else if ((error = parse_exposed(call, *word, wanted)) != NULL) {
-			print_error(
-			    "%s: %.32s %s", call->command->words, *word, error);
-			return false;
-		}
+	if (word != NULL &&
+	    (error = parse_exposed(call, word, wanted)) != NULL) {
+		print_error("%s: %.32s %s", call->command->words, word, error);
+		return false;
 	}
+	wanted->name = call->options[OPTION_NAME];
 	/* A host that does not masquerade is a gateway anyway. */
-	if (gateway && wanted->address.mode == CTL_EXPOSE_CLOSED)
+	if (call->options[OPTION_WITHOUT_MASQUERADE] != NULL)
+		wanted->address.mode = CTL_EXPOSE_ROUTED;
+	else if (call->options[OPTION_GATEWAY] != NULL)
 		wanted->address.mode = CTL_EXPOSE_GATEWAY;
 	return true;
 }

@@ -98,13 +98,12 @@ reclaim_run(struct call *call)
 	struct ctl_target target;
 	int result = EXIT_DONE;
 
-	for (char *const *arg = call->arguments; *arg != NULL; arg++) {
-		if (strncmp(*arg, "--", 2) == 0)
-			return remove_unreachable(call);
+	if (call->options[OPTION_UNREACHABLE_FOR] != NULL)
+		return remove_unreachable(call);
+	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (!call_copy_argument(
 			*arg, target.address, sizeof(target.address)))
 			return EXIT_FAILED;
-	}
 	if (!warn_if_cut_off(call))
 		return EXIT_FAILED;
 	for (char *const *peer = call->arguments; *peer != NULL; peer++)
@@ -276,10 +275,8 @@ remove_host(
 static bool
 confirm(struct call *call, const char *consequence)
 {
-	for (char *const *arg = call->arguments; *arg != NULL; arg++)
-		if (strcmp(*arg, "--yes") == 0)
-			return true;
-	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+	if (call->options[OPTION_YES] != NULL || !isatty(STDIN_FILENO) ||
+	    !isatty(STDERR_FILENO))
 		return true;
 	fprintf(stderr, "%s\n", consequence);
 	return hosts_confirm();
@@ -321,25 +318,20 @@ static int
 remove_unreachable(struct call *call)
 {
 	struct report report = {0};
-	bool yes = false, valid = true, done;
-	uint64_t seconds = UINT64_MAX;
+	uint64_t seconds;
+	bool done;
 
-	for (char *const *arg = call->arguments; valid && *arg != NULL; arg++)
-		if (strcmp(*arg, "--yes") == 0)
-			yes = true;
-		else
-			valid = strcmp(*arg, "--unreachable-for") == 0 &&
-			    hosts_parse_duration(*++arg, &seconds);
-	if (!valid || seconds == UINT64_MAX) {
-		print_error("%s: give either peers, or --unreachable-for with "
-			    "a time such as 7d, 12h, 30m or 90s",
+	if (!hosts_parse_duration(
+		call->options[OPTION_UNREACHABLE_FOR], &seconds)) {
+		print_error(
+		    "%s: --unreachable-for needs a time such as 7d, 12h, 30m or 90s",
 		    call->command->words);
 		return EXIT_USAGE;
 	}
 	done = query_absences(call, &report);
 	if (done &&
 	    list_absent(&report, seconds, call->json ? stderr : stdout) > 0)
-		done = (yes || hosts_confirm()) &&
+		done = (call->options[OPTION_YES] != NULL || hosts_confirm()) &&
 		    remove_absent(call, &report, seconds);
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;
@@ -371,15 +363,9 @@ remove_named(struct call *call, const struct report *report, const char *text)
 int
 remove_run(struct call *call)
 {
-	bool has_peers = false;
 	int result = EXIT_DONE;
 
-	for (char *const *arg = call->arguments; *arg != NULL; arg++)
-		if (**arg != '-')
-			has_peers = true;
-		else if (strcmp(*arg, "--yes") != 0)
-			return remove_unreachable(call);
-	if (!has_peers)
+	if (call->options[OPTION_UNREACHABLE_FOR] != NULL)
 		return remove_unreachable(call);
 	if (!warn_if_cut_off(call) ||
 	    !confirm(call,
@@ -388,8 +374,6 @@ remove_run(struct call *call)
 	for (char *const *arg = call->arguments; *arg != NULL; arg++) {
 		struct report report = {0};
 
-		if (**arg == '-')
-			continue;
 		if (!query_absences(call, &report) ||
 		    !remove_named(call, &report, *arg))
 			result = EXIT_FAILED;
@@ -514,12 +498,6 @@ leave_run(struct call *call)
 	struct report report = {0};
 	int result = EXIT_FAILED;
 
-	if (call->arguments[0] != NULL &&
-	    strcmp(call->arguments[0], "--yes") != 0) {
-		print_error(
-		    "leave: unexpected argument: %.100s", call->arguments[0]);
-		return EXIT_USAGE;
-	}
 	if (setup_leave_again(call))
 		return EXIT_DONE;
 	if (call_connect(call, LEAVE_SECONDS * 1000) == NULL ||

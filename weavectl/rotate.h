@@ -13,13 +13,13 @@
 #define ROTATE_MESH_SECONDS 600
 
 /*
- * Fills in "message" from the command and its arguments, and reads the new
- * password from the place that the arguments name. Returns EXIT_DONE, or
+ * Fills in "message" from the command and its options, and reads the new
+ * password from the place that the options name. Returns EXIT_DONE, or
  * another exit status with the reason in "error". The caller must wipe
  * "message".
  */
-int rotate_parse(const struct command *command, char *const *arguments,
-    struct ctl_rotate *message, char error[ROTATE_ERROR_MAX]);
+int rotate_parse(const struct call *call, struct ctl_rotate *message,
+    char error[ROTATE_ERROR_MAX]);
 int rotate_run(struct call *call);
 
 #endif

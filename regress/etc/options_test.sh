@@ -27,7 +27,7 @@ help_explains_every_option_body() {
 		atf_check -o save:said "$ctl" $(echo "$line" | sed 's/ [^a-z].*//') -h
 		atf_check grep -q '^usage: weavectl' said
 		for option in $(echo "$line" | grep -oE -e '[[ ]-[a-z-]+' | cut -c2-); do
-			[ "$option" = --weave-net ] || atf_check grep -q "^  $option " said
+			atf_check grep -q "^  $option " said
 		done
 	done <commands
 }

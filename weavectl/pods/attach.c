@@ -56,9 +56,7 @@ struct request {
 	struct ctlip_status status;
 	char id[CTL_IP_ID_MAX];
 	struct pod pod;
-	const char *name; /* for the DNS, or NULL */
-	bool json;
-	FILE *out;
+	struct pods_change *change;
 };
 
 /* The addresses that one argument asks for. */
@@ -617,51 +615,14 @@ release_new(struct request *request, const struct owned *before,
 			    ipnet_ipv4(&list[i]), ignored);
 }
 
+/* Tells the caller which addresses were added or removed. */
 static void
-print_addresses(
-    const struct request *request, const struct ipnet *list, size_t n)
+report_change(const struct request *request, const struct ipnet *list, size_t n)
 {
-	struct ipnet all[2 * POD_ADDRESSES_MAX];
-	char text[IPNET_STRLEN];
-	const size_t count = expand(request, list, n, all);
+	struct pods_change *change = request->change;
 
-	if (request->json) {
-		fprintf(request->out, "{\"ID\": \"%s\", \"Addresses\": [",
-		    request->id);
-		for (size_t i = 0; i < count; i++)
-			fprintf(request->out, "%s\"%s\"", i == 0 ? "" : ", ",
-			    ipnet_format(&all[i], text));
-		fprintf(request->out, "]}\n");
-		return;
-	}
-	for (size_t i = 0; i < count; i++)
-		fprintf(request->out, "%s%s", i == 0 ? "" : " ",
-		    ipnet_format(&all[i], text));
-	if (count > 0)
-		fputc('\n', request->out);
-}
-
-/* Returns the arguments after the options. */
-static char *const *
-parse_options(struct request *request, char *const *arguments)
-{
-	bool nameless = false;
-
-	for (; *arguments != NULL; arguments++) {
-		if (strcmp(*arguments, "--no-guard") == 0)
-			request->pod.exempt = true;
-		else if (strcmp(*arguments, "--without-dns") == 0)
-			nameless = true;
-		else if (strcmp(*arguments, "--name") == 0) {
-			request->name = *++arguments;
-			if (request->name == NULL)
-				break;
-		} else
-			break;
-	}
-	if (nameless)
-		request->name = NULL;
-	return arguments;
+	strlcpy(change->id, request->id, sizeof(change->id));
+	change->naddresses = expand(request, list, n, change->addresses);
 }
 
 /* Registers the pod's name in the DNS, for each of its IPv4 addresses. */
@@ -708,20 +669,18 @@ attach_addresses(struct request *request, char *const *arguments,
 }
 
 int
-pods_attach(struct ctlclient *client, char *const *arguments, bool json,
-    FILE *out, char error[CTLCLIENT_ERROR_MAX])
+pods_attach(struct ctlclient *client, char *const *arguments,
+    struct pods_change *change, char error[CTLCLIENT_ERROR_MAX])
 {
-	struct request request = {.client = client, .json = json, .out = out};
+	struct request request = {.client = client, .change = change};
 	struct ipnet list[POD_ADDRESSES_MAX] = {{0}};
 	struct ctl_name name = {.pod = 1};
 	int result, host_lock = -1;
 	size_t n = 0;
 
-	arguments = parse_options(&request, arguments);
-	if (arguments[0] == NULL)
-		return ctlclient_fail(error, "pod attach: NETNS is missing");
-	if (request.name != NULL &&
-	    names_prepare(client, request.name, &name, error) == -1)
+	request.pod.exempt = change->exempt;
+	if (change->name != NULL &&
+	    names_prepare(client, change->name, &name, error) == -1)
 		return -1;
 	if (open_request(&request, arguments, error) == -1)
 		return -1;
@@ -737,13 +696,13 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 	if (request.status.has_ipam)
 		host_lock = begin_attachment(&request);
 	result = attach_addresses(&request, arguments, list, &n, error);
-	if (result == 0 && request.name != NULL)
+	if (result == 0 && change->name != NULL)
 		result = add_name(&request, &name, list, n, error);
 	if (host_lock != -1)
 		close(host_lock);
 	close(request.pod.ns);
 	if (result == 0)
-		print_addresses(&request, list, n);
+		report_change(&request, list, n);
 	return result;
 }
 
@@ -814,7 +773,7 @@ detach_some(struct request *request, char *const *arguments, char *error)
 		    ctlip_release(request->client, request->id,
 			ipnet_ipv4(&removed[i]), error) == -1)
 			return -1;
-	print_addresses(request, removed, n);
+	report_change(request, removed, n);
 	return 0;
 }
 
@@ -837,7 +796,7 @@ detach_all(struct request *request, char *error)
 	if (request->status.has_ipam &&
 	    ctlip_release(request->client, request->id, 0, error) == -1)
 		return -1;
-	print_addresses(request, owned.list, owned.n);
+	report_change(request, owned.list, owned.n);
 	if (owned.n > 0)
 		return 0;
 	ctlclient_fail(
@@ -846,10 +805,10 @@ detach_all(struct request *request, char *error)
 }
 
 int
-pods_detach(struct ctlclient *client, char *const *arguments, bool json,
-    FILE *out, char error[CTLCLIENT_ERROR_MAX])
+pods_detach(struct ctlclient *client, char *const *arguments,
+    struct pods_change *change, char error[CTLCLIENT_ERROR_MAX])
 {
-	struct request request = {.client = client, .json = json, .out = out};
+	struct request request = {.client = client, .change = change};
 	char ignored[CTLCLIENT_ERROR_MAX];
 	int result;
 

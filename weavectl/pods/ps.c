@@ -250,9 +250,10 @@ collect_rows(struct listing *rows, struct ctlclient *client, const char *bridge,
 }
 
 int
-pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
-    char error[CTLCLIENT_ERROR_MAX])
+pods_list(const struct call *call, char error[CTLCLIENT_ERROR_MAX])
 {
+	struct ctlclient *client = call->link;
+	char *const *ids = call->arguments;
 	struct ctlip_status status;
 	struct listing rows = {.ids = ids, .ip6map = &status.ip6map};
 
@@ -263,10 +264,10 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
 		free(rows.list);
 		return -1;
 	}
-	if (!json && isatty(fileno(out)))
-		print_table(&rows, client, out);
+	if (call->terminal)
+		print_table(&rows, client, stdout);
 	else
-		pods_print(rows.list, rows.n, json, out);
+		pods_print(rows.list, rows.n, call->json, stdout);
 	free(rows.list);
 	if (rows.n == 0 && *ids != NULL) {
 		ctlclient_fail(error, "this host has no pod %.100s", *ids);

@@ -9,8 +9,6 @@
 
 #include "weavectl/setup/service.h"
 
-#define DOCKER_OPTION "--docker"
-
 struct docker_setup {
 	bool wanted;
 	uint32_t dns; /* the name server's address */

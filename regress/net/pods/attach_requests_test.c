@@ -6,12 +6,12 @@
 #include "regress/lib/fakes/played_ipam.h"
 #include "regress/lib/hosts/own_host.h"
 #include "regress/lib/printed.h"
-#include "weavectl/command.h"
+#include "regress/lib/typed.h"
 #include "weavectl/pods/pods.h"
 
-#define ATTACH(...) run(pods_attach, (const char *[]){__VA_ARGS__, NULL})
-#define DETACH(...) run(pods_detach, (const char *[]){__VA_ARGS__, NULL})
-#define LIST(...) run(pods_list, (const char *[]){__VA_ARGS__, NULL})
+#define ATTACH(...) run("attach", (const char *[]){__VA_ARGS__, NULL})
+#define DETACH(...) run("detach", (const char *[]){__VA_ARGS__, NULL})
+#define LIST(...) run("list", (const char *[]){__VA_ARGS__, NULL})
 
 static int ns;
 static char blue[48]; /* its path */
@@ -53,12 +53,18 @@ begin(void)
 }
 
 static int
-run(command_local *command, const char **words)
+run(const char *verb, const char **arguments)
 {
+	const char *words[2 * POD_ADDRESSES_MAX] = {"pod", verb};
+	struct call call = {.link = daemon_client(), .json = json};
+	char wrong[PARSE_ERROR_MAX];
+
+	for (size_t i = 0; arguments[i] != NULL; i++)
+		words[i + 2] = arguments[i];
+	ATF_REQUIRE_MSG(typed_parse(words, &call, wrong), "%s", wrong);
 	error[0] = '\0';
 	capture_begin();
-	return capture_end(command(daemon_client(),
-	    (char *const *)(uintptr_t)words, json, stdout, error));
+	return capture_end(call.command->local(&call, error));
 }
 
 static bool
@@ -74,9 +80,7 @@ TEST(wrong_arguments_assign_nothing)
 {
 	struct {
 		const char *error, *words[4];
-	} rows[] = {{"NETNS is missing", {"--name", NULL, blue}},
-	    {"NETNS is missing", {"--no-guard"}},
-	    {"needs a prefix length", {"10.32.0.7", blue}},
+	} rows[] = {{"needs a prefix length", {"10.32.0.7", blue}},
 	    {"not an address", {"nonsense", blue}},
 	    {"not an address", {"10.32.0.7/12", "10.32.0.8/33", blue}},
 	    {"not an address", {"10.32.0.7/0", blue}},
@@ -86,7 +90,7 @@ TEST(wrong_arguments_assign_nothing)
 
 	for (size_t i = 0; i < NROWS(rows); i++) {
 		begin();
-		ATF_CHECK_EQ(-1, run(pods_attach, rows[i].words));
+		ATF_CHECK_EQ(-1, run("attach", rows[i].words));
 		CHECK_HAS(error, rows[i].error);
 		ATF_CHECK(!is_assigned(POD(7)));
 	}
@@ -231,7 +235,7 @@ TEST(detach_succeeds_only_if_the_address_is_released)
 			ATF_REQUIRE_EQ(
 			    0, ATTACH("10.32.0.7/12", "10.33.0.8/24", blue));
 			refuse(ANY_REQUEST, n);
-			result = run(pods_detach, rows[i]);
+			result = run("detach", rows[i]);
 			ATF_CHECK_EQ(is_assigned(POD(7)) ? -1 : 0, result);
 		}
 	}

@@ -1,5 +1,5 @@
 /*
- * A host moves back to Weave Net: "weavectl claim --weave-net" tells the router
+ * A host moves back to Weave Net: "migrate claim --weave-net" tells the router
  * which pods have which addresses. In this test, a stand-in for the router
  * answers the HTTP requests that the command sends.
  */
@@ -273,7 +273,7 @@ TEST(claim_leaves_host_address_to_host)
 }
 
 /*
- * "weavectl claim --weave-net" claims nothing if Weave Net's router does not
+ * "migrate claim --weave-net" claims nothing if Weave Net's router does not
  * run, or if weaved listens at the address where that router would listen.
  */
 TEST(claim_without_router_claims_nothing)

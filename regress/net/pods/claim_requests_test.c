@@ -77,10 +77,11 @@ static int
 to_weaved(const char *directory)
 {
 	char *arguments[] = {(char *)(uintptr_t)directory, NULL};
+	const struct call call = {
+	    .arguments = arguments, .json = host.json, .link = daemon_client()};
 
 	capture_begin();
-	return capture_end(claim_running(
-	    daemon_client(), arguments, host.json, stdout, error));
+	return capture_end(claim_running(&call, error));
 }
 
 static int

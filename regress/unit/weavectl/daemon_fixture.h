@@ -19,7 +19,7 @@
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/printed.h"
 #include "weavectl/hosts.h"
-#include "weavectl/parse.h"
+#include "regress/lib/typed.h"
 
 #define NOT_RUNNING \
 	"weavectl: weaved is not running (nobody listens on socket)\n"
@@ -170,13 +170,10 @@ run(const char **words)
 {
 	FILE *const in = stdin, *const out = stdout, *const err = stderr;
 	struct call call = {.path = "socket", .seconds = 1};
-	char error[PARSE_ERROR_MAX], typed[16];
+	char typed[16];
 	size_t out_len, err_len;
 	int result;
 
-	ATF_REQUIRE_MSG(
-	    parse_command((char *const *)(uintptr_t)words, &call, error), "%s",
-	    error);
 	call.terminal = played.terminal;
 	call.json = played.json;
 	memset(played.requests, 0, sizeof(played.requests));
@@ -189,7 +186,7 @@ run(const char **words)
 	stdin = fmemopen(typed, strlen(typed), "r");
 	stdout = open_memstream(&played.out, &out_len);
 	stderr = open_memstream(&played.err, &err_len);
-	result = call.command->run(&call);
+	result = typed_run(words, &call);
 	ctlclient_close(call.link);
 	fclose(stdin);
 	fclose(stdout);

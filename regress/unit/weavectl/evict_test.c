@@ -166,11 +166,13 @@ TEST(nothing_is_evicted_without_a_full_and_confirmed_plan)
 	for (size_t i = 2; i < CTL_EVICT_MAX + 3; i++)
 		words[i] = "host4";
 	check_nothing_sent(EXIT_USAGE, run(words), "give 1 to");
-	check_nothing_sent(EXIT_USAGE, RUN("peer", "evict", "--yes"), "give 1");
 	check_nothing_sent(
-	    EXIT_USAGE, RUN("peer", "evict", "-x", "host4"), "unexpected");
+	    EXIT_USAGE, RUN("peer", "evict", "--yes"), "PEER is missing");
+	check_nothing_sent(
+	    EXIT_USAGE, RUN("peer", "evict", "-x", "host4"), "unknown option");
 	check_nothing_sent(EXIT_USAGE,
-	    RUN("peer", "evict", "--known-for", "host4"), "needs a time");
+	    RUN("peer", "evict", "--known-for", "host4", "host5"),
+	    "needs a time");
 	check_nothing_sent(EXIT_FAILED,
 	    RUN("peer", "evict", "--yes", "host4", "nobody"), "no host is");
 	played.typed = "n";

@@ -26,7 +26,7 @@ TEST(h_asks_for_help_unless_it_gives_a_name)
 	    {"status --jsno", "did you mean --json?", EXIT_USAGE},
 	    {"password stage --genrate", "did you mean --generate?",
 		EXIT_USAGE},
-	    {"--dance", "usage: weavectl", EXIT_USAGE},
+	    {"--dance", "unknown option: --dance", EXIT_USAGE},
 	    {"dns list x", "weavectl: ", EXIT_USAGE},
 	    {"help weaved1_" LONG, "paste it at the prompt\n", EXIT_USAGE}};
 

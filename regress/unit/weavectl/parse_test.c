@@ -4,45 +4,43 @@
 
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
-#include "weavectl/parse.h"
+#include "regress/lib/typed.h"
 #include "weavectl/rotate.h"
 
 #define ARGS_MAX 16
 
-static size_t split(char *line, char *args[ARGS_MAX]);
-static const char *parse(const char *text, char *error);
-
-static size_t
-split(char *line, char *args[ARGS_MAX])
+/* Parses a command line. The call stays valid until the next one. */
+static bool
+parse_call(const char *text, struct call *call, char *error)
 {
+	static char line[256];
+	const char *words[ARGS_MAX];
 	size_t n = 0;
 
+	strlcpy(line, text, sizeof(line));
 	for (char *word = strtok(line, " \n"); word != NULL && n < ARGS_MAX - 1;
 	    word = strtok(NULL, " \n"))
-		args[n++] = word;
-	args[n] = NULL;
-	return n;
+		words[n++] = word;
+	words[n] = NULL;
+	return typed_parse(words, call, error);
 }
 
-/* Parses a command line. Returns the command's full name, or NULL. */
+/* Returns the full name of a command line's command, or NULL. */
 static const char *
 parse(const char *text, char *error)
 {
-	char line[256], *args[ARGS_MAX];
 	struct call call;
 
-	snprintf(line, sizeof(line), "%s", text);
-	split(line, args);
-	return parse_command(args, &call, error) ? call.command->words : NULL;
+	return parse_call(text, &call, error) ? call.command->words : NULL;
 }
 
 TEST(empty_word_abbreviates_nothing)
 {
-	char noun[] = "multicast", empty[] = "", error[PARSE_ERROR_MAX];
-	char *args[] = {noun, empty, NULL};
+	const char *words[] = {"multicast", "", NULL};
+	char error[PARSE_ERROR_MAX];
 	struct call call;
 
-	ATF_CHECK(!parse_command(args, &call, error));
+	ATF_CHECK(!typed_parse(words, &call, error));
 }
 
 /* Command lines, with the command or the error that each gives. */
@@ -78,7 +76,7 @@ static const struct {
     /* The unit, the chart and kubectl weave of 0.10.0 run these. */
     {"reload", "config reload", NULL},
     {"claim", "migrate claim", NULL},
-    {"claim --weave-net", "migrate claim --weave-net", NULL},
+    {"claim --weave-net", "migrate claim", NULL},
     {"status keys", "peer sessions", NULL},
     {"rotate-key status", "password status", NULL},
     {"rotate-key finish", "password finish", NULL},
@@ -87,8 +85,11 @@ static const struct {
     {"guard", "pod guard", NULL},
     {"ping host2", "doctor", NULL},
     {"dns add db 10.32.0.7", "dns add", NULL},
-    {"migrate claim --weave-net", "migrate claim --weave-net", NULL},
+    {"migrate claim --weave-net", "migrate claim", NULL},
     {"attach", NULL,
+	"pod attach: NETNS is missing; usage: weavectl pod attach "
+	"[--no-guard] [--name NAME] [ADDRESS...] NETNS"},
+    {"attach --no-guard", NULL,
 	"pod attach: NETNS is missing; usage: weavectl pod attach "
 	"[--no-guard] [--name NAME] [ADDRESS...] NETNS"},
     {"bench a 5 100 7", NULL,
@@ -100,6 +101,18 @@ static const struct {
     {"peer remove", NULL,
 	"peer remove: PEER is missing; usage: weavectl peer remove [--yes] "
 	"PEER... | --unreachable-for TIME"},
+    {"peer remove a --unreachable-for 1d", NULL,
+	"peer remove: unexpected argument: a; usage: weavectl peer remove "
+	"[--yes] PEER... | --unreachable-for TIME"},
+    {"ip allocate --yes", NULL,
+	"ip allocate: unknown option: --yes; usage: weavectl ip allocate ID [SUBNET]"},
+    {"ip allocate -- --yes", "ip allocate", NULL},
+    {"leave --yes=no", NULL,
+	"leave: --yes takes no value; usage: weavectl leave [--yes]"},
+    {"policy try", NULL,
+	"policy try: -f is missing; usage: weavectl policy try -f FILE"},
+    {"policy try -f", NULL,
+	"policy try: FILE is missing after -f; usage: weavectl policy try -f FILE"},
     {"password st", NULL, "st can mean: password status, password stage"},
     {"re", NULL, "re can mean: report, leave"},
     {"stauts", NULL,
@@ -112,7 +125,7 @@ static const struct {
 	"unknown command: lookup; did you mean \"weavectl dns lookup\"?"},
     {"dance", NULL, "unknown command: dance; see weavectl help"},
     {"dns dance", NULL, "dns dance: use one of: list, add, remove, lookup"},
-    {"migrate", NULL, "migrate: use one of: claim, claim --weave-net"},
+    {"migrate", NULL, "migrate: use one of: claim"},
     {"logs", NULL, "to read the log, run: journalctl -u weaved"},
     {"peers", NULL,
 	"unknown command: peers; did you mean \"weavectl peer topology\"?"},
@@ -147,6 +160,59 @@ TEST(each_line_gives_its_command_or_error)
 	}
 }
 
+/* Writes the command with its example, and then the given words. */
+static const char *
+example_with(const struct command *command, const char *words)
+{
+	static char text[256];
+
+	snprintf(text, sizeof(text), "%s %s %s", command->words,
+	    command->example, words);
+	return text;
+}
+
+TEST(every_command_refuses_options_that_its_usage_lacks)
+{
+	char error[PARSE_ERROR_MAX];
+	const struct command *command;
+
+	for (size_t i = 0; (command = command_at(i)) != NULL; i++) {
+		const char *foreign =
+		    command->run == leave_run ? "--watch" : "--yes";
+
+		ATF_CHECK(
+		    parse(example_with(command, "--dance"), error) == NULL);
+		CHECK_HAS(error, "unknown option: --dance");
+		ATF_CHECK(parse(example_with(command, "-x"), error) == NULL);
+		CHECK_HAS(error, "unknown option: -x");
+		if (command->argument == NULL ||
+		    strstr(command->argument, foreign) == NULL)
+			ATF_CHECK_MSG(parse(example_with(command, foreign),
+					  error) == NULL,
+			    "%s", command->words);
+	}
+}
+
+TEST(value_follows_its_option_in_either_way_and_at_any_place)
+{
+	static const char *const texts[] = {"pod attach --name gate blue",
+	    "pod attach --name=gate blue", "pod attach blue --name gate",
+	    "--name=gate pod -j attach blue", "attach -h gate blue"};
+	char error[PARSE_ERROR_MAX];
+	struct call call;
+
+	for (size_t i = 0; i < NROWS(texts); i++) {
+		ATF_REQUIRE_MSG(
+		    parse_call(texts[i], &call, error), "%s", error);
+		ATF_CHECK_STREQ("pod attach", call.command->words);
+		ATF_CHECK_STREQ("gate", call.options[OPTION_NAME]);
+		ATF_CHECK_STREQ("blue", call.arguments[0]);
+		ATF_CHECK(call.arguments[1] == NULL);
+	}
+	ATF_REQUIRE(parse_call("policy flows -nshop", &call, error));
+	ATF_CHECK_STREQ("shop", call.options[OPTION_NAMESPACE]);
+}
+
 /*
  * The new password can come from a file or from standard input. Standard input
  * is empty in this test, so commands that read the password from it fail.
@@ -159,22 +225,17 @@ TEST(password_comes_from_file_or_stdin)
 	} cases[] = {
 	    {"password stage -", empty},
 	    {"password stage --file -", empty},
-	    {"password stage --file", "password stage: FILE is missing"},
-	    {"password commit --file x",
-		"password commit: unexpected argument: --file"},
+	    {"password stage --file=-", empty},
 	    {"rotate-key abort", "password rotate: unexpected argument: abort"},
 	};
-	char line[64], *args[ARGS_MAX], error[ROTATE_ERROR_MAX];
+	char error[ROTATE_ERROR_MAX];
 	struct ctl_rotate message;
 	struct call call;
 
 	ATF_REQUIRE(freopen("/dev/null", "r", stdin) != NULL);
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		snprintf(line, sizeof(line), "%s", cases[i].text);
-		split(line, args);
-		ATF_REQUIRE(parse_command(args, &call, error));
-		ATF_CHECK(rotate_parse(call.command, call.arguments, &message,
-			      error) != EXIT_DONE);
+		ATF_REQUIRE(parse_call(cases[i].text, &call, error));
+		ATF_CHECK(rotate_parse(&call, &message, error) != EXIT_DONE);
 		ATF_CHECK_STREQ(cases[i].error, error);
 	}
 }

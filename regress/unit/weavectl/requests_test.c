@@ -68,7 +68,7 @@ TEST(wrong_password_options_reach_no_daemon)
 {
 	struct {
 		const char *error, *words[6];
-	} rows[] = {{"unexpected", {"password", "commit", "--generate"}},
+	} rows[] = {{"unknown option", {"password", "commit", "--generate"}},
 	    {"unexpected", {"password", "commit", "-"}},
 	    {"unexpected", {"password", "stage", "secret", "new"}},
 	    {"--mesh is missing", {"password", "commit", "--force"}},

@@ -7,7 +7,7 @@
 #include "regress/lib/fakes/played_control.h"
 #include "regress/lib/printed.h"
 #include "weavectl/command.h"
-#include "weavectl/parse.h"
+#include "regress/lib/typed.h"
 
 static const char *const *answer; /* a target; "" fails, NULL ends */
 static unsigned rows = 1; /* of each answer */
@@ -61,10 +61,10 @@ FAKE(int, ioctl, int fd, unsigned long request, struct winsize *size)
 static void
 watch(struct call call, const char *const *answers)
 {
-	char error[PARSE_ERROR_MAX], status[] = "status", targets[] = "targets";
-	char *words[] = {status, targets, NULL};
+	char error[PARSE_ERROR_MAX];
+	const char *words[] = {"status", "targets", NULL};
 
-	ATF_REQUIRE(parse_command(words, &call, error));
+	ATF_REQUIRE(typed_parse(words, &call, error));
 	call.path = "socket";
 	answer = answers;
 	capture_begin();

@@ -95,10 +95,11 @@ TEST(other_users_are_refused)
 	if (pid == 0) {
 		if (geteuid() == 0 && setuid(65534) == -1)
 			_exit(1);
-		if (pods_list(NULL, none, false, stdout, error) != -1 ||
+		if (pods_list(&(struct call){.arguments = none}, error) != -1 ||
 		    strstr(error, wanted) == NULL)
 			_exit(2);
-		if (pods_attach(NULL, one, false, stdout, error) != -1 ||
+		if (pods_attach(NULL, one, &(struct pods_change){0}, error) !=
+			-1 ||
 		    strstr(error, wanted) == NULL)
 			_exit(3);
 		_exit(0);

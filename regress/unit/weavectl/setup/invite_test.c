@@ -110,7 +110,7 @@ TEST(wrong_arguments_change_nothing)
 	new_host();
 	for (size_t i = 0; i < NROWS(rows); i++) {
 		ATF_CHECK_EQ(EXIT_USAGE, run(rows[i]));
-		CHECK_HAS(printed.err, "unexpected argument");
+		CHECK_HAS(printed.err, "; usage: weavectl ");
 		CHECK_TEXT("", host.orders);
 	}
 	host.uid = 1000;
