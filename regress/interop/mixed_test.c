@@ -2,6 +2,7 @@
  * An original Weave router and two weaved in mixed mode. They use version 2
  * with the router and version 3 with each other.
  */
+#include <signal.h>
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
@@ -97,6 +98,7 @@ TEST(hardened_host_refuses_weave_net)
 {
 	struct net *net;
 	struct host *router, *a;
+	pid_t engine;
 
 	weaver_required();
 	net = net_new(NET_ENCRYPTED);
@@ -105,7 +107,15 @@ TEST(hardened_host_refuses_weave_net)
 	host_option(a, "protocol", "hardened");
 	host_peer(router, a->address);
 	host_start(a);
+	/* If our header comes first, the router may hang up in silence. */
+	engine = host_process(a, "engine");
+	kill(engine, SIGSTOP);
 	host_start(router);
+	NET_WAIT(
+	    net_try(a->ns,
+		"ss -Htn state established sport 6783 | grep -q '^[1-9]'") ==
+	    0);
+	kill(engine, SIGCONT);
 	NET_WAIT(host_has_cause(a, CAUSE_VERSIONS));
 	NET_WAIT(host_log_has(router, "ncompatible"));
 }
