@@ -111,6 +111,11 @@ void nft_replace_table(struct nft_batch *batch);
  */
 void nft_replace_owned_table(struct nft_batch *batch);
 bool nft_can_own(void);
+/*
+ * Makes us the owner of such a table after its process has ended. Returns false
+ * for a table that has an owner, or never had one. Makes a missing table.
+ */
+bool nft_adopt(uint8_t family, const char *table);
 /* Makes an owned table that ends with this process (Linux 5.13). */
 void nft_replace_transient_table(struct nft_batch *batch);
 /* Succeeds also if there is no such table. */

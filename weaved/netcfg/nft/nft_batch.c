@@ -222,10 +222,11 @@ nft_replace_table(struct nft_batch *batch)
 	put_named(batch, NFT_MSG_NEWTABLE, 0, NULL);
 }
 
+/* Makes the table with these flags, or gives them to the one that exists. */
 static void
-replace_with_flags(struct nft_batch *batch, uint32_t flags)
+put_table(struct nft_batch *batch, uint32_t flags)
 {
-	nft_replace_table(batch);
+	put_named(batch, NFT_MSG_NEWTABLE, 0, NULL);
 	if (batch->failure.cause == CAUSE_NONE)
 		mnl_attr_put_u32(
 		    last_message(batch), NFTA_TABLE_FLAGS, htonl(flags));
@@ -234,13 +235,26 @@ replace_with_flags(struct nft_batch *batch, uint32_t flags)
 void
 nft_replace_owned_table(struct nft_batch *batch)
 {
-	replace_with_flags(batch, TABLE_OWNER | TABLE_PERSIST);
+	nft_remove_table(batch);
+	put_table(batch, TABLE_OWNER | TABLE_PERSIST);
 }
 
 void
 nft_replace_transient_table(struct nft_batch *batch)
 {
-	replace_with_flags(batch, TABLE_OWNER);
+	nft_remove_table(batch);
+	put_table(batch, TABLE_OWNER);
+}
+
+bool
+nft_adopt(uint8_t family, const char *table)
+{
+	struct nft_batch batch;
+	struct reason why;
+
+	nft_begin(&batch, family, table);
+	put_table(&batch, TABLE_OWNER | TABLE_PERSIST);
+	return nft_commit(&batch, &why);
 }
 
 bool
@@ -558,18 +572,4 @@ nft_delete_element(
     struct nft_batch *batch, const char *set, const struct nft_key *key)
 {
 	new_element(batch, NFT_MSG_DELSETELEM, set, key, false);
-}
-
-void
-nft_put_bound(struct nft_batch *batch, const char *set,
-    const struct nft_key *key, bool end)
-{
-	new_element(batch, NFT_MSG_NEWSETELEM, set, key, end);
-}
-
-struct nlmsghdr *
-nft_put(struct nft_batch *batch, uint16_t type, uint16_t flags)
-{
-	flush_elements(batch);
-	return begin_message(batch, type, flags);
 }

@@ -21,15 +21,6 @@ bool nft_send(const struct nft_batch *batch, size_t len, struct reason *why);
 void nft_record_features(struct nft_batch *batch, const char *text);
 /* Makes the transaction fail, unless it has failed already. */
 void nft_fail(struct nft_batch *batch, const char *what, const char *text);
-/*
- * Begins a message that can hold 60 KiB of attributes. Returns NULL if the
- * transaction has failed.
- */
-struct nlmsghdr *nft_put(
-    struct nft_batch *batch, uint16_t type, uint16_t flags);
-/* Adds the first value of an interval to a set, or the one after its last. */
-void nft_put_bound(struct nft_batch *batch, const char *set,
-    const struct nft_key *key, bool end);
 /* Adds a message about a rule, and frees the rule. */
 void nft_put_rule(struct nft_batch *batch, uint16_t type, uint16_t flags,
     const char *chain, struct nftnl_rule *rule);
