@@ -294,6 +294,17 @@ ipaddr_hash(struct ipaddr addr, uint64_t seed)
 	return (uint32_t)(hash >> 40);
 }
 
+struct ipaddr
+ipaddr_step(struct ipaddr addr, int by)
+{
+	for (size_t i = sizeof(addr.bytes); i-- > 0;) {
+		addr.bytes[i] = (uint8_t)(addr.bytes[i] + by);
+		if (addr.bytes[i] != (by > 0 ? 0 : UINT8_MAX))
+			break;
+	}
+	return addr;
+}
+
 bool
 ipaddr_parse(const char *text, struct ipaddr *addr)
 {

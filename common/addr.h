@@ -124,6 +124,8 @@ struct ipaddr ipaddr_limit_key(struct ipaddr addr);
  * Keyed hash, so that nobody without the seed can choose colliding addresses.
  */
 uint32_t ipaddr_hash(struct ipaddr addr, uint64_t seed);
+/* Returns the next address if "by" is 1, or the previous one if it is -1. */
+struct ipaddr ipaddr_step(struct ipaddr addr, int by);
 bool ipaddr_parse(const char *text, struct ipaddr *addr);
 const char *ipaddr_format(struct ipaddr addr, char buf[IPADDR_STRLEN]);
 

@@ -21,6 +21,7 @@ static const struct {
     {"ranges", "ipv6_addr", "flags interval;", NFT_SET_INTERVAL},
     {"pairs", "ipv6_addr . inet_service", ""},
     {"pods", "iface_index . ether_addr . ipv4_addr", ""},
+    {"numbered", "mark . ipv4_addr", ""},
     {"names", "ifname", ""},
     {"to", "ipv4_addr : verdict", ""},
     {"class", "iface_index : classid", ""},
@@ -37,6 +38,11 @@ static const char *const inet_rules[] = {
     "meta l4proto { tcp, udp, sctp } th dport 80-90 th sport != 7 goto other",
     "meta l4proto 6 th dport { 0-1, 80-80, 90-99, 65000-65535 }",
     "meta l4proto 17 ct reply ip6 saddr . ct reply proto-src @pairs",
+    "meta l4proto 6 ct reply proto-src 80-443 ct reply proto-src != 81-442",
+    "ct reply ip saddr 1.0.0.0-9.0.0.7 ct reply ip saddr != 2.0.0.1-3.0.0.0",
+    "ct reply ip6 saddr 1::-fd00::7 ct reply ip6 saddr != 2::1-3::",
+    "meta mark & 0 | 77 . ct original ip saddr @numbered",
+    "meta mark & 0 | 1 . ct reply ip saddr != @numbered",
     "ct state invalid,untracked ct direction original fib saddr type != local",
     "ct original ip saddr vmap @to",
     "ip saddr 10.32.0.0/12 fib saddr . iif oif 0 drop",
@@ -234,7 +240,7 @@ require_refused(struct nft_batch *batch, const char *said)
 TEST(bad_rules_fail_the_transaction)
 {
 	static const char *const wrong[] = {"", "ip saddr", "ip saddr 1.2.3",
-	    "ip saddr 1.2.3.4/33", "th dport 65536", "th dport != 1-2",
+	    "ip saddr 1.2.3.4/33", "th dport 65536", "th dport != 1-",
 	    "th dport { }", "th dport { 1", "accepted", "jump", "@th,4,8 1",
 	    "iifname \"0123456789abcdef\"", "ip saddr . ip daddr 1.2.3.4",
 	    "ip saddr set 1.2.3.4", "limit rate 1/hour", "update @s { iif"};

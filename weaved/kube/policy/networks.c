@@ -11,18 +11,6 @@
 #define BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
 #define IPV4_PREFIX_BITS (BITS - 32) /* bits before an IPv4 address */
 
-/* Returns the next address if "by" is 1, or the previous one if it is -1. */
-static struct ipaddr
-addr_step(struct ipaddr addr, int by)
-{
-	for (size_t i = sizeof(addr.bytes); i-- > 0;) {
-		addr.bytes[i] = (uint8_t)(addr.bytes[i] + by);
-		if (addr.bytes[i] != (by > 0 ? 0 : UINT8_MAX))
-			break;
-	}
-	return addr;
-}
-
 static int
 compare_ranges(const void *left, const void *right)
 {
@@ -44,7 +32,7 @@ static bool
 has_gap(const struct policy_range *range, const struct policy_range *later)
 {
 	return ipaddr_compare(later->first, range->last) > 0 &&
-	    !ipaddr_equal(later->first, addr_step(range->last, 1));
+	    !ipaddr_equal(later->first, ipaddr_step(range->last, 1));
 }
 
 /* Sorts the builder's ranges, and joins overlapping or adjacent ones. */
@@ -100,10 +88,10 @@ subtract(
 			continue;
 		if (ipaddr_compare(holes[i].first, rest.first) > 0)
 			networks_add(networks, rest.first,
-			    addr_step(holes[i].first, -1));
+			    ipaddr_step(holes[i].first, -1));
 		if (ipaddr_compare(holes[i].last, rest.last) >= 0)
 			return;
-		rest.first = addr_step(holes[i].last, 1);
+		rest.first = ipaddr_step(holes[i].last, 1);
 	}
 	networks_add(networks, rest.first, rest.last);
 }

@@ -136,6 +136,7 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	FIELD [& MASK] [== | !=] VALUE		also FIRST-LAST, ADDRESS/LENGTH
  *	FIELD [!=] { VALUE, FIRST-LAST }	ranges in ascending order
  *	KEY [!=] @SET				KEY is FIELD [. FIELD ...]
+ *	meta mark & 0 | N . KEY [!=] @SET	the key begins with N, not 0
  *	KEY vmap @MAP
  *	FIELD set VALUE, FIELD set KEY map @MAP
  *	FIELD set FIELD | VALUE, FIELD set FIELD & MASK

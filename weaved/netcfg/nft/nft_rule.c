@@ -33,7 +33,7 @@
 #include <linux/netfilter/xt_NFQUEUE.h>
 #include <linux/netfilter/xt_conntrack.h>
 
-#define TEXT_MAX 512
+#define TEXT_MAX 2048
 #define WORD_MAX 96
 #define VALUE_MAX 16 /* length of the longest field, bytes */
 #define PARTS_MAX 4 /* fields in one key */
@@ -55,6 +55,7 @@ struct rule {
 struct key {
 	struct field parts[PARTS_MAX];
 	size_t n;
+	uint32_t constant; /* replaces the first part's value, unless it is 0 */
 };
 
 /* One value, or the values from "first" to "last". */
@@ -165,18 +166,21 @@ take_field(struct rule *rule, struct field *field)
 static bool
 take_key(struct rule *rule, struct key *key)
 {
-	key->n = 0;
+	key->n = key->constant = 0;
 	do {
 		if (key->n == PARTS_MAX ||
 		    !take_field(rule, &key->parts[key->n++]))
+			return false;
+		if (key->n == 1 && take(rule, "& 0 |") &&
+		    !take_number(rule, "", &key->constant))
 			return false;
 	} while (take(rule, "."));
 	return true;
 }
 
 /*
- * Parses a value or "FIRST-LAST". Only a field in network byte order can have
- * ranges.
+ * Parses a value or "FIRST-LAST". Only an address or a number in network byte
+ * order can have ranges.
  */
 static bool
 take_range(struct rule *rule, const struct field *field, struct range *range)
@@ -185,7 +189,8 @@ take_range(struct rule *rule, const struct field *field, struct range *range)
 
 	if (!take_word(rule, word))
 		return false;
-	if (field->form == NUMBER && word[0] >= '0' && word[0] <= '9' &&
+	if ((field->form == ADDRESS ||
+		(field->form == NUMBER && word[0] >= '0' && word[0] <= '9')) &&
 	    (last = strchr(word, '-')) != NULL) {
 		*last++ = '\0';
 		return nft_parse_value(field, word, &range->first) &&
@@ -350,6 +355,10 @@ load_key(struct rule *rule, const struct key *key)
 	}
 	for (size_t i = 0; i < key->n; i++) {
 		load_field(rule, &key->parts[i], to);
+		if (i == 0 && key->constant != 0)
+			add_bitwise(rule,
+			    &(struct nft_key){.len = sizeof(key->constant)},
+			    (const uint8_t *)&key->constant);
 		to += MNL_ALIGN(key->parts[i].len) / NFT_REG32_SIZE;
 	}
 }
@@ -450,10 +459,22 @@ note_protocol(
 		rule->transport = value[0];
 }
 
+static void
+exclude_range(struct rule *rule, const struct range *range)
+{
+	struct nftnl_expr *expr = add_expr(rule, "range");
+
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_RANGE_SREG, REGISTER);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_RANGE_OP, NFT_RANGE_NEQ);
+	nftnl_expr_set(expr, NFTNL_EXPR_RANGE_FROM_DATA, range->first.data,
+	    range->first.len);
+	nftnl_expr_set(
+	    expr, NFTNL_EXPR_RANGE_TO_DATA, range->last.data, range->last.len);
+}
+
 /*
  * Parses and matches a value or a range. "plain" is true if the rule has
- * neither a mask nor an operator; flags then match if any of them is set. A
- * range cannot be negated.
+ * neither a mask nor an operator; flags then match if any of them is set.
  */
 static bool
 match_value(
@@ -466,9 +487,13 @@ match_value(
 	if (!take_range(rule, field, &range))
 		return false;
 	if (memcmp(value, range.last.data, field->len) != 0) {
+		if (negated) {
+			exclude_range(rule, &range);
+			return true;
+		}
 		add_compare(rule, NFT_CMP_GTE, value, field->len);
 		add_compare(rule, NFT_CMP_LTE, range.last.data, field->len);
-		return !negated;
+		return true;
 	}
 	if (field->form == FLAGS && plain) {
 		add_mask(rule, &range.first);

@@ -39,7 +39,7 @@ void domain_write_base(
 /* Adds the hooks. They must exist only in the table that is in force. */
 void domain_write_hooks(
     struct nft_batch *batch, const struct ruleset_conf *conf);
-/* Adds or deletes the sets of one pattern. */
+/* Adds or deletes the sets of one pattern, if the kernel supports them. */
 void domain_change_sets(struct nft_batch *batch,
     const struct ruleset_conf *conf, const struct domain_id *id, bool add);
 /*

@@ -309,6 +309,9 @@ change_members(struct mirror *mirror, const struct policy_members *message)
 	set = &mirror->sets[i];
 	if (set->kind == POLICY_NETWORKS6 || set->kind == POLICY_DOMAIN)
 		return EINVAL;
+	/* A rule may have the networks in its text, which cannot change. */
+	if (set->kind == POLICY_NETWORKS && (set->refs > 0 || message->gone))
+		return EINVAL;
 	for (size_t j = 0; j < message->n; j++)
 		if (!member_fits(set->kind, &message->members[j]))
 			return EINVAL;
@@ -328,7 +331,7 @@ add_ranges(struct mirror *mirror, const struct policy_ranges *message)
 		mirror->sets, mirror->nsets, sizeof(*set), message->set, &i))
 		return EINVAL;
 	set = &mirror->sets[i];
-	if (set->kind != POLICY_NETWORKS6 ||
+	if (set->kind != POLICY_NETWORKS6 || set->refs > 0 ||
 	    (set->n > 0 &&
 		ipaddr_compare(set->ranges[set->n - 1].last,
 		    message->ranges[0].first) >= 0))

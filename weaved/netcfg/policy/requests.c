@@ -258,8 +258,13 @@ weight_of(const struct imsg *imsg)
 	const struct policy_ranges *ranges = imsg->data;
 	const struct policy_rules *rules = imsg->data;
 	const struct policy_set *set = imsg->data;
+	const struct policy_number *number = imsg->data;
+	const struct mirror_set *gone;
 
 	switch (imsg->hdr.type) {
+	case POLICY_SET_GONE:
+		gone = mirror_set(ruleset_sync_mirror(), number->number);
+		return 1 + (gone != NULL ? gone->n : 0);
 	case POLICY_SET:
 		return set->kind == POLICY_DOMAIN ? 1 + DOMAIN_RULES : 1;
 	case POLICY_MEMBERS:

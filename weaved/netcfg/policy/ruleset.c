@@ -9,7 +9,7 @@
  *                    ct original ip saddr vmap @egress
  *                    ct reply ip saddr vmap @ingress
  *                    meta priority != 0 jump ports }
- *    chain c1      { meta l4proto 6 ct original ip saddr @s1
+ *    chain c1      { meta l4proto 6 1 . ct original ip saddr @peers
  *                        ct reply proto-src 80 return
  *                    goto refuse }
  *
@@ -40,8 +40,8 @@
  * A packet that is routed to the bridge skips step 3; see write_routed(). One
  * for this host is checked only under cluster policies, in the chain "node".
  *
- * This file writes the fixed chains. ruleset_contents.c adds the sets of peers,
- * the pods' chains and the entries of the maps.
+ * This file writes the fixed chains. ruleset_contents.c adds the pods' chains
+ * and the entries of the maps, and ruleset_sets.c the peers.
  */
 
 #include <sys/utsname.h>
@@ -52,6 +52,7 @@
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/ruleset.h"
 #include "weaved/netcfg/policy/ruleset_forms.h"
+#include "weaved/netcfg/policy/ruleset_sets.h"
 
 #define WITH_PORTS "{ tcp, udp, sctp }"
 #define IS_TO "meta priority & 0xf8000000 == 0xe0000000" /* see RULESET_FROM */
@@ -99,6 +100,7 @@ write_sets(struct nft_batch *batch, enum form form)
 	nft_add_set(batch, form_name("egress", form, name), text, 0, 0);
 	if (is_port_form(form))
 		return;
+	ruleset_sets_begin(batch, form);
 	nft_add_set(batch, form_name("isolated", form, name), type, 0, 0);
 	snprintf(text, sizeof(text), "%s . %s", type, type);
 	nft_add_set(batch, form_name("itself", form, name), text, 0, 0);

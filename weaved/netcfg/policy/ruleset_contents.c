@@ -1,16 +1,16 @@
 /*
- * Writes the parts of the policy table that change with the policies: the sets
- * of peers, the pods' chains, and each pod's entries in the maps. ruleset.c
- * writes the fixed chains, and explains how a packet passes through the table.
+ * Writes the pods' chains, and each pod's entries in the maps of the policy
+ * table. ruleset_sets.c writes the peers and ports that their rules match.
+ * ruleset.c writes the fixed chains, and explains how a packet passes through.
  *
  * A "form" (ruleset_forms.h) is one way to write a pod's key: as an IPv4
  * address, as the IPv6 address that maps it, or as the priority of a packet to
  * or from a port. A set exists once for each form that applies to it. Loops up
  * to FAMILIES cover the two forms of addresses, and loops up to FORMS all four.
  *
- * Set N is named "sN", and chain N "cN". A tiered chain has the rules of the
- * tier Admin in "cN", and the lower ones in "lN"; POLICY_PASS leads from the
- * first to the second. Any other chain is a list of rules that accept.
+ * Chain N is named "cN". A tiered chain has the rules of the tier Admin in
+ * "cN", and the lower ones in "lN"; POLICY_PASS leads from the first to the
+ * second. Any other chain is a list of rules that accept.
  */
 
 #include <netinet/in.h>
@@ -20,36 +20,9 @@
 #include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/netcfg/policy/ruleset.h"
 #include "weaved/netcfg/policy/ruleset_forms.h"
+#include "weaved/netcfg/policy/ruleset_sets.h"
 
-/* sizes of the parts of a rule's text, bytes */
-#define PORTS_SIZE (32 + POLICY_PORTS_MAX * sizeof("65535-65535, "))
-#define MATCH_SIZE 512
 #define VERDICT_SIZE (NAME_SIZE + 8)
-
-/*
- * Encodes an address or a port's key in this form. Returns false if the table
- * or the address lacks that form.
- */
-static bool
-encode_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
-    struct nft_key *key)
-{
-	const uint32_t priority =
-	    form == FORM_FROM ? addr | RULESET_FROM : addr;
-	struct ipnet addr6;
-
-	*key = (struct nft_key){0};
-	if (form == FORM_IPV4)
-		*key = nft_ipv4(addr);
-	else if (is_port_form(form))
-		nft_key_add(key, &priority, sizeof(priority));
-	else {
-		addr6 = ip6_embed(&conf->ip6map, addr, 32);
-		if (addr6.family != 0)
-			nft_key_add(key, addr6.bytes, sizeof(addr6.bytes));
-	}
-	return key->len > 0 && has_form(conf, form);
-}
 
 /*
  * Like encode_key(), but gives a port only the forms of ports, and an address
@@ -61,13 +34,6 @@ encode_pod_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
 {
 	return POLICY_IS_PORT(addr) == is_port_form(form) &&
 	    encode_key(conf, form, addr, key);
-}
-
-static const char *
-set_name(uint32_t number, enum form form, char buf[NAME_SIZE])
-{
-	snprintf(buf, NAME_SIZE, "s%u%s", number, forms[form].suffix);
-	return buf;
 }
 
 static const char *
@@ -83,148 +49,6 @@ lower_name(uint32_t number, char buf[NAME_SIZE])
 {
 	snprintf(buf, NAME_SIZE, "l%u", number);
 	return buf;
-}
-
-/*
- * Returns true if a set of this kind exists in this address family. A set of
- * networks has only its own family; domain_rules.c makes those of domains.
- */
-static bool
-set_has_form(const struct ruleset_conf *conf, uint32_t kind, enum form form)
-{
-	if (!has_form(conf, form) || kind == POLICY_DOMAIN)
-		return false;
-	if (kind == POLICY_NETWORKS)
-		return form == FORM_IPV4;
-	if (kind == POLICY_NETWORKS6)
-		return form != FORM_IPV4;
-	return true;
-}
-
-void
-ruleset_set(struct nft_batch *batch, const struct ruleset_conf *conf,
-    const struct policy_set *set)
-{
-	const bool ranges =
-	    set->kind == POLICY_NETWORKS || set->kind == POLICY_NETWORKS6;
-	char name[NAME_SIZE], type[32];
-
-	if (set->kind == POLICY_DOMAIN && conf->queue != NULL)
-		domain_change_sets(batch, conf, &set->domain.id, true);
-	for (enum form form = 0; form < FAMILIES; form++) {
-		snprintf(type, sizeof(type), "%s%s", forms[form].type,
-		    set->kind == POLICY_ADDRESS_PORTS ? " . inet_service" : "");
-		if (set_has_form(conf, set->kind, form))
-			nft_add_set(batch, set_name(set->set, form, name), type,
-			    ranges ? NFT_SET_INTERVAL : 0, 0);
-	}
-}
-
-/*
- * Adds a member to one form of the set, or deletes it. "add" is ignored for a
- * set of networks, which never loses members.
- */
-static void
-write_set_member(struct nft_batch *batch, const struct ruleset_conf *conf,
-    const struct mirror_set *set, enum form form, struct policy_member member,
-    bool add)
-{
-	const struct nft_key last = nft_ipv4(member.last);
-	const uint16_t port = htons(member.port);
-	struct nft_element element = {0};
-	char name[NAME_SIZE];
-
-	if (!set_has_form(conf, set->kind, form) ||
-	    !encode_key(conf, form, member.first, &element.key))
-		return;
-	set_name(set->number, form, name);
-	if (set->kind == POLICY_ADDRESS_PORTS)
-		nft_key_add(&element.key, &port, sizeof(port));
-	if (set->kind == POLICY_NETWORKS)
-		nft_add_range(batch, name, &element.key, &last);
-	else if (add)
-		nft_add_element(batch, name, &element);
-	else
-		nft_delete_element(batch, name, &element.key);
-}
-
-static void
-write_range6(struct nft_batch *batch, const struct ruleset_conf *conf,
-    uint32_t set, const struct policy_range *range)
-{
-	struct nft_key first = {0}, last = {0};
-	char name[NAME_SIZE];
-
-	nft_key_add(&first, &range->first, sizeof(range->first));
-	nft_key_add(&last, &range->last, sizeof(range->last));
-	if (has_form(conf, FORM_IP6))
-		nft_add_range(
-		    batch, set_name(set, FORM_IP6, name), &first, &last);
-}
-
-void
-ruleset_members(struct nft_batch *batch, const struct ruleset_conf *conf,
-    const struct mirror_set *set, size_t from, size_t end)
-{
-	if (set->kind == POLICY_NETWORKS6) {
-		for (size_t i = from; i < end; i++)
-			write_range6(batch, conf, set->number, &set->ranges[i]);
-		return;
-	}
-	for (enum form form = 0; form < FAMILIES; form++)
-		for (size_t i = from; i < end; i++)
-			write_set_member(batch, conf, set, form,
-			    mirror_member(set, i), true);
-}
-
-/* Formats the match of the server's port, or "" if the rule has no ports. */
-static void
-format_ports(const struct policy_rule *rule, char text[PORTS_SIZE])
-{
-	const bool is_list = rule->nports > 1;
-	size_t len;
-
-	text[0] = '\0';
-	if (rule->nports == 0)
-		return;
-	len = (size_t)snprintf(
-	    text, PORTS_SIZE, "ct reply proto-src %s", is_list ? "{ " : "");
-	for (size_t i = 0; i < rule->nports; i++)
-		len += (size_t)snprintf(text + len, PORTS_SIZE - len, "%u-%u%s",
-		    rule->ports[i].first, rule->ports[i].last,
-		    i + 1 < rule->nports ? ", " : " ");
-	if (is_list)
-		strlcat(text, "} ", PORTS_SIZE);
-}
-
-/* Formats the rule's matches. A match that the rule lacks stays empty. */
-static void
-format_match(const struct mirror_chain *chain, const struct policy_rule *rule,
-    enum form form, char match[MATCH_SIZE])
-{
-	const char *peer_direction = chain->egress ? "reply" : "original";
-	const char *ip = forms[form].ip;
-	char protocol[24] = "", peers[48] = "", servers[64] = "";
-	char except[128] = "", ports[PORTS_SIZE], name[NAME_SIZE];
-
-	if (rule->protocol != 0)
-		snprintf(protocol, sizeof(protocol), "meta l4proto %u ",
-		    rule->protocol);
-	if (rule->peers != 0)
-		snprintf(peers, sizeof(peers), "ct %s %s saddr @%s ",
-		    peer_direction, ip, set_name(rule->peers, form, name));
-	if (rule->except != 0)
-		snprintf(except, sizeof(except),
-		    "ct %s %s saddr != @%s fib saddr type != local "
-		    "fib daddr type != local ",
-		    peer_direction, ip, set_name(rule->except, form, name));
-	if (rule->servers != 0)
-		snprintf(servers, sizeof(servers),
-		    "ct reply %s saddr . ct reply proto-src @%s ", ip,
-		    set_name(rule->servers, form, name));
-	format_ports(rule, ports);
-	snprintf(match, MATCH_SIZE, "%s%s%s%s%s", protocol, peers, except,
-	    servers, ports);
 }
 
 static void
@@ -251,9 +75,9 @@ write_rule(struct nft_batch *batch, const struct mirror *mirror,
     enum form form)
 {
 	const struct mirror_set *domain = mirror_set(mirror, rule->domain);
-	char name[NAME_SIZE], verdict[VERDICT_SIZE], match[MATCH_SIZE];
+	char name[NAME_SIZE], verdict[VERDICT_SIZE], match[RULESET_MATCH_SIZE];
 
-	format_match(chain, rule, form, match);
+	ruleset_match(mirror, rule, chain->egress, form, match);
 	format_verdict(chain, rule, verdict);
 	if (rule->lower)
 		lower_name(chain->number, name);
@@ -291,8 +115,8 @@ rule_has_form(const struct ruleset_conf *conf, const struct mirror *mirror,
 		return false;
 	if (!uses_set(rule))
 		return form == FORM_IPV4;
-	return set_has_form(
-	    conf, peers != NULL ? peers->kind : POLICY_ADDRESSES, form);
+	return has_form(conf, form) &&
+	    (peers == NULL || ruleset_set_can_match(peers, form));
 }
 
 /* Writes rules of a tiered chain, which keep their order. */
@@ -461,34 +285,6 @@ ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
 	}
 }
 
-static void
-delete_set(struct nft_batch *batch, const struct ruleset_conf *conf,
-    const struct mirror_set *set)
-{
-	char name[NAME_SIZE];
-
-	if (set == NULL)
-		return;
-	if (set->kind == POLICY_DOMAIN && conf->queue != NULL)
-		domain_change_sets(batch, conf, &set->domain.id, false);
-	for (enum form form = 0; form < FAMILIES; form++)
-		if (set_has_form(conf, set->kind, form))
-			nft_delete_set(
-			    batch, set_name(set->number, form, name));
-}
-
-static void
-change_members(struct nft_batch *batch, const struct ruleset_conf *conf,
-    const struct mirror_set *set, const struct policy_members *members)
-{
-	if (set == NULL)
-		return;
-	for (enum form form = 0; form < FAMILIES; form++)
-		for (size_t i = 0; i < members->n; i++)
-			write_set_member(batch, conf, set, form,
-			    members->members[i], !members->gone);
-}
-
 /* Adds rules to a chain, and makes the chain if it is new. */
 static void
 add_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
@@ -498,6 +294,7 @@ add_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
 	    rules->n, (struct policy_rule *)(uintptr_t)rules->rules,
 	    rules->tiered};
 
+	ruleset_sets_prepare(batch, mirror, rules);
 	if (mirror_chain(mirror, rules->chain) == NULL)
 		ruleset_chain(batch, rules->chain, rules->tiered);
 	ruleset_rules(batch, conf, mirror, &chain, 0, rules->n);
@@ -528,25 +325,20 @@ ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror *mirror, uint32_t type, const void *data)
 {
 	const struct policy_members *members = data;
-	const struct policy_ranges *ranges = data;
 	const struct policy_number *number = data;
 	const struct policy_pod *pod = data;
 
 	switch (type) {
 	case POLICY_SET:
-		ruleset_set(batch, conf, data);
-		break;
+	case POLICY_RANGES:
+		break; /* see ruleset_sets_prepare() */
 	case POLICY_SET_GONE:
-		delete_set(batch, conf, mirror_set(mirror, number->number));
+		ruleset_set_delete(
+		    batch, conf, mirror_set(mirror, number->number));
 		break;
 	case POLICY_MEMBERS:
-		change_members(
+		ruleset_set_change(
 		    batch, conf, mirror_set(mirror, members->set), members);
-		break;
-	case POLICY_RANGES:
-		for (size_t i = 0; i < ranges->n; i++)
-			write_range6(
-			    batch, conf, ranges->set, &ranges->ranges[i]);
 		break;
 	case POLICY_RULES:
 		add_rules(batch, conf, mirror, data);
