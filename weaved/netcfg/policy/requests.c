@@ -28,6 +28,7 @@
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/domain_rules.h"
+#include "weaved/netcfg/policy/domain_table.h"
 #include "weaved/netcfg/policy/keep_source.h"
 #include "weaved/netcfg/policy/metrics_filter.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
@@ -358,7 +359,7 @@ apply_staged(struct nft_batch *batch)
 		    set->kind == POLICY_DOMAIN)
 			ruleset_sync_add_domain(batch, set);
 		else if (batch != NULL && head.type == POLICY_ANSWER)
-			ruleset_sync_add_answer(batch, data);
+			domain_table_replay(batch, ruleset_sync_conf(), data);
 		else if (batch != NULL)
 			ruleset_change(batch, ruleset_sync_conf(), mirror,
 			    head.type, data);
