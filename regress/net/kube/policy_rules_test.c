@@ -107,6 +107,96 @@ TEST(egress_reaches_node_self_and_named_peers)
 	ATF_CHECK_EQ(0, attempts_run(it.net, &named, 1));
 }
 
+/* Gives pod a the next chain, and removes the last one with its set. */
+static void
+replace_chain(struct scene *it, uint32_t number,
+    const struct policy_rule *rules, size_t n)
+{
+	const struct policy_number last = {number - 1};
+
+	node_chain(it->one, number, false, rules, n);
+	node_isolate(it->one, it->a->addr, number, 0);
+	if (number > 1) {
+		node_send(it->one, POLICY_CHAIN_GONE, &last, sizeof(last));
+		node_send(it->one, POLICY_SET_GONE, &last, sizeof(last));
+	}
+	ATF_REQUIRE_EQ(0, node_commit(it->one));
+	ATF_CHECK_EQ(0, it->one->state.refused);
+}
+
+/* Each list has every other address around c, and so either c or its gap. */
+TEST(short_and_long_lists_of_networks_admit_only_their_addresses)
+{
+	static const uint32_t lengths[] = {2, 8, 9};
+	struct scene it = scene_new();
+	uint32_t number = 0;
+
+	scene_start(&it);
+	for (size_t i = 0; i < 2 * sizeof(lengths) / sizeof(lengths[0]); i++) {
+		const bool listed = i % 2 == 0;
+		const uint32_t first = it.c->addr - (listed ? 2 : 1);
+
+		node_begin(it.one, false);
+		node_set(it.one, ++number, POLICY_NETWORKS);
+		for (uint32_t j = 0; j < lengths[i / 2]; j++)
+			node_member(it.one, number, first + 2 * j,
+			    first + 2 * j, 0, false);
+		replace_chain(&it, number,
+		    (struct policy_rule[]){
+			{.peers = number}, {.peers = number}},
+		    2);
+		scene_require(&it, it.c, it.a, PORT, listed);
+	}
+	node_begin(it.one, false);
+	node_set(it.one, ++number, POLICY_NETWORKS);
+	replace_chain(&it, number, &(struct policy_rule){.peers = number}, 1);
+	scene_require(&it, it.c, it.a, PORT, false);
+}
+
+TEST(port_between_those_of_a_rule_is_refused)
+{
+	struct scene it = scene_new();
+	const struct policy_rule rule = {.protocol = IPPROTO_TCP,
+	    .nports = 3,
+	    .ports = {{0, PORT - 1}, {OTHER_PORT, OTHER_PORT}, {65535, 65535}}};
+
+	scene_start(&it);
+	node_begin(it.one, false);
+	replace_chain(&it, 1, &rule, 1);
+	scene_require(&it, it.c, it.a, PORT, false);
+	ATF_CHECK_EQ(0,
+	    attempts_run(it.net,
+		&(struct attempt){
+		    it.c, it.a->addr, OTHER_PORT, .allowed = true},
+		1));
+}
+
+/* The time for each rule would grow with the number of sets. */
+TEST(more_rules_need_no_more_sets)
+{
+	struct scene it = scene_new();
+	struct policy_rule rules[30];
+
+	scene_start(&it);
+	for (uint32_t n = 3; n <= 30; n *= 10) {
+		node_begin(it.one, true);
+		for (uint32_t i = 0; i < n; i++) {
+			rules[i] = (struct policy_rule){.peers = i + 1,
+			    .protocol = IPPROTO_TCP,
+			    .nports = 2,
+			    .ports = {{80, 80}, {443, 443 + i}}};
+			node_set(it.one, i + 1,
+			    i % 2 ? POLICY_NETWORKS : POLICY_ADDRESSES);
+			node_member(it.one, i + 1, i + 1, i + 1, 0, false);
+		}
+		replace_chain(&it, 1, rules, n);
+		net_run(it.one->self.ns,
+		    "nft list ruleset | grep -v 'elements =' | grep -c '{' >braces%u",
+		    n);
+	}
+	net_run(it.one->self.ns, "diff braces3 braces30 && rm braces*");
+}
+
 /* Refused connections are listed and counted. */
 TEST(refusals_are_listed_and_counted)
 {

@@ -190,6 +190,17 @@ chain_except(uint32_t peers, uint32_t except)
 	return mirror_apply(mirror, POLICY_RULES, &message);
 }
 
+TEST(networks_of_a_rule_cannot_change)
+{
+	mirror = mirror_new();
+	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 1, POLICY_NETWORKS, 0));
+	ATF_REQUIRE_EQ(0, member(1, 10, 20, 0, false));
+	ATF_CHECK_EQ(EINVAL, member(1, 10, 20, 0, true));
+	ATF_REQUIRE_EQ(0, chain_except(1, 0));
+	ATF_CHECK_EQ(EINVAL, member(1, 30, 40, 0, false));
+	mirror_free(mirror);
+}
+
 /* A rule can except only a set of addresses, and only from other peers. */
 TEST(except_needs_address_set)
 {
