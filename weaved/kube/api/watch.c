@@ -22,7 +22,7 @@
  * empties the list and sets "absent_status". If "kind_exists" is set, it does
  * so only WATCH_ABSENT_MS after "absent_since", and with "defined" never.
  *
- * An object that cannot be stored is "omitted". A list collects such objects in
+ * An object that cannot be stored whole is "omitted". A list collects such objects in
  * "omitting", which replaces "omitted" after the last page. If an omitted
  * object may fit later, the list is read again: at the end of the watch with
  * "refill_due", or immediately by clearing "version".
@@ -164,7 +164,11 @@ watcher_warn(
 		    stuck, CAUSE_WATCH_STUCK, kind->plural, watcher->error);
 	if (ignored->cause == CAUSE_NONE && watcher->omitted.first[0] != '\0')
 		reason_set(ignored, CAUSE_OBJECT_IGNORED, kind->plural,
-		    watcher->omitted.first, kind->left_out);
+		    watcher->omitted.first,
+		    watcher->omitted.partly
+			? "network policies may refuse connections that they "
+			  "should allow"
+			: kind->left_out);
 }
 
 /* Makes the next request read the whole list again, from its first page. */
@@ -447,6 +451,20 @@ watcher_update_omitted(struct watcher *watcher, const json_t *object)
 		watcher->omitted.first[0] = '\0';
 }
 
+/* Names the first object, but prefers one that is left out whole. */
+static void
+omission_add(struct omission *omitted, const char *name, bool partly)
+{
+	const bool is_first =
+	    omitted->first[0] == '\0' || strcmp(name, omitted->first) == 0;
+
+	omitted->more |= !is_first;
+	if (is_first || (omitted->partly && !partly)) {
+		strlcpy(omitted->first, name, sizeof(omitted->first));
+		omitted->partly = partly;
+	}
+}
+
 /*
  * Puts an object that the API server has sent into the caller's list. An object
  * that is left out is removed from there, because its old version may allow too
@@ -465,18 +483,18 @@ watcher_put(struct watcher *watcher, const json_t *object)
 	struct reason stuck = {0}, ignored = {0};
 	char name[OBJECT_NAME_SIZE], text[CAUSE_TEXT_MAX];
 
-	if (result != WATCH_LEFT_OUT) {
+	if (result == WATCH_SAME || result == WATCH_CHANGED) {
 		if (!listing)
 			watcher_update_omitted(watcher, object);
 		return result == WATCH_CHANGED;
 	}
-	kind->remove(watcher->store, object);
-	if (kind->skipped != NULL)
-		kind->skipped(watcher->store, object);
+	if (result == WATCH_LEFT_OUT) {
+		kind->remove(watcher->store, object);
+		if (kind->skipped != NULL)
+			kind->skipped(watcher->store, object);
+	}
 	object_name(object, name);
-	if (omitted->first[0] == '\0')
-		strlcpy(omitted->first, name, sizeof(omitted->first));
-	omitted->more |= strcmp(name, omitted->first) != 0;
+	omission_add(omitted, name, result == WATCH_PARTLY);
 	if (listing && watcher->omitted.first[0] == '\0')
 		watcher->omitted = *omitted;
 	watcher_warn(watcher, &stuck, &ignored);

@@ -36,6 +36,8 @@
 enum watch_result {
 	WATCH_SAME,
 	WATCH_CHANGED,
+	/* stored, but a part of it is invalid or exceeds a limit */
+	WATCH_PARTLY,
 	/* the object is invalid, or a limit has been reached */
 	WATCH_LEFT_OUT
 };

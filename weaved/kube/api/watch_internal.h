@@ -28,6 +28,7 @@ enum watcher_state {
 /* The objects of the server that this process has not stored. */
 struct omission {
 	char first[OBJECT_NAME_SIZE]; /* empty if there are none */
+	bool partly; /* that one is stored, except for a part */
 	bool more; /* further objects were left out */
 };
 

@@ -55,8 +55,8 @@ const struct watch_kind pods_watch = {
     .vital = true,
     .plural = "pods",
     .fields = pod_fields,
-    .left_out = "network policies may refuse connections that they should "
-		"allow",
+    .left_out = "that pod may get no network, and policies may refuse its "
+		"connections",
     .max = PODS_MAX,
     .page_size = PAGE_PODS,
     .begin = pods_begin,
@@ -71,8 +71,7 @@ const struct watch_kind namespaces_watch = {
     .vital = true,
     .plural = "namespaces",
     .fields = namespace_fields,
-    .left_out = "network policies may refuse connections that they should "
-		"allow",
+    .left_out = "its pods may get no network, even without a policy",
     .max = NAMESPACES_MAX,
     .page_size = PAGE_NAMESPACES,
     .begin = namespaces_begin,
@@ -409,6 +408,7 @@ pod_take_fields(
 	pod->addr = parsed->addr;
 	pod->created = parsed->created;
 	pod->host_network = parsed->host_network;
+	pod->partly = parsed->partly;
 	pod->done = parsed->done;
 	pod->terminating = parsed->terminating;
 }
@@ -440,6 +440,22 @@ pod_store(struct cluster *cluster, struct pod *pod, const struct pod *parsed)
 	if (pod->held > 0)
 		pod_ports_mark_dirty(cluster, pod->namespace, pod);
 	return pod_claim(cluster, pod);
+}
+
+/* Returns the result for an object that has been stored. */
+static enum watch_result
+stored(bool same, bool partly)
+{
+	if (partly)
+		return WATCH_PARTLY;
+	return same ? WATCH_SAME : WATCH_CHANGED;
+}
+
+bool
+cluster_is_full(const struct cluster *cluster)
+{
+	return cluster->npods == PODS_MAX ||
+	    cluster->nnamespaces == NAMESPACES_MAX;
 }
 
 static void
@@ -489,9 +505,9 @@ pods_put(void *store, const json_t *object)
 	pod->round = cluster->pods_round;
 	if (pod_equal(pod, &parsed)) {
 		pod_clear(cluster->interns, &parsed);
-		return WATCH_SAME;
+		return stored(true, parsed.partly);
 	}
-	return pod_store(cluster, pod, &parsed) ? WATCH_CHANGED
+	return pod_store(cluster, pod, &parsed) ? stored(false, parsed.partly)
 						: WATCH_LEFT_OUT;
 }
 
@@ -569,7 +585,7 @@ namespaces_put(void *store, const json_t *object)
 	same = labels == namespace->labels;
 	namespace->round = cluster->namespaces_round;
 	namespace_set_labels(cluster, namespace, labels);
-	return same ? WATCH_SAME : WATCH_CHANGED;
+	return stored(same, labels_unknown(labels));
 }
 
 static bool
@@ -694,14 +710,14 @@ policies_put(void *store, const json_t *object)
 	policy->round = cluster->policies_round;
 	if (spec_equal(&policy->spec, &spec)) {
 		spec_clear(cluster->interns, &spec);
-		return WATCH_SAME;
+		return stored(true, policy->spec.partly);
 	}
 	spec_clear(cluster->interns, &policy->spec);
 	policy->spec = spec;
 	/* The policies may be smaller now, so let compile.c try again. */
 	namespace->refused = false;
 	namespace_mark_dirty(cluster, namespace);
-	return WATCH_CHANGED;
+	return stored(false, spec.partly);
 }
 
 static bool

@@ -103,6 +103,7 @@ struct pod {
 	uint32_t arrival; /* its number as a new pod (new_pods.h), or 0 */
 	/* the API server has deleted the pod, but ports still hold it */
 	bool deleted;
+	bool partly; /* its labels, or some named ports, could not be read */
 	bool host_network;
 	bool done; /* the pod's phase is Succeeded or Failed */
 	bool terminating; /* the pod is being deleted */
@@ -203,6 +204,8 @@ struct cluster {
 	bool tiers_changed;
 	const struct nodes *nodes; /* NULL until they have been read */
 	struct intern *node_peers; /* made of "nodes" when needed, or NULL */
+	/* one of them whose labels could not be read, or empty */
+	char unread_node[NODE_NAME_MAX];
 	size_t nbindings;
 	size_t npods;
 	bool only_ours; /* other nodes' pods are missing; see pod_watch.h */
@@ -235,6 +238,8 @@ struct namespace *namespace_find(
 /* "node" is the name of our own node. Returns NULL if there is no memory. */
 struct cluster *cluster_new(const char *node);
 void cluster_free(struct cluster *cluster);
+/* Returns true if a further pod, or its namespace, may find no room. */
+bool cluster_is_full(const struct cluster *cluster);
 
 struct pod *cluster_pod(
     const struct cluster *cluster, const char *namespace, const char *name);

@@ -80,9 +80,10 @@ addr_parse(const struct ip6map *ip6map, const json_t *status)
 
 /*
  * Adds the named ports of these containers. If they are init containers, skips
- * those that end before the pod's other containers start.
+ * those that end before the pod's other containers start. Returns false if there
+ * are too many.
  */
-static void
+static bool
 add_named_ports(struct interns *interns, const json_t *containers, bool init,
     struct builder *ports)
 {
@@ -107,14 +108,17 @@ add_named_ports(struct interns *interns, const json_t *containers, bool init,
 			struct builder builder = {interns};
 
 			if (name == NULL || number < 1 || number > UINT16_MAX ||
-			    port.protocol == 0 || ports->nparts == PORTS_MAX)
+			    port.protocol == 0)
 				continue;
+			if (ports->nparts == PORTS_MAX)
+				return false;
 			builder_add(&builder, intern_text(interns, name));
 			builder_add_data(&builder, &port, sizeof(port));
 			builder_add(
 			    ports, builder_finish(&builder, INTERN_POD_PORT));
 		}
 	}
+	return true;
 }
 
 int
@@ -212,11 +216,12 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 	const char *phase = json_string_value(json_object_get(status, "phase"));
 	const char *node = json_string_value(json_object_get(spec, "nodeName"));
 	struct builder ports = {cluster->interns};
+	const bool has_all_ports =
+	    add_named_ports(cluster->interns,
+		json_object_get(spec, "containers"), false, &ports) &&
+	    add_named_ports(cluster->interns,
+		json_object_get(spec, "initContainers"), true, &ports);
 
-	add_named_ports(cluster->interns, json_object_get(spec, "containers"),
-	    false, &ports);
-	add_named_ports(cluster->interns,
-	    json_object_get(spec, "initContainers"), true, &ports);
 	*pod = (struct pod){
 	    .labels =
 		labels_parse(cluster->interns, json_object_get(meta, "labels")),
@@ -234,6 +239,8 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 	    .terminating =
 		json_is_string(json_object_get(meta, "deletionTimestamp")),
 	};
+	pod->partly = !has_all_ports ||
+	    (pod->labels != NULL && labels_unknown(pod->labels));
 	return pod->labels != NULL && pod->ports != NULL && pod->node != NULL;
 }
 

@@ -1,6 +1,6 @@
 /*
  * Parses a NetworkPolicy into the values that spec.h lists. spec_parse() reads
- * the rules of each direction; spec_peers() and spec_ports() read the two lists
+ * the rules of each direction; peers_parse() and spec_ports() read the two lists
  * of a rule. An item that is not understood is left out, so it admits nobody.
  * Lack of memory sets a builder's "failed", and the result is then NULL.
  *
@@ -104,8 +104,8 @@ namespaces_parse(
 	    : selector_parse(interns, json);
 }
 
-/* Parses an item of "from" or "to" that selects pods. Adds it to "peers". */
-static void
+/* Parses an item of "from" or "to" that selects pods. Adds it to "peers". Returns false if a selector could not be read. */
+static bool
 peer_parse(struct interns *interns, struct intern *namespace,
     const json_t *item, struct builder *peers)
 {
@@ -120,10 +120,12 @@ peer_parse(struct interns *interns, struct intern *namespace,
 	peer = builder_finish(&builder, INTERN_PEER);
 	if (peer != NULL &&
 	    (labels_unknown(peer->parts[PEER_NAMESPACES]) ||
-		labels_unknown(peer->parts[PEER_PODS])))
+		labels_unknown(peer->parts[PEER_PODS]))) {
 		intern_unref(interns, peer);
-	else
-		builder_add(peers, peer);
+		return false;
+	}
+	builder_add(peers, peer);
+	return true;
 }
 
 static struct intern *
@@ -178,11 +180,11 @@ group_peers(struct builder *peers, struct builder *all)
 
 /*
  * Reads the list "from" or "to" of a rule. If the list is missing or empty, the
- * rule applies to everybody.
+ * rule applies to everybody. Sets *partly if a selector could not be read.
  */
-struct intern *
-spec_peers(
-    struct interns *interns, struct intern *namespace, const json_t *list)
+static struct intern *
+peers_parse(struct interns *interns, struct intern *namespace,
+    const json_t *list, bool *partly)
 {
 	struct builder all = {interns}, peers = {interns}, ipv4 = {interns},
 		       ipv6 = {interns};
@@ -197,7 +199,8 @@ spec_peers(
 
 		/* An item with both a selector and an ipBlock admits nobody. */
 		if (selects && !is_given(item, "ipBlock"))
-			peer_parse(interns, namespace, item, &peers);
+			*partly |=
+			    !peer_parse(interns, namespace, item, &peers);
 		else if (!selects)
 			networks_parse(
 			    json_object_get(item, "ipBlock"), &ipv4, &ipv6);
@@ -209,6 +212,12 @@ spec_peers(
 	if (ipv6.len > 0 || ipv6.failed)
 		builder_add(&all, networks_finish(&ipv6, INTERN_NETWORKS6));
 	return builder_finish(&all, INTERN_PEER_LIST);
+}
+
+struct intern *
+spec_everybody(struct interns *interns)
+{
+	return peers_parse(interns, NULL, NULL, &(bool){false});
 }
 
 uint8_t
@@ -329,7 +338,7 @@ spec_ports(struct interns *interns, const json_t *json)
 
 static struct intern *
 rules_parse(struct interns *interns, struct intern *namespace,
-    const json_t *list, enum direction direction)
+    const json_t *list, enum direction direction, bool *partly)
 {
 	struct builder rules = {interns};
 
@@ -340,8 +349,8 @@ rules_parse(struct interns *interns, struct intern *namespace,
 		if (!json_is_object(item))
 			continue;
 		builder_add(&rule,
-		    spec_peers(interns, namespace,
-			json_object_get(item, peer_fields[direction])));
+		    peers_parse(interns, namespace,
+			json_object_get(item, peer_fields[direction]), partly));
 		builder_add(
 		    &rule, spec_ports(interns, json_object_get(item, "ports")));
 		builder_add(&rules, builder_finish(&rule, INTERN_RULE));
@@ -376,11 +385,12 @@ spec_parse(struct interns *interns, struct intern *namespace,
 	spec->pods =
 	    selector_parse(interns, json_object_get(json, "podSelector"));
 	good = spec->pods != NULL;
+	spec->partly = good && labels_unknown(spec->pods);
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		spec->isolates[i] = has_policy_type(json, i);
 		spec->rules[i] = rules_parse(interns, namespace,
 		    spec->isolates[i] ? json_object_get(json, fields[i]) : NULL,
-		    i);
+		    i, &spec->partly);
 		good = good && spec->rules[i] != NULL;
 	}
 	if (!good)
@@ -400,7 +410,7 @@ spec_clear(struct interns *interns, struct spec *spec)
 bool
 spec_equal(const struct spec *a, const struct spec *b)
 {
-	return a->pods == b->pods &&
+	return a->pods == b->pods && a->partly == b->partly &&
 	    a->isolates[INGRESS] == b->isolates[INGRESS] &&
 	    a->isolates[EGRESS] == b->isolates[EGRESS] &&
 	    a->rules[INGRESS] == b->rules[INGRESS] &&

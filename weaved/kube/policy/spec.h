@@ -73,6 +73,7 @@ struct spec {
 	 * selector, all pods of the namespace are isolated
 	 */
 	struct intern *pods;
+	bool partly; /* one of the policy's selectors could not be read */
 	bool isolates[DIRECTIONS];
 	/*
 	 * one INTERN_RULES for each direction; it has no parts if isolates[] is
@@ -89,9 +90,9 @@ bool spec_parse(struct interns *interns, struct intern *namespace,
     const json_t *json, struct spec *spec);
 void spec_clear(struct interns *interns, struct spec *spec);
 bool spec_equal(const struct spec *a, const struct spec *b);
-/* Read the lists "from" or "to", and "ports". NULL means all of them. */
-struct intern *spec_peers(
-    struct interns *interns, struct intern *namespace, const json_t *list);
+/* Returns the INTERN_PEER_LIST of a rule without "from" or "to". */
+struct intern *spec_everybody(struct interns *interns);
+/* Reads the list "ports". NULL means all of them. */
 struct intern *spec_ports(struct interns *interns, const json_t *json);
 
 /*

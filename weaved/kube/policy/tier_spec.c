@@ -33,7 +33,7 @@ struct peers {
 };
 
 struct node_list {
-	const struct cluster *cluster;
+	struct cluster *cluster;
 	struct builder builder;
 };
 
@@ -159,10 +159,14 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 	struct ipnet addr6 =
 	    ip6_embed(&list->cluster->ip6map, info->bridge, 32);
 	struct ipaddr addr = ipaddr_from_ipv4(info->bridge);
+	struct intern *labels =
+	    labels_parse(node.interns, json_object_get(json, "labels"));
 	size_t i;
 
-	builder_add(
-	    &node, labels_parse(node.interns, json_object_get(json, "labels")));
+	if (labels != NULL && labels_unknown(labels))
+		strlcpy(list->cluster->unread_node, info->name,
+		    sizeof(list->cluster->unread_node));
+	builder_add(&node, labels);
 	if (info->bridge != 0)
 		builder_add_data(&node, &addr, sizeof(addr));
 	if (info->bridge != 0 && addr6.family != 0)
@@ -518,7 +522,7 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	if (direction == INGRESS)
 		denial.row.action = POLICY_REFUSE;
 	builder_add(rules,
-	    rule_new(interns, spec_peers(interns, NULL, NULL),
+	    rule_new(interns, spec_everybody(interns),
 		spec_ports(interns, NULL), json, denial));
 }
 

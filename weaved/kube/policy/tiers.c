@@ -147,6 +147,7 @@ tiers_set_nodes(struct cluster *cluster, const struct nodes *nodes)
 
 	intern_unref(cluster->interns, cluster->node_peers);
 	cluster->node_peers = NULL;
+	cluster->unread_node[0] = '\0';
 	cluster->nodes = nodes;
 	TAILQ_FOREACH(policy, &cluster->tiers, entry) {
 		if (policy->json == NULL)

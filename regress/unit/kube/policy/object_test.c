@@ -59,6 +59,68 @@ TEST(workload_of_generated_name_has_no_final_dash)
 	cluster_free(cluster);
 }
 
+/* Returns an object with that many labels. */
+static json_t *
+labelled(unsigned n)
+{
+	json_t *labels = json_object();
+	char key[16];
+
+	for (unsigned i = 0; i < n; i++) {
+		snprintf(key, sizeof(key), "l%u", i);
+		json_object_set_new(labels, key, json_string("v"));
+	}
+	return labels;
+}
+
+static enum watch_result
+put_with(const struct watch_kind *kind, json_t *labels, json_t *spec)
+{
+	json_t *object = json_pack("{s:{s:s, s:s, s:o?}, s:o?}", "metadata",
+	    "name", "b", "namespace", "b", "labels", labels, "spec", spec);
+	const enum watch_result result = kind->put(cluster, object);
+
+	json_decref(object);
+	return result;
+}
+
+static json_t *
+named_ports(unsigned n)
+{
+	json_t *ports = json_array();
+
+	for (unsigned i = 1; i <= n; i++)
+		json_array_append_new(ports,
+		    json_pack("{s:s, s:i}", "name", "p", "containerPort", i));
+	return json_pack("{s:[{s:o}]}", "containers", "ports", ports);
+}
+
+TEST(object_with_a_part_beyond_a_limit_is_reported)
+{
+	put_pod(json_object());
+	for (unsigned over = 0; over < 2; over++) {
+		const enum watch_result wanted =
+		    over ? WATCH_PARTLY : WATCH_CHANGED;
+
+		ATF_CHECK_EQ(
+		    wanted, put_with(&pods_watch, labelled(512 + over), NULL));
+		ATF_CHECK_EQ(wanted,
+		    put_with(&pods_watch, NULL, named_ports(256 + over)));
+		ATF_CHECK_EQ(wanted,
+		    put_with(&namespaces_watch, labelled(512 + over), NULL));
+		ATF_CHECK_EQ(wanted,
+		    put_with(&policies_watch, NULL,
+			json_pack("{s:{s:o}}", "podSelector", "matchLabels",
+			    labelled(512 + over))));
+		ATF_CHECK_EQ(wanted,
+		    put_with(&policies_watch, NULL,
+			json_pack("{s:[{s:[{s:{s:o}}]}]}", "ingress", "from",
+			    "podSelector", "matchLabels",
+			    labelled(512 + over))));
+	}
+	cluster_free(cluster);
+}
+
 TEST(object_without_namespace_is_left_out)
 {
 	const struct watch_kind *const kinds[] = {&pods_watch, &policies_watch};

@@ -585,7 +585,8 @@ wait_expire(struct enforcer *enforcer, struct wait *wait)
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
 
-	if (pod != NULL && enforcer_synced(enforcer)) {
+	if (pod != NULL && enforcer_synced(enforcer) &&
+	    !cluster_is_full(enforcer->cluster)) {
 		reason_set(&why, CAUSE_POD_UNKNOWN, pod);
 		log_warn("%s", reason_text(&why, text));
 	}
@@ -756,11 +757,18 @@ void
 enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
     struct reason *ignored, struct reason *unknown)
 {
-	const char *pod = cluster_unlisted_pod(enforcer->cluster);
+	const struct cluster *cluster = enforcer->cluster;
+	const char *pod = cluster_unlisted_pod(cluster);
 
 	for (size_t i = enforcer->nwatchers; i-- > 0;)
 		watcher_warn(enforcer->watchers[i], stuck, ignored);
-	if (pod != NULL && enforcer->applied_at != 0)
+	if (ignored->cause == CAUSE_NONE && cluster->unread_node[0] != '\0')
+		reason_set(ignored, CAUSE_OBJECT_IGNORED, "nodes' labels",
+		    cluster->unread_node,
+		    "cluster policies may refuse connections to that node");
+	/* A pod that found no room is listed, and "ignored" tells of it. */
+	if (pod != NULL && enforcer->applied_at != 0 &&
+	    !cluster_is_full(cluster))
 		reason_set(unknown, CAUSE_POD_UNKNOWN, pod);
 }
 
