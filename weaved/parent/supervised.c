@@ -64,7 +64,7 @@ static bool
 is_healthy(void)
 {
 	for (int i = PROC_ENGINE; i < PROC_MAX; i++)
-		if (spawn_fault(parent.procs[i]) != CAUSE_NONE)
+		if (parent_child_fault((enum proc_id)i) != CAUSE_NONE)
 			return false;
 	if (kubernetes_awaits_membership(parent.conf) &&
 	    parent.conf->set.ipalloc_range.len != 0 &&
