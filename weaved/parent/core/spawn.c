@@ -246,6 +246,14 @@ spawn_protocol_error(struct spawn *spawn)
 	spawn_kill(spawn);
 }
 
+const char *
+spawn_signal_hint(int signal)
+{
+	return signal == SIGKILL
+	    ? "; unless a line above gives a reason, memory may have run out"
+	    : "";
+}
+
 bool
 spawn_reap(struct spawn *spawn, pid_t pid, int status)
 {
@@ -265,8 +273,9 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	if (was_stopping)
 		spawn->deaths = 0;
 	else if (WIFSIGNALED(status))
-		log_error("the %s process was killed by signal %d (%s)", name,
-		    WTERMSIG(status), strsignal(WTERMSIG(status)));
+		log_error("the %s process was killed by signal %d (%s)%s", name,
+		    WTERMSIG(status), strsignal(WTERMSIG(status)),
+		    spawn_signal_hint(WTERMSIG(status)));
 	else
 		log_error("the %s process exited with status %d", name,
 		    WEXITSTATUS(status));

@@ -92,6 +92,8 @@ struct pipe *spawn_pipe(struct spawn *spawn);
  */
 void spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len);
+/* Returns what to append to a log line about a death by this signal. */
+const char *spawn_signal_hint(int signal);
 void spawn_describe(const struct spawn *spawn, struct ctl_process *row);
 /* Returns CAUSE_PROCESS_SILENT, CAUSE_PROCESS_DYING or CAUSE_NONE. */
 enum cause spawn_fault(const struct spawn *spawn);

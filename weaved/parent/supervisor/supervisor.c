@@ -31,6 +31,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "weaved/parent/core/descriptors.h"
+#include "weaved/parent/core/spawn.h"
 #include "weaved/parent/supervisor/supervisor.h"
 
 #define LOCK_MS 5 /* interval between attempts to get the lock */
@@ -150,8 +151,9 @@ note_exit(struct supervised *supervised, pid_t pid, int status)
 	if (pid != supervised->pid)
 		return;
 	if (WIFSIGNALED(status))
-		log_error("the parent process was killed by signal %d (%s)",
-		    WTERMSIG(status), strsignal(WTERMSIG(status)));
+		log_error("the parent process was killed by signal %d (%s)%s",
+		    WTERMSIG(status), strsignal(WTERMSIG(status)),
+		    spawn_signal_hint(WTERMSIG(status)));
 	supervised->pid = 0;
 	supervised->status = WIFEXITED(status) ? WEXITSTATUS(status) : 1;
 	close_fd(&supervised->fd);
