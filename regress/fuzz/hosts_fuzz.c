@@ -9,8 +9,13 @@
 #include <unistd.h>
 
 #include "regress/fuzz/parent.h"
+#include "weaved/parent/keys/admission.h"
 #include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/hosts_file.h"
+#include "weaved/parent/keys/hosts_save.h"
+#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/known_hosts.h"
+#include "weaved/parent/keys/stolen.h"
 
 #define PEER UINT64_C(0x0a0000000002)
 
@@ -32,7 +37,7 @@ evict(const uint8_t *data, size_t size)
 	memcpy(body.payload, data + 1, body.len);
 	parent.conf->set.strict_keys = data[0] & 8;
 	memcpy(from.key, key, sizeof(key));
-	known_hosts_admit(&from, "peer");
+	admission_check(&from, "peer");
 	if (data[0] & 1)
 		memcpy(body.payload, key, sizeof(key));
 	if (data[0] & 2)
@@ -41,9 +46,9 @@ evict(const uint8_t *data, size_t size)
 		eviction_hash(&body, hash);
 		crypto_sign_detached(body.payload + EVICT_SIGNATURE, NULL, hash,
 		    sizeof(hash), secret);
-	} else if (!known_hosts_pinned_only()) {
+	} else if (!stolen_in_force()) {
 		eviction_receive(&from, &body);
-		if (known_hosts_pinned_only())
+		if (stolen_in_force())
 			abort();
 	}
 	eviction_receive(&from, &body);
@@ -53,10 +58,10 @@ evict(const uint8_t *data, size_t size)
 static uint64_t
 digest(void)
 {
-	uint64_t sum = known_hosts_pinned_only();
+	uint64_t sum = stolen_in_force();
 
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
-		const struct ctl_host *host = known_hosts_at(i);
+		const struct ctl_host *host = hosts_table_at(i);
 
 		sum +=
 		    host->name * (1 + host->key[0] + strlen(host->nickname)) +
@@ -78,7 +83,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		crypto_sign_seed_keypair(
 		    key, secret, (const uint8_t[KX3_KEY_LEN]){1});
 	}
-	known_hosts_read(file);
+	hosts_file_read(file);
 	if (file != NULL)
 		fclose(file);
 	if (size - len < 2)
@@ -87,10 +92,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	/* A random name makes sure that there is something to save. */
 	known_hosts_evict(PEER + 1 + randombytes_random(), true);
 	before = digest();
-	known_hosts_save();
+	hosts_save();
 	if ((file = state_open_hosts(parent.state)) == NULL)
 		abort();
-	known_hosts_read(file);
+	hosts_file_read(file);
 	fclose(file);
 	if (digest() != before)
 		abort();

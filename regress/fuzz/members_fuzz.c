@@ -5,6 +5,7 @@
  */
 #include "regress/fuzz/parent.h"
 #include "regress/fuzz/steps.h"
+#include "weaved/parent/keys/hosts_file.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 
@@ -33,7 +34,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (parent.conf == NULL)
 		start_parent();
 	parent.name = SELF;
-	known_hosts_read(NULL);
+	hosts_file_read(NULL);
 	known_hosts_evict(EVICTED, true);
 	members_free();
 	members_start();

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/known_hosts.h"
+#include "weaved/parent/keys/own_key.h"
 #include "weaved/parent/parent_internal.h"
 
 #define PROC_SYS "/proc/sys/"
@@ -244,7 +244,7 @@ poll_host(evutil_socket_t fd, short what, void *arg)
 		parent_warn_stale(false);
 	/* The disk may have been full at the first start. */
 	parent_save_name();
-	known_hosts_retry_key();
+	own_key_retry();
 	warn_if_read_only();
 	warn_if_not_forwarding();
 	warn_of_firewall();

@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "weaved/parent/keys/admission.h"
+#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
@@ -50,7 +52,7 @@ setup_with(void (*make_children)(void))
 	ATF_REQUIRE((parent.state = state_open(directory, error)) != NULL);
 	ATF_REQUIRE(parent_start_exchanges() && parent_start_esp());
 	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 	passwords_start(&read, parent_passwords_changed);
 	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
 	make_children();
@@ -82,7 +84,7 @@ admits(uint64_t name, uint8_t key)
 	struct session session = {.peer = NAME(name), .keys.serial = FIRST};
 
 	make_key(key, session.key);
-	return known_hosts_admit(&session, "nick\nname");
+	return admission_check(&session, "nick\nname");
 }
 
 static inline bool
@@ -91,7 +93,7 @@ pinned(uint8_t number)
 	uint8_t key[KX3_KEY_LEN];
 
 	make_key(number, key);
-	return known_hosts_pinned(key);
+	return hosts_table_key_is_pinned(key);
 }
 
 /* Brings a session up. Its id is 0 if it was refused. */
@@ -103,7 +105,7 @@ join(uint64_t name, uint8_t key)
 
 	session->peer = NAME(name);
 	session->keys.serial =
-	    keyring_slot(passwords_keyring(passwords_kind_of_v3()), 0).serial;
+	    keyring_slot(passwords_keyring(keyrings_kind_of_v3()), 0).serial;
 	make_key(key, session->key);
 	parent_handle_session_up(NULL, &(struct imsg){.data = &message});
 	return session;

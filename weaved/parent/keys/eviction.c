@@ -7,7 +7,7 @@
  *    state    while                           who may connect (version 3)
  *    normal   no password is marked           all with an accepted password
  *    stolen   we accept a marked password     only with their pinned key
- *             (known_hosts_pinned_only(); saved)
+ *             (stolen_in_force(); saved)
  *    grace    STOLEN_GRACE (15 s) after we    as in "normal", but a revoked
  *             gave it up (hosts.in_grace)      password needs the pinned key
  *
@@ -47,10 +47,16 @@
 
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
+#include "weaved/parent/keys/admission.h"
 #include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/hosts_save.h"
+#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/keys/session_send.h"
+#include "weaved/parent/keys/stolen.h"
 #include "weaved/privsep/child.h"
 
 #define BUSY_MS 100 /* wait while a change of our password is not in use yet */
@@ -137,7 +143,7 @@ send_as(
 	struct session_body copy = *body;
 
 	copy.step = (uint8_t)step;
-	rotation_driver_send(to, &copy);
+	session_send(to, &copy);
 }
 
 static const uint8_t *
@@ -155,7 +161,7 @@ marks_of(const struct session_body *body)
 static struct keyring *
 version3_keyring(void)
 {
-	return passwords_keyring(passwords_kind_of_v3());
+	return passwords_keyring(keyrings_kind_of_v3());
 }
 
 void
@@ -294,7 +300,7 @@ evict_names(const struct session_body *body, enum origin origin)
 			changed = true;
 		}
 	}
-	known_hosts_save();
+	hosts_save();
 	return changed;
 }
 
@@ -315,13 +321,13 @@ flood(const struct session_body *body, enum evict_step step)
 static void
 obey(const struct session_body *body, enum origin origin)
 {
-	bool changed = known_hosts_mark(marks_of(body));
+	bool changed = stolen_mark(marks_of(body));
 
 	changed |= evict_names(body, origin);
 	store_eviction(body);
 	if (!changed)
 		return;
-	known_hosts_sweep();
+	revocation_sweep();
 	flood(body, EVICT_PASSED);
 }
 
@@ -369,7 +375,7 @@ record_missed(const struct session_body *body)
 	bool changed = false;
 
 	if (parent.conf->set.mesh_rotation &&
-	    (signed_here || known_hosts_pinned(signer)))
+	    (signed_here || hosts_table_key_is_pinned(signer)))
 		changed = evict_names(body, MISSED);
 	store_eviction(body);
 	if (changed || take_relay_token())
@@ -390,9 +396,9 @@ revoked_has_grace(void)
 static void
 fail_to_catch_up(void)
 {
-	known_hosts_mark(marks_of(&missed.body));
-	known_hosts_save();
-	known_hosts_sweep();
+	stolen_mark(marks_of(&missed.body));
+	hosts_save();
+	revocation_sweep();
 	if (may_obey(missed.sender_proved, &missed.body))
 		obey(&missed.body, LED_BY_PEER);
 }
@@ -420,7 +426,7 @@ caught_up(const struct reason *why)
 		log_warn("this host has missed an eviction, so it ends all "
 			 "connections that have proved an earlier password");
 		warn_of_other_password();
-		known_hosts_end_revoked();
+		revocation_end_now();
 	}
 	if (missed.is_new)
 		record_missed(&missed.body);
@@ -452,14 +458,14 @@ catch_up(
     const struct session *from, const struct session_body *body, size_t slot)
 {
 	const enum ctl_rotation_step step = keyring_step(version3_keyring());
-	const bool is_marked = known_hosts_accepts_any(marks_of(body));
+	const bool is_marked = stolen_accepts_any(marks_of(body));
 
 	if (is_stored(body) && !is_marked)
 		return;
 	missed.body = *body;
 	missed.is_new = !is_stored(body);
-	missed.obeyed = !missed.is_new && known_hosts_pinned_only();
-	missed.sender_proved = known_hosts_proved(from);
+	missed.obeyed = !missed.is_new && stolen_in_force();
+	missed.sender_proved = hosts_table_proved(from);
 	if (slot == 1 && step == CTL_ROTATION_STAGED &&
 	    parent.conf->set.mesh_rotation)
 		rotation_driver_step(CTL_ROTATE_COMMIT, finish_after_commit);
@@ -500,8 +506,8 @@ static bool
 may_obey(bool sender_proved, const struct session_body *body)
 {
 	return parent.conf->set.mesh_rotation && sender_proved &&
-	    known_hosts_pinned(signer_of(body)) &&
-	    known_hosts_accepts_any(marks_of(body));
+	    hosts_table_key_is_pinned(signer_of(body)) &&
+	    stolen_accepts_any(marks_of(body));
 }
 
 /* Follows rule 4 at the top of this file. */
@@ -530,15 +536,15 @@ eviction_receive(struct session *from, const struct session_body *body)
 
 	if (body->step == EVICT_DONE)
 		note_confirmation(from, body);
-	if (parent.conf->set.kubernetes || !known_hosts_may_lead(signer) ||
+	if (parent.conf->set.kubernetes || !admission_may_lead(signer) ||
 	    !is_signed(body))
 		return;
 	if (body->step == EVICT_OVER && !passwords_changing() &&
-	    !known_hosts_is_stolen(slot, marks_of(body))) {
+	    !stolen_is_marked(slot, marks_of(body))) {
 		catch_up(from, body, slot);
 		return;
 	}
-	if (!may_obey(known_hosts_proved(from), body))
+	if (!may_obey(hosts_table_proved(from), body))
 		return;
 	obey(body, LED_BY_PEER);
 	/* If obey() has evicted the sender, from->key is wiped and differs. */
@@ -555,8 +561,7 @@ eviction_send_latest(struct session *session)
 
 		if (body.len != 0)
 			send_as(session, &body,
-			    known_hosts_pinned_only() ? EVICT_PASSED
-						      : EVICT_OVER);
+			    stolen_in_force() ? EVICT_PASSED : EVICT_OVER);
 	}
 }
 
@@ -671,11 +676,11 @@ check_request(const struct ctl_evict *request)
 		return CAUSE_EVICT_PROTOCOL;
 	if (sodium_is_zero(key, KX3_KEY_LEN))
 		return CAUSE_EVICT_NO_KEY;
-	if (!known_hosts_may_lead(key))
+	if (!admission_may_lead(key))
 		return CAUSE_EVICT_LEADERS;
 	if (request->count > CTL_EVICT_MAX)
 		return CAUSE_ROTATION_MALFORMED;
-	if (request->count > 0 && !known_hosts_serial_valid(request->serial))
+	if (request->count > 0 && !hosts_table_serial_valid(request->serial))
 		return CAUSE_EVICT_STALE;
 	if (eviction_leading())
 		return CAUSE_MESH_LEADING;
@@ -683,16 +688,16 @@ check_request(const struct ctl_evict *request)
 }
 
 /*
- * Returns true if the operator chose the host in this slot of known_hosts_at()
+ * Returns true if the operator chose the host in this slot of hosts_table_at()
  * and does not evict it. Its key must have been pinned before the operator saw
  * the list.
  */
 static bool
 host_stays(const struct ctl_evict *request, size_t slot)
 {
-	const struct ctl_host *host = known_hosts_at(slot);
+	const struct ctl_host *host = hosts_table_at(slot);
 
-	if (isclr(request->chosen, slot) || !known_hosts_has_pin(host) ||
+	if (isclr(request->chosen, slot) || !hosts_table_has_pin(host) ||
 	    host->serial > request->serial)
 		return false;
 	for (size_t i = 0; i < request->count; i++)
@@ -708,14 +713,14 @@ choose_hosts(const struct ctl_evict *request)
 	size_t n = 0;
 
 	for (size_t slot = 0; slot < CTL_HOSTS_MAX; slot++) {
-		const struct ctl_host *host = known_hosts_at(slot);
+		const struct ctl_host *host = hosts_table_at(slot);
 
 		if (!host_stays(request, slot))
 			continue;
 		if (n == ROTATION_PEERS_MAX)
 			return false;
 		eviction.chosen[n] = (struct chosen){.name = host->name,
-		    .awaited = !known_hosts_is_mismatch(host->state)};
+		    .awaited = !hosts_table_is_mismatch(host->state)};
 		memcpy(eviction.chosen[n++].key, host->key, KX3_KEY_LEN);
 	}
 	eviction.nchosen = n;

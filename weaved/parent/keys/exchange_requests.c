@@ -13,11 +13,13 @@
 
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
+#include "weaved/parent/keys/admission.h"
 #include "weaved/parent/keys/eviction.h"
-#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/requests.h"
+#include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/keys/stolen.h"
 #include "weaved/privsep/child.h"
 
 /* Logs, rate-limited, how many key exchanges were throttled. */
@@ -88,7 +90,7 @@ parent_handle_kx2_finish(void *arg, struct imsg *imsg)
 	 * Protocol version 2 cannot prove a host key, so refuse it during an
 	 * eviction.
 	 */
-	if (known_hosts_pinned_only())
+	if (stolen_in_force())
 		answer = (struct imsg_kx2_finished){
 		    .conn = message->conn, .refusal = CAUSE_HOST_KEY};
 	if (answer.refusal == CAUSE_NONE && peer.frame != NULL)
@@ -133,7 +135,7 @@ parent_handle_kx3_finish(void *arg, struct imsg *imsg)
 	}
 	kx3_finish(parent.kx3, finish, proc_now(), &finished);
 	session = sessions_find(parent.sessions, finished.session);
-	if (session != NULL && !known_hosts_admit(session, NULL)) {
+	if (session != NULL && !admission_check(session, NULL)) {
 		session_end(session);
 		finished = (struct imsg_kx3_finished){
 		    .conn = finish->conn, .result = KX3_HOST_KEY};
@@ -171,8 +173,8 @@ parent_handle_session_up(void *arg, struct imsg *imsg)
 		old->up = false;
 	session->up = true;
 	/* An eviction may have begun since the handshake. */
-	if (!known_hosts_admit(session, message->nickname)) {
-		known_hosts_sweep();
+	if (!admission_check(session, message->nickname)) {
+		revocation_sweep();
 		return;
 	}
 	eviction_send_latest(session);

@@ -21,9 +21,11 @@
 #include "common/vis.h"
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/known_hosts.h"
+#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/pins.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/keys/session_send.h"
 #include "weaved/privsep/child.h"
 
 /* a rotation must reach all peers that were connected within this time */
@@ -345,7 +347,7 @@ members_send(struct session *to)
 		body.len += sizeof(*entry);
 	}
 	if (body.len > 0)
-		rotation_driver_send(to, &body);
+		session_send(to, &body);
 }
 
 /* Never restores a host that has left or was evicted. */
@@ -362,7 +364,7 @@ merge_missing(const struct missing_entry *entry)
 	if (known->left_until_return ||
 	    known->last_peer_time >= time(NULL) - age)
 		return;
-	if (!known_hosts_record(name))
+	if (!pins_record(name))
 		return;
 	known->last_peer_time = time(NULL) - age;
 	save_soon();
@@ -442,8 +444,8 @@ nickname_of(uint64_t peer)
 		    members.known[i].nickname[0] != '\0')
 			return members.known[i].nickname;
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (known_hosts_at(i)->name == peer)
-			return known_hosts_at(i)->nickname;
+		if (hosts_table_at(i)->name == peer)
+			return hosts_table_at(i)->nickname;
 	return "";
 }
 

@@ -24,7 +24,7 @@
 #include "common/files/history.h"
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/known_hosts.h"
+#include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/password/placeholder.h"
@@ -35,8 +35,6 @@
 #define PASSWORD_LEN_MIN 8
 
 static struct {
-	/* NULL if that password is not needed */
-	struct keyring *keyring[PASSWORD_KINDS];
 	/* saves passwords for the next daemon, or NULL if none are saved */
 	struct prev_password_file *previous[PASSWORD_KINDS];
 	/* serial of the latest password in slot 0 that a peer has, too, or 0 */
@@ -264,10 +262,10 @@ void
 passwords_check(struct reason *warning)
 {
 	for (int i = 0; i < PASSWORD_KINDS; i++)
-		if (passwords.keyring[i] != NULL)
+		if (keyrings[i] != NULL)
 			password_warn_of_stray_text(
-			    keyring_slot(passwords.keyring[i], 0).password,
-			    keyring_source(passwords.keyring[i]), warning);
+			    keyring_slot(keyrings[i], 0).password,
+			    keyring_source(keyrings[i]), warning);
 	if (passwords.not_used.cause != CAUSE_NONE)
 		*warning = passwords.not_used;
 }
@@ -336,15 +334,15 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 			fatalx("the saved password has gone");
 		**password = *last_in_use(entries);
 	}
-	passwords.keyring[kind] = keyring_new(&read->source[kind], *password);
-	if (passwords.keyring[kind] == NULL)
+	keyrings[kind] = keyring_new(&read->source[kind], *password);
+	if (keyrings[kind] == NULL)
 		fatalx("no memory for the password");
 	old = prev_password_choose(entries, *password, prev_password_now(),
 	    &passwords.old_until[kind], &peer_accepted);
 	if (peer_accepted)
 		passwords.peer_accepted[kind] =
-		    keyring_slot(passwords.keyring[kind], 0).serial;
-	if (old != NULL && keyring_accept_old(passwords.keyring[kind], old))
+		    keyring_slot(keyrings[kind], 0).serial;
+	if (old != NULL && keyring_accept_old(keyrings[kind], old))
 		log_info("password changed: the old one is still accepted, "
 			 "until all peers have the new one, for at most %u "
 			 "h",
@@ -363,14 +361,14 @@ static void
 save_for_restart(enum password_kind kind)
 {
 	struct prev_password_entry entries[PREV_PASSWORDS_MAX] = {{NULL, 0}};
-	struct keyring *keyring = passwords.keyring[kind];
+	struct keyring *keyring = keyrings[kind];
 	const struct password *old;
 
 	if (keyring == NULL || passwords.previous[kind] == NULL)
 		return;
 	if (passwords.peer_accepted[kind] == keyring_slot(keyring, 0).serial)
-		entries[0].password = password_copy(
-		    keyring_slot(passwords.keyring[kind], 0).password);
+		entries[0].password =
+		    password_copy(keyring_slot(keyrings[kind], 0).password);
 	if ((old = keyring_old_held(keyring)) != NULL) {
 		entries[1].password = password_copy(old);
 		if (keyring_accepts_inherited(keyring))
@@ -386,7 +384,7 @@ passwords_mark_accepted(uint32_t serial)
 {
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		if (serial != 0 && serial != passwords.peer_accepted[i] &&
-		    serial == keyring_slot(passwords.keyring[i], 0).serial) {
+		    serial == keyring_slot(keyrings[i], 0).serial) {
 			passwords.peer_accepted[i] = serial;
 			save_for_restart(i);
 		}
@@ -468,10 +466,9 @@ reload_done(struct disk_job *job, int error)
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
 		if (change.next[i] == NULL)
 			continue;
-		if (keyring_found_finished(
-			passwords.keyring[i], change.next[i]))
+		if (keyring_found_finished(keyrings[i], change.next[i]))
 			rotation_driver_finishing(i);
-		if (keyring_take_over(&passwords.keyring[i], change.next[i]))
+		if (keyring_take_over(&keyrings[i], change.next[i]))
 			changed = true;
 		change.next[i] = NULL;
 	}
@@ -503,7 +500,7 @@ passwords_reload(struct passwords_read *read, const struct conf *conf,
 		return;
 	}
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		const struct keyring *keyring = passwords.keyring[i];
+		const struct keyring *keyring = keyrings[i];
 
 		if (keyring == NULL ||
 		    refuse_guessable(read, i, &change.not_used))
@@ -529,7 +526,7 @@ passwords_free(void)
 	if (passwords.expiry != NULL)
 		event_free(passwords.expiry);
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		keyring_free(passwords.keyring[i]);
+		keyring_free(keyrings[i]);
 		prev_password_free(passwords.previous[i]);
 	}
 	memset(&passwords, 0, sizeof(passwords));
@@ -539,20 +536,7 @@ passwords_free(void)
 struct keyring *
 passwords_keyring(enum password_kind kind)
 {
-	return passwords.keyring[kind];
-}
-
-enum password_kind
-passwords_kind_of_v3(void)
-{
-	return passwords.keyring[PASSWORD_HARDENED] != NULL ? PASSWORD_HARDENED
-							    : PASSWORD_COMMON;
-}
-
-static struct keyring *
-version3_keyring(void)
-{
-	return passwords.keyring[passwords_kind_of_v3()];
+	return keyrings[kind];
 }
 
 void
@@ -561,9 +545,9 @@ passwords_files(const char *paths[PASSWORD_KINDS + 1])
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		const struct password_source *source;
 
-		if (passwords.keyring[i] == NULL)
+		if (keyrings[i] == NULL)
 			continue;
-		source = keyring_source(passwords.keyring[i]);
+		source = keyring_source(keyrings[i]);
 		if (source->origin == PASSWORD_FILE)
 			*paths++ = source->path;
 	}
@@ -574,8 +558,8 @@ const char *
 passwords_source(void)
 {
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
-		if (passwords.keyring[i] != NULL)
-			return keyring_source(passwords.keyring[i])->path;
+		if (keyrings[i] != NULL)
+			return keyring_source(keyrings[i])->path;
 	return "";
 }
 
@@ -598,11 +582,11 @@ void
 passwords_describe(enum password_kind kind, struct ctl_password *row)
 {
 	memset(row, 0, sizeof(*row));
-	if (passwords.keyring[kind] == NULL)
+	if (keyrings[kind] == NULL)
 		return;
 	row->written = passwords.written[kind];
 	row->hardened = kind == PASSWORD_HARDENED;
-	strlcpy(row->source, keyring_source(passwords.keyring[kind])->path,
+	strlcpy(row->source, keyring_source(keyrings[kind])->path,
 	    sizeof(row->source));
 }
 
@@ -616,16 +600,16 @@ apply(void)
 	static const struct password_slot none[PASSWORD_SLOTS];
 	enum conf_protocol protocol = parent.conf->set.protocol;
 	const struct password_slot common[PASSWORD_SLOTS] = {
-	    keyring_slot(passwords.keyring[PASSWORD_COMMON], 0),
-	    keyring_slot(passwords.keyring[PASSWORD_COMMON], 1)};
+	    keyring_slot(keyrings[PASSWORD_COMMON], 0),
+	    keyring_slot(keyrings[PASSWORD_COMMON], 1)};
 	const struct password_slot version3[PASSWORD_SLOTS] = {
-	    keyring_slot(version3_keyring(), 0),
-	    keyring_slot(version3_keyring(), 1)};
+	    keyring_slot(keyrings_version3(), 0),
+	    keyring_slot(keyrings_version3(), 1)};
 
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
-		passwords.written[i] = passwords.keyring[i] == NULL
+		passwords.written[i] = keyrings[i] == NULL
 		    ? 0
-		    : written_at(keyring_source(passwords.keyring[i]));
+		    : written_at(keyring_source(keyrings[i]));
 		/*
 		 * Replace the saved passwords, so that the next daemon does not
 		 * accept one that was revoked.
@@ -651,7 +635,7 @@ static void
 on_applied(void)
 {
 	passwords.changing = false;
-	known_hosts_passwords_changed();
+	revocation_passwords_changed();
 	passwords_announce();
 	reauthenticate();
 	/* At the start, the event loop does not exist yet. */
@@ -672,8 +656,8 @@ on_applied(void)
 static void
 reauthenticate(void)
 {
-	uint32_t primary = keyring_slot(version3_keyring(), 0).serial;
-	uint32_t second = keyring_slot(version3_keyring(), 1).serial;
+	uint32_t primary = keyring_slot(keyrings_version3(), 0).serial;
+	uint32_t second = keyring_slot(keyrings_version3(), 1).serial;
 	bool second_revoked = passwords.second != 0 &&
 	    passwords.second != primary && passwords.second != second;
 
@@ -694,9 +678,9 @@ passwords_announce(void)
 		return;
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
 		message.version2[i] =
-		    keyring_slot(passwords.keyring[PASSWORD_COMMON], i).serial;
+		    keyring_slot(keyrings[PASSWORD_COMMON], i).serial;
 		message.version3[i] =
-		    keyring_slot(version3_keyring(), i).serial;
+		    keyring_slot(keyrings_version3(), i).serial;
 	}
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_PASSWORDS, 0, -1, &message,
 	    sizeof(message));
@@ -709,9 +693,9 @@ watch_expiry(void)
 	uint64_t next = KEYRING_NEVER, now = proc_now();
 
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
-		if (passwords.keyring[i] != NULL &&
-		    keyring_next_expiry(passwords.keyring[i]) < next)
-			next = keyring_next_expiry(passwords.keyring[i]);
+		if (keyrings[i] != NULL &&
+		    keyring_next_expiry(keyrings[i]) < next)
+			next = keyring_next_expiry(keyrings[i]);
 	if (next == KEYRING_NEVER)
 		return;
 	if (passwords.expiry == NULL)
@@ -725,7 +709,7 @@ expire(evutil_socket_t fd, short what, void *arg)
 	struct imsg_password_gone message;
 
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		struct keyring *keyring = passwords.keyring[i];
+		struct keyring *keyring = keyrings[i];
 
 		if (keyring == NULL)
 			continue;
@@ -749,14 +733,6 @@ bool
 passwords_await_disk(void)
 {
 	return change.done != NULL;
-}
-
-bool
-passwords_accepts(uint32_t serial)
-{
-	return serial != 0 &&
-	    (serial == keyring_slot(version3_keyring(), 0).serial ||
-		serial == keyring_slot(version3_keyring(), 1).serial);
 }
 
 /* Adds the password that a rotation has written to the file's history. */
@@ -795,8 +771,7 @@ static void
 step_done(struct disk_job *job, int error)
 {
 	if (change.succeeded) {
-		keyring_swap(
-		    passwords.keyring[change.kind], change.next[change.kind]);
+		keyring_swap(keyrings[change.kind], change.next[change.kind]);
 		apply();
 	}
 	end_change();
@@ -806,7 +781,7 @@ void
 passwords_change(enum password_kind kind, enum ctl_rotate_action action,
     const struct password *password, bool generated, passwords_result *done)
 {
-	const struct keyring *keyring = passwords.keyring[kind];
+	const struct keyring *keyring = keyrings[kind];
 	const bool has_history = action == CTL_ROTATE_COMMIT &&
 	    keyring_source(keyring)->origin == PASSWORD_FILE;
 	const struct password *next = keyring_slot(keyring, 1).password;
@@ -841,9 +816,9 @@ passwords_answer_row(uint32_t id, enum password_kind kind)
 {
 	struct ctl_rotation row = {0};
 
-	keyring_describe(passwords.keyring[kind], proc_now(), &row);
+	keyring_describe(keyrings[kind], proc_now(), &row);
 	row.hardened = kind == PASSWORD_HARDENED;
-	if (keyring_accepts_inherited(passwords.keyring[kind])) {
+	if (keyring_accepts_inherited(keyrings[kind])) {
 		strlcpy(row.other, prev_password_path(passwords.previous[kind]),
 		    sizeof(row.other));
 		row.expires =

@@ -11,14 +11,9 @@
 
 #include "common/cause.h"
 #include "weaved/parent/conf/conf.h"
+#include "weaved/parent/keys/keyrings.h"
 #include "weaved/parent/password/keyring.h"
 #include "weaved/parent/state/state.h"
-
-enum password_kind {
-	PASSWORD_COMMON,
-	PASSWORD_HARDENED, /* optional password for protocol version 3 only */
-	PASSWORD_KINDS
-};
 
 /*
  * The passwords as read from their sources. Those that are not needed are NULL.
@@ -85,8 +80,6 @@ void passwords_free(void);
 
 /* Returns NULL if no password of this kind is needed. */
 struct keyring *passwords_keyring(enum password_kind kind);
-/* Returns the kind of password that protocol version 3 uses. */
-enum password_kind passwords_kind_of_v3(void);
 /* Lists the files that a rotation would replace, and then NULL. */
 void passwords_files(const char *paths[PASSWORD_KINDS + 1]);
 /* Returns the source of the first password in use, or an empty string. */
@@ -98,8 +91,6 @@ void passwords_announce(void);
 
 /* Call this when a peer has proved to have the password with this serial. */
 void passwords_mark_accepted(uint32_t serial);
-/* Returns true if peers of version 3 may use the password with this serial. */
-bool passwords_accepts(uint32_t serial);
 /*
  * Returns for how long the old password of the previous daemon may still be
  * accepted, ms.

@@ -10,6 +10,8 @@
  * the result when that is on disk, and again for a repeated report; a late
  * verification makes obey() run again.
  */
+#include "weaved/parent/keys/hosts_forget.h"
+#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/removal.h"
 
 #include <sys/endian.h>
@@ -18,8 +20,8 @@
 #include "common/ratelimit.h"
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/core/target_requests.h"
-#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/keys/session_send.h"
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/privsep/child.h"
 
@@ -94,7 +96,7 @@ verify_and_flood(uint64_t peer, uint32_t id)
 	be32enc(wire->id, id);
 	peername_put(peer, wire->peer);
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
-		rotation_driver_send(session, &body);
+		session_send(session, &body);
 }
 
 void
@@ -110,7 +112,7 @@ removal_receive(const struct session *from, const struct session_body *body)
 {
 	const struct wire *wire = (const struct wire *)body->payload;
 
-	if (body->len == sizeof(*wire) && known_hosts_proved(from))
+	if (body->len == sizeof(*wire) && hosts_table_proved(from))
 		verify_and_flood(peername_get(wire->peer), be32dec(wire->id));
 }
 
@@ -165,7 +167,7 @@ obey(struct notice *notice)
 		notice->pending++;
 		parent_drop_target(target, part_done, notice);
 	}
-	known_hosts_remove(notice->peer, notice->verified, part_done, notice);
+	hosts_forget_removed(notice->peer, notice->verified, part_done, notice);
 }
 
 /* The engine asks again if it gets no answer. */

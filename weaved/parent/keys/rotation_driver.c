@@ -23,11 +23,14 @@
 
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
+#include "weaved/parent/keys/admission.h"
 #include "weaved/parent/keys/eviction.h"
-#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/pins.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/keys/session_send.h"
+#include "weaved/parent/keys/stolen.h"
 #include "weaved/privsep/child.h"
 
 /* bit in the "kind" of messages that rotate PASSWORD_HARDENED */
@@ -103,7 +106,7 @@ reauth_if_revoked(const struct session *session)
 {
 	uint64_t now = proc_now();
 
-	if (passwords_accepts(session->keys.serial))
+	if (keyrings_accept(session->keys.serial))
 		return false;
 	if (driver.reauth_at == 0 || now - driver.reauth_at >= REAUTH_MS) {
 		driver.reauth_at = now;
@@ -111,17 +114,6 @@ reauth_if_revoked(const struct session *session)
 		    parent.procs[PROC_ENGINE], IMSG_REAUTH_ALL, 0, -1, NULL, 0);
 	}
 	return true;
-}
-
-void
-rotation_driver_send(struct session *session, const struct session_body *body)
-{
-	struct imsg_parent_message message = {
-	    .session = session->id, .len = SESSION_MESSAGE_LEN};
-
-	if (session_seal(session, body, message.bytes))
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_PARENT_MESSAGE, 0,
-		    -1, &message, sizeof(message));
 }
 
 /*
@@ -141,7 +133,7 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 	copy = *body;
 	if (KIND(arg) == PASSWORD_HARDENED)
 		copy.kind |= HARDENED_BIT;
-	rotation_driver_send(session, &copy);
+	session_send(session, &copy);
 	sodium_memzero(&copy, sizeof(copy));
 }
 
@@ -389,7 +381,7 @@ change_here(enum password_kind kind, enum ctl_rotate_action action,
 void
 rotation_driver_step(enum ctl_rotate_action action, passwords_result *done)
 {
-	change_here(passwords_kind_of_v3(), action, NULL, false, done);
+	change_here(keyrings_kind_of_v3(), action, NULL, false, done);
 }
 
 /*
@@ -525,13 +517,13 @@ receive_rotation(struct session *from, const struct session_body *body,
 {
 	bool revoked;
 
-	if (is_leader_message(body->kind) && !known_hosts_may_lead(from->key)) {
+	if (is_leader_message(body->kind) && !admission_may_lead(from->key)) {
 		struct session_body refusal = {
 		    .kind = ROTATE_MESH_REFUSE, .step = ROTATE_MESH_DISABLED};
 
 		if (kind == PASSWORD_HARDENED)
 			refusal.kind |= HARDENED_BIT;
-		rotation_driver_send(from, &refusal);
+		session_send(from, &refusal);
 		return;
 	}
 	if (!eviction_may_receive(from, body))
@@ -557,7 +549,7 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 	switch (body->kind) {
 	case ROTATE_MESH_LEAVE:
 		members_left(from->peer);
-		known_hosts_left(from);
+		pins_left(from);
 		spawn_send(parent.procs[PROC_ENGINE], IMSG_LEFT, 0, -1,
 		    &from->peer, sizeof(from->peer));
 		break;
@@ -587,7 +579,7 @@ rotation_driver_leave(void)
 	struct session *session = NULL;
 
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
-		rotation_driver_send(session, &body);
+		session_send(session, &body);
 	if (engine != NULL)
 		pipe_flush(engine);
 }
@@ -601,7 +593,7 @@ check_mesh_request(const struct ctl_rotate *message)
 	if (rotation_leading(driver.rotation[driver.mesh_kind]) ||
 	    eviction_leading())
 		return CAUSE_MESH_LEADING;
-	if (known_hosts_pinned_only() && message->action != CTL_ROTATE_STATUS &&
+	if (stolen_in_force() && message->action != CTL_ROTATE_STATUS &&
 	    message->action != CTL_ROTATE_ABORT)
 		return CAUSE_EVICT_UNFINISHED;
 	return CAUSE_NONE;
@@ -695,7 +687,7 @@ rotation_driver_take_over(uint32_t request)
 void
 rotation_driver_lead(enum ctl_rotate_action goal, bool generate)
 {
-	const enum password_kind kind = passwords_kind_of_v3();
+	const enum password_kind kind = keyrings_kind_of_v3();
 	/* the request that the operator would send */
 	const struct ctl_rotate message = {
 	    .action = goal, .hardened = kind == PASSWORD_HARDENED};

@@ -26,9 +26,6 @@ void rotation_driver_receive(struct session *from, struct session_body *body);
  * later rotations do not wait for it. Call this before the engine is stopped.
  */
 void rotation_driver_leave(void);
-/* Encrypts a message for the peer's parent, and sends it through the engine. */
-void rotation_driver_send(
-    struct session *session, const struct session_body *body);
 /*
  * For evictions. rotation_driver_yield() stops leading in favour of a peer's
  * eviction. rotation_driver_take_over() does so for our own eviction, whose

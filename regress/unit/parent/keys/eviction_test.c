@@ -8,6 +8,8 @@
 #include "regress/lib/test.h"
 #include "regress/unit/parent/keys/results_fixture.h"
 #include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/hosts_table.h"
+#include "weaved/parent/keys/stolen.h"
 
 /* Makes this host stop telling others that it misses the peer. */
 static void
@@ -113,10 +115,10 @@ TEST(forged_eviction_is_ignored)
 	conf.set.mesh_rotation = true;
 	make_key(2, conf.set.leaders[conf.set.nleaders++]);
 	say(leader, evict(3, 2));
-	ATF_CHECK(!known_hosts_pinned_only() && pinned(2) && pinned(3));
+	ATF_CHECK(!stolen_in_force() && pinned(2) && pinned(3));
 	ATF_CHECK_EQ_MSG(0, leader->sent, "nothing was passed on");
 	say(leader, evict(2, 3));
-	ATF_CHECK(known_hosts_pinned_only() && pinned(2) && !pinned(3));
+	ATF_CHECK(stolen_in_force() && pinned(2) && !pinned(3));
 }
 
 TEST(valid_eviction_is_applied_and_flooded)
@@ -143,21 +145,21 @@ TEST(valid_eviction_is_applied_and_flooded)
 	ATF_CHECK(pinned(2));
 	say(late, (struct session_body){.kind = ROTATE_MESH_LEAVE});
 	ATF_CHECK(pinned(5));
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 	ATF_CHECK(
 	    !admits(3, 3) && !admits(6, 6) && !admits(2, 3) && admits(2, 2));
 
 	take(CTL_ROTATE_STAGE);
 	say(leader, body); /* must not mark the new password */
 	take(CTL_ROTATE_COMMIT);
-	ATF_CHECK(known_hosts_pinned_only());
+	ATF_CHECK(stolen_in_force());
 	take(CTL_ROTATE_FINISH);
-	ATF_CHECK(!known_hosts_pinned_only());
+	ATF_CHECK(!stolen_in_force());
 	/* This handshake began while the stolen password was accepted. */
 	ATF_CHECK(!admits(6, 6));
 	thief = join(3, 3); /* recovered, and given the new password */
 	say(thief, body);
-	ATF_CHECK(thief->id != 0 && !known_hosts_pinned_only());
+	ATF_CHECK(thief->id != 0 && !stolen_in_force());
 	ATF_CHECK_EQ_MSG(1, thief->sent, "greeted, but nothing is passed on");
 	/* The sessions of the stolen password end long before ten minutes. */
 	ATF_CHECK(late->id != 0);
@@ -207,7 +209,7 @@ TEST(second_password_fails_eviction)
 	body = evict(2, 3);
 	body.step = EVICT_LEADING;
 	say(leader, body);
-	ATF_CHECK(known_hosts_pinned_only());
+	ATF_CHECK(stolen_in_force());
 	ATF_CHECK_EQ_MSG(1, leader->sent, "passed on, but not answered");
 }
 
@@ -224,7 +226,7 @@ TEST(only_chosen_hosts_get_new_password)
 	good = join(2, 2);
 	join(3, 3);
 	spared = join(4, 4);
-	request.serial = known_hosts_at(2)->serial;
+	request.serial = hosts_table_at(2)->serial;
 	late = join(5, 5);
 	request.chosen[0] = 0x0b; /* the slots of 2, 3 and 5 */
 	conf.set.kubernetes = true;
@@ -232,10 +234,10 @@ TEST(only_chosen_hosts_get_new_password)
 	conf.set.kubernetes = false;
 	request.serial ^= UINT64_C(1) << 63;
 	eviction_handle(NULL, &imsg);
-	ATF_CHECK(!eviction_leading() && !known_hosts_pinned_only());
+	ATF_CHECK(!eviction_leading() && !stolen_in_force());
 	request.serial ^= UINT64_C(1) << 63;
 	eviction_handle(NULL, &imsg);
-	ATF_REQUIRE(eviction_leading() && known_hosts_pinned_only());
+	ATF_REQUIRE(eviction_leading() && stolen_in_force());
 	ATF_CHECK(eviction_view(peers) == 1 && peers[0].name == NAME(2));
 	good->sent = 0;
 	rotation_driver_handle_peers_end(NULL, NULL);
@@ -293,8 +295,8 @@ static bool
 is_evicted(uint64_t name)
 {
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (known_hosts_at(i)->name == NAME(name))
-			return known_hosts_at(i)->state == CTL_HOST_EVICTED;
+		if (hosts_table_at(i)->name == NAME(name))
+			return hosts_table_at(i)->state == CTL_HOST_EVICTED;
 	return false;
 }
 
@@ -334,7 +336,7 @@ returns(void)
 	ATF_CHECK(member->id != 0 && recovered->id != 0 && pinned(7));
 	ATF_CHECK_MSG(!admits(8, 8), "a handshake with the stolen password");
 	flush();
-	ATF_CHECK(step() == CTL_ROTATION_BEFORE && !known_hosts_pinned_only());
+	ATF_CHECK(step() == CTL_ROTATION_BEFORE && !stolen_in_force());
 	/* It tells others once, and each peer that connects after a restart. */
 	say(member, body);
 	ATF_CHECK_EQ(1, other->sent);
@@ -375,11 +377,11 @@ TEST(returning_host_drops_staged_password)
 	/* Only its operator may change the password of such a host. */
 	conf.set.mesh_rotation = false;
 	say(member, body);
-	ATF_CHECK(step() == CTL_ROTATION_STAGED && known_hosts_pinned_only());
+	ATF_CHECK(step() == CTL_ROTATION_STAGED && stolen_in_force());
 	conf.set.mesh_rotation = true;
 	say(member, body);
 	ATF_CHECK(step() == CTL_ROTATION_BEFORE && thief->id == 0);
-	ATF_CHECK(passwords_accepts(member->keys.serial));
+	ATF_CHECK(keyrings_accept(member->keys.serial));
 }
 
 /* An older release has left a staged password that the thief knows. */
@@ -444,7 +446,7 @@ TEST(abuse_of_finished_eviction_is_refused)
 	/* He replays a real one, by a password that it has marked. */
 	take(CTL_ROTATE_ABORT);
 	say(join(3, 3), real);
-	ATF_CHECK(known_hosts_pinned_only() && step() == CTL_ROTATION_STAGED);
+	ATF_CHECK(stolen_in_force() && step() == CTL_ROTATION_STAGED);
 	/* A peer that has missed this eviction tells of an earlier one. */
 	take(CTL_ROTATE_COMMIT);
 	body = evict(2, 5);
@@ -497,7 +499,7 @@ static bool
 begins(struct ctl_evict *request)
 {
 	eviction_handle(NULL, &(struct imsg){.data = request});
-	return known_hosts_pinned_only();
+	return stolen_in_force();
 }
 
 /* Each of these keeps an eviction from marking anything. */
@@ -510,7 +512,7 @@ TEST(unsafe_eviction_marks_nothing)
 
 	setup();
 	join(3, 3);
-	request.serial = known_hosts_at(0)->serial;
+	request.serial = hosts_table_at(0)->serial;
 	ATF_CHECK(!begins(&request));
 	request.count = 1;
 	conf.set.protocol = CONF_PROTOCOL_MIXED;
@@ -546,7 +548,7 @@ TEST(eviction_needs_host_key)
 	    mkdir("state", 0700) == 0 && mkdir("state/host-key", 0700) == 0);
 	setup();
 	join(3, 3);
-	request.serial = known_hosts_at(0)->serial;
+	request.serial = hosts_table_at(0)->serial;
 	ATF_CHECK(!begins(&request));
 }
 
@@ -557,7 +559,7 @@ TEST(eviction_beyond_limit_of_hosts_is_refused)
 	setup();
 	for (uint64_t i = 0; i < ROTATION_PEERS_MAX + 2; i++)
 		ATF_REQUIRE(admits(100 + i, 9));
-	request.serial = known_hosts_at(ROTATION_PEERS_MAX + 1)->serial;
+	request.serial = hosts_table_at(ROTATION_PEERS_MAX + 1)->serial;
 	memset(request.chosen, 0xff, sizeof(request.chosen));
 	ATF_CHECK(!begins(&request));
 	request.serial--;
@@ -571,14 +573,14 @@ TEST(failed_rotation_keeps_thief_out)
 
 	setup();
 	join(3, 3);
-	request.serial = known_hosts_at(0)->serial;
+	request.serial = hosts_table_at(0)->serial;
 	ATF_REQUIRE(mkdir("password.tmp", 0700) == 0);
 	ATF_REQUIRE(begins(&request));
 	while (eviction_leading()) {
 		rotation_driver_handle_peers_end(NULL, NULL);
 		event_base_loop(parent.base, EVLOOP_ONCE);
 	}
-	ATF_CHECK(known_hosts_pinned_only() && !admits(3, 3));
+	ATF_CHECK(stolen_in_force() && !admits(3, 3));
 	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, step());
 }
 
@@ -670,7 +672,7 @@ TEST(only_the_signer_gets_a_confirmation)
 	body = evict(2, 3);
 	body.step = EVICT_LEADING;
 	say(relay, body);
-	ATF_CHECK(known_hosts_pinned_only());
+	ATF_CHECK(stolen_in_force());
 	ATF_CHECK_EQ_MSG(1, relay->sent, "passed on, but not answered");
 }
 
@@ -724,7 +726,7 @@ TEST(evicted_peer_id_stays_reserved_after_restart)
 {
 	invent_eviction();
 	flush();
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 	ATF_CHECK(is_evicted(2) && !admits(2, 9));
 	ATF_CHECK(admits(2, 2));
 }

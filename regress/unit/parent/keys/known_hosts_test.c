@@ -7,6 +7,11 @@
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
 #include "regress/unit/parent/keys/results_fixture.h"
+#include "weaved/parent/keys/admission.h"
+#include "weaved/parent/keys/hosts_save.h"
+#include "weaved/parent/keys/hosts_table.h"
+#include "weaved/parent/keys/revocation.h"
+#include "weaved/parent/keys/stolen.h"
 
 static time_t clock_error; /* seconds by which this host's clock is wrong */
 
@@ -33,14 +38,14 @@ TEST(first_key_is_pinned)
 	say(other, leave);
 	ATF_CHECK(pinned(2));
 	conf.set.strict_keys = true;
-	known_hosts_sweep();
+	revocation_sweep();
 	ATF_CHECK_EQ(0, other->id);
 	ATF_CHECK(!admits(2, 9) && !admits(2, NO_KEY) && admits(2, 2));
 	ATF_CHECK(admits(3, 3) && admits(4, NO_KEY) && !admits(3, NO_KEY));
-	known_hosts_save();
-	known_hosts_start(parent_configure_engine);
+	hosts_save();
+	known_hosts_start();
 	ATF_CHECK(!admits(2, 9) && admits(2, 2));
-	ATF_CHECK_STREQ("nick?name", known_hosts_at(0)->nickname);
+	ATF_CHECK_STREQ("nick?name", hosts_table_at(0)->nickname);
 	say(join(2, 2), leave);
 	ATF_CHECK(admits(2, 9));
 }
@@ -52,10 +57,10 @@ TEST(own_key_lasts_but_not_in_copy)
 
 	setup();
 	memcpy(key, kx3_host_key(parent.kx3), sizeof(key));
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) == 0);
 	parent.name++;
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) != 0);
 }
 
@@ -72,10 +77,10 @@ TEST(bad_lines_are_skipped)
 	    "0a:00:00:00:00:02 %s 5 good\n0a:00:00:00:00:02 none 6 twice\n0a:00",
 	    hex, hex, hex);
 	write_file("state/hosts", text);
-	known_hosts_start(parent_configure_engine);
-	ATF_CHECK(pinned(2) && !known_hosts_pinned_only());
-	ATF_CHECK_STREQ("good", known_hosts_at(0)->nickname);
-	ATF_CHECK_EQ(0, known_hosts_at(1)->name);
+	known_hosts_start();
+	ATF_CHECK(pinned(2) && !stolen_in_force());
+	ATF_CHECK_STREQ("good", hosts_table_at(0)->nickname);
+	ATF_CHECK_EQ(0, hosts_table_at(1)->name);
 }
 
 /* Many new names push out no member, and with strict-keys no pin at all. */
@@ -97,7 +102,7 @@ ask_hosts(uint64_t forget)
 {
 	struct ctl_hosts request = {forget};
 
-	known_hosts_handle(
+	parent_handle_hosts(
 	    parent.procs[PROC_CONTROL], &(struct imsg){.data = &request});
 }
 
@@ -105,7 +110,7 @@ static time_t
 age(size_t slot)
 {
 	ask_hosts(0);
-	return time(NULL) - known_hosts_at(slot)->since;
+	return time(NULL) - hosts_table_at(slot)->since;
 }
 
 /* A key that was pinned a moment ago must never look old. */
@@ -116,10 +121,10 @@ TEST(new_pin_never_looks_old)
 	clock_error = right - 40 * day;
 	setup();
 	ATF_REQUIRE(admits(2, 2));
-	known_hosts_save();
+	hosts_save();
 	/* Forty days later, the host boots with a clock that is behind. */
 	clock_error = right - 30 * day;
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 	ATF_REQUIRE(admits(3, 3));
 	clock_error = right;
 	ATF_REQUIRE(admits(4, 4));
@@ -127,15 +132,15 @@ TEST(new_pin_never_looks_old)
 	clock_error = right + day;
 	ATF_CHECK(age(1) < 60);
 	clock_error = right + 2 * day;
-	known_hosts_save();
-	known_hosts_start(parent_configure_engine);
+	hosts_save();
+	known_hosts_start();
 	ATF_CHECK(age(1) < 60);
 	/* It runs in 1970, and the clock is set only after it has stopped. */
 	clock_error = right - 1900000000 + day;
 	ATF_REQUIRE(admits(5, 5));
-	known_hosts_save();
+	hosts_save();
 	clock_error = right;
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 	ATF_CHECK(age(0) >= 40 * day && age(3) < 60);
 }
 
@@ -162,8 +167,8 @@ TEST(key_of_zeros_is_a_damaged_line)
 	    "0a:00:00:00:00:03 %064d 1 zero\n0a:00:00:00:00:04 none 1 good\n",
 	    0);
 	write_file("state/hosts", text);
-	known_hosts_start(parent_configure_engine);
-	ATF_CHECK_EQ(NAME(4), known_hosts_at(0)->name);
+	known_hosts_start();
+	ATF_CHECK_EQ(NAME(4), hosts_table_at(0)->name);
 }
 
 /* Starts with a file of "n" hosts without a key. Later ones are older. */
@@ -177,7 +182,7 @@ load_keyless(unsigned n)
 		fprintf(file, "0a:00:00:01:%02x:%02x none %u\n", i >> 8,
 		    i & 255, 1700000000 - i);
 	ATF_REQUIRE_EQ(0, fclose(file));
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 }
 
 TEST(full_table_replaces_the_oldest_keyless_host_even_with_strict_keys)
@@ -185,10 +190,10 @@ TEST(full_table_replaces_the_oldest_keyless_host_even_with_strict_keys)
 	setup();
 	load_keyless(CTL_HOSTS_MAX + 1);
 	ATF_CHECK_EQ(NAME(0x10000 + CTL_HOSTS_MAX - 1),
-	    known_hosts_at(CTL_HOSTS_MAX - 1)->name);
+	    hosts_table_at(CTL_HOSTS_MAX - 1)->name);
 	conf.set.strict_keys = true;
 	ATF_CHECK(admits(2, 2));
-	ATF_CHECK_EQ(NAME(2), known_hosts_at(CTL_HOSTS_MAX - 1)->name);
+	ATF_CHECK_EQ(NAME(2), hosts_table_at(CTL_HOSTS_MAX - 1)->name);
 }
 
 TEST(session_without_a_peer_id_gets_no_pin)
@@ -197,12 +202,12 @@ TEST(session_without_a_peer_id_gets_no_pin)
 
 	setup();
 	make_key(2, session.key);
-	ATF_CHECK(known_hosts_admit(&session, NULL));
+	ATF_CHECK(admission_check(&session, NULL));
 	ATF_CHECK(!pinned(2));
 	conf.set.strict_keys = true;
-	ATF_CHECK(!known_hosts_admit(&session, NULL));
+	ATF_CHECK(!admission_check(&session, NULL));
 	known_hosts_evict(0, true);
-	ATF_CHECK(known_hosts_at(0)->state != CTL_HOST_EVICTED);
+	ATF_CHECK(hosts_table_at(0)->state != CTL_HOST_EVICTED);
 }
 
 TEST(oldest_gone_host_is_dropped_from_a_full_list)
@@ -215,9 +220,9 @@ TEST(oldest_gone_host_is_dropped_from_a_full_list)
 		fprintf(file, "gone 0a:00:00:01:%02x:%02x old%u.\n", i >> 8,
 		    i & 255, i);
 	ATF_REQUIRE_EQ(0, fclose(file));
-	known_hosts_start(parent_configure_engine);
+	known_hosts_start();
 	ATF_REQUIRE(admits(2, 2));
-	known_hosts_save();
+	hosts_save();
 	ATF_CHECK(!atf_utils_grep_file("old0\\.", "state/hosts"));
 	ATF_CHECK(atf_utils_grep_file("old1\\.", "state/hosts"));
 	ATF_CHECK(
@@ -230,9 +235,9 @@ TEST(host_without_a_key_is_forgotten_when_it_leaves)
 
 	setup();
 	old = join(3, NO_KEY);
-	ATF_REQUIRE_EQ(NAME(3), known_hosts_at(0)->name);
+	ATF_REQUIRE_EQ(NAME(3), hosts_table_at(0)->name);
 	say(old, (struct session_body){.kind = ROTATE_MESH_LEAVE});
-	ATF_CHECK_EQ(0, known_hosts_at(0)->name);
+	ATF_CHECK_EQ(0, hosts_table_at(0)->name);
 	/* A free entry has the name 0, but is no host. */
 	ATF_CHECK_EQ(0, left_by_removal(0, false));
 }

@@ -3,6 +3,7 @@
 
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
+#include "weaved/parent/keys/hosts_table.h"
 
 static struct session_body
 misses(uint64_t name, uint16_t minutes)
@@ -25,7 +26,7 @@ TEST(peers_missing_hosts_are_awaited)
 	peer = join(2, 2);
 	say(peer, misses(3, 1439));
 	ATF_CHECK(members_has(NAME(3)));
-	ATF_CHECK_EQ_MSG(NAME(3), known_hosts_at(1)->name, "evict lists it");
+	ATF_CHECK_EQ_MSG(NAME(3), hosts_table_at(1)->name, "evict lists it");
 	say(peer, misses(1, 1)); /* this host */
 	say(peer, misses(4, 1440));
 	members_left(NAME(5));
@@ -43,7 +44,7 @@ TEST(peers_missing_hosts_are_awaited)
 	for (uint64_t i = 4; i <= 8; i++)
 		ATF_CHECK_MSG(!members_has(NAME(i)), "%d", (int)i);
 	ATF_CHECK(!members_has(NAME(1)));
-	ATF_CHECK_EQ_MSG(0, known_hosts_at(3)->name, "nothing more is listed");
+	ATF_CHECK_EQ_MSG(0, hosts_table_at(3)->name, "nothing more is listed");
 	/* Invented names push no real one out. */
 	members_set_up(NAME(9), false);
 	for (uint64_t i = 0; i < 2 * ROTATION_PEERS_MAX; i++)

@@ -6,6 +6,7 @@
 #include "regress/lib/test.h"
 #include "regress/unit/parent/keys/results_fixture.h"
 #include "regress/unit/parent/engine_fixture.h"
+#include "weaved/parent/keys/pins.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/rotation/rotation.h"
 
@@ -197,7 +198,7 @@ TEST(connected_or_evicted_host_is_not_forgotten)
 	ATF_CHECK(pinned(2));
 	known_hosts_evict(NAME(DEAD), false);
 	ATF_CHECK_EQ(0, left_by_removal(NAME(DEAD), true));
-	ATF_CHECK_MSG(!known_hosts_record(NAME(DEAD)), "still evicted");
+	ATF_CHECK_MSG(!pins_record(NAME(DEAD)), "still evicted");
 }
 
 TEST(engine_can_remove_only_as_many_keys_as_nodes_were_deleted)

@@ -5,6 +5,7 @@
 #ifndef UNIT_PARENT_KEYS_RESULTS_FIXTURE_H
 #define UNIT_PARENT_KEYS_RESULTS_FIXTURE_H
 
+#include "weaved/parent/keys/hosts_forget.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/passwords.h"
 
@@ -46,7 +47,7 @@ left_by_removal(uint64_t name, bool verified)
 {
 	uint32_t left = UINT32_MAX;
 
-	known_hosts_remove(name, verified, keep_left, &left);
+	hosts_forget_removed(name, verified, keep_left, &left);
 	return left;
 }
 

@@ -2,6 +2,7 @@
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/unit/parent/children_fixture.h"
 #include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/rotation/rotation.h"
 
 #define UNANSWERED CAUSE_MAX
@@ -79,7 +80,7 @@ TEST(leader_of_an_eviction_sends_nothing_to_a_chosen_name_with_another_key)
 	impostor = join(2, 2);
 	good = join(3, 3);
 	join(4, 4);
-	evict.serial = known_hosts_at(2)->serial;
+	evict.serial = hosts_table_at(2)->serial;
 	DELIVER(eviction_handle, IMSG_EVICT, 1, &evict);
 	rotation_driver_handle_peers_end(NULL, NULL);
 	to_impostor = impostor->sent;

@@ -288,7 +288,7 @@ TEST(finish_is_reported_over_old_session)
 	while (passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
 	ATF_REQUIRE_EQ(CTL_ROTATION_BEFORE, keyring_step(keyring));
-	ATF_REQUIRE(!passwords_accepts(session->keys.serial));
+	ATF_REQUIRE(!keyrings_accept(session->keys.serial));
 	sent = session->sent;
 	say_body(ROTATE_MESH_FINISH, "its run.", 8);
 	ATF_CHECK_EQ(sent + 1, session->sent);
