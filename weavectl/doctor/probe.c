@@ -9,8 +9,6 @@
  *   UDP    sends an empty datagram; ends with an ICMP error
  *
  * TCP and UDP run only if "ports" is true.
- *
- * The file also has doctor's helpers for sockets and for this host's routes.
  */
 #include <sys/param.h>
 #include <sys/socket.h>
@@ -19,17 +17,12 @@
 #include <errno.h>
 #include <netinet/icmp6.h>
 #include <netinet/in.h>
-#include <netinet/ip.h>
 #include <netinet/ip_icmp.h>
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "common/net/in_cksum.h"
-#include "common/net/netcheck.h"
-#include "common/net/netlink_lookup.h"
-#include "common/net/probe_ttl.h"
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
 
@@ -74,43 +67,12 @@ static void send_icmp(int, uint8_t, size_t);
 static void on_header_or_close(struct attempt *);
 static void take_stamp(struct doctor_probe *, uint32_t);
 
-void
-doctor_put_icmp(uint8_t *packet, uint8_t type, uint16_t id, uint16_t seq)
-{
-	struct icmp icmp = {.icmp_type = type};
-
-	icmp.icmp_id = htons(id);
-	icmp.icmp_seq = htons(seq);
-	icmp.icmp_cksum = in_cksum(0, &icmp, ICMP_MINLEN);
-	memcpy(packet, &icmp, ICMP_MINLEN);
-}
-
 static void
 end_test(struct attempt *attempt, int wait)
 {
 	if (attempt->waits[wait].fd != -1)
 		close(attempt->waits[wait].fd);
 	attempt->waits[wait].fd = -1;
-}
-
-int
-doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol)
-{
-	const int ttl = PROBE_TTL;
-	union sockaddr_ip source;
-	socklen_t len = sockaddr_put((struct endpoint){from}, &source);
-	int fd = socket(ipaddr_is_ipv4(to) ? AF_INET : AF_INET6,
-	    type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
-
-	if (ipaddr_is_ipv4(to))
-		setsockopt(fd, IPPROTO_IP, IP_TTL, &ttl, sizeof(ttl));
-	else
-		setsockopt(
-		    fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, &ttl, sizeof(ttl));
-	if (fd == -1 || !ipaddr_is_set(from) || bind(fd, &source.sa, len) == 0)
-		return fd;
-	close(fd);
-	return -1;
 }
 
 static int
@@ -201,91 +163,6 @@ doctor_probe_udp(struct ipaddr from, struct endpoint to)
 		error = errno == EAGAIN ? ETIMEDOUT : errno;
 	close(wait.fd);
 	return error;
-}
-
-/*
- * For a peer without an established connection, notes if there is no route to
- * it, or if the route leads into our own bridge.
- */
-void
-doctor_find_route(struct doctor *doctor)
-{
-	struct netlink_route route;
-	struct netlink *netlink;
-	struct netlink_link link;
-
-	if (doctor_established(doctor) || !ipaddr_is_set(doctor->at.addr) ||
-	    (netlink = netlink_open(-1)) == NULL)
-		return;
-	if (doctor_find_bridge(netlink, &doctor->report->status, &link)) {
-		if (netlink_lookup(netlink, doctor->at.addr, &route) == -1)
-			doctor->probe.no_route = errno == ENETUNREACH;
-		else if (route.index == link.index)
-			doctor->probe.overlay_route = route.dst;
-	}
-	netlink_close(netlink);
-}
-
-static void
-note_default_route(void *found, const struct netlink_route *route)
-{
-	*(bool *)found |= route->dst.len == 0;
-}
-
-bool
-doctor_no_default_route(const struct report *report)
-{
-	struct netlink *netlink = netlink_open(-1);
-	struct netlink_link link;
-	bool found = false;
-	bool known = doctor_find_bridge(netlink, &report->status, &link) &&
-	    netlink_list_routes(netlink, note_default_route, &found) == 0;
-
-	netlink_close(netlink);
-	return known && !found;
-}
-
-bool
-doctor_range_is_free(const struct report *report, struct reason *why)
-{
-	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
-	struct netlink *netlink;
-	struct netlink_link link;
-	struct netcheck_overlap overlap = {0};
-	char range[IPNET_STRLEN], route[IPNET_STRLEN];
-
-	if (report->rows[CTL_IPAM].count == 0 ||
-	    (netlink = netlink_open(-1)) == NULL)
-		return true;
-	if (doctor_find_bridge(netlink, &report->status, &link))
-		netcheck_find_overlap(netlink,
-		    (struct subnet){ipam->subnet_addr, ipam->subnet_len},
-		    report_ip6map(report), report->status.bridge, &overlap);
-	netlink_close(netlink);
-	if (overlap.route.family == 0)
-		return true;
-	reason_set(why, CAUSE_RANGE_OVERLAPS,
-	    ipnet_format(&overlap.range, range),
-	    ipnet_format(&overlap.route, route));
-	return false;
-}
-
-uint32_t
-doctor_path_mtu(struct endpoint at)
-{
-	union sockaddr_ip to;
-	socklen_t to_len = sockaddr_put(at, &to);
-	int fd = socket(to.sa.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0), mtu = 0;
-	socklen_t len = sizeof(mtu);
-	bool ipv6 = to.sa.sa_family == AF_INET6;
-
-	if (fd == -1 || connect(fd, &to.sa, to_len) == -1 ||
-	    getsockopt(fd, ipv6 ? IPPROTO_IPV6 : IPPROTO_IP,
-		ipv6 ? IPV6_MTU : IP_MTU, &mtu, &len) == -1)
-		mtu = 0;
-	if (fd != -1)
-		close(fd);
-	return (uint32_t)mtu;
 }
 
 /*

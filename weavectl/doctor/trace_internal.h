@@ -50,7 +50,10 @@ void trace_retarget(struct trace *trace, struct ipaddr addr);
 void trace_look_up(struct call *call, struct trace *trace,
     const struct trace *client, int client_ns, struct doctor_check *check);
 
-/* trace.c */
+/* trace_probe.c */
+int trace_open_ns(const struct trace *trace);
+void trace_probe_from_pod(const char *client, struct ipaddr from, int host_ns,
+    struct trace *trace, struct doctor_check *check);
 struct doctor_bypass trace_find_bypass(
     const struct trace *trace, struct netlink *pod);
 void trace_probe(
