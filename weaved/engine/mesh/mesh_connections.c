@@ -51,34 +51,6 @@ static const struct connection_ops shortcut_ops = {
 };
 
 struct connection *
-mesh_connection_to(const struct mesh *mesh, uint64_t peer)
-{
-	return connection_to(&mesh->neighbours, peer);
-}
-
-void
-mesh_connection_changed(void *arg, struct connection *conn)
-{
-	struct mesh *mesh = arg;
-
-	mesh->urgent = true;
-	if (conn->changed)
-		return;
-	conn->changed = true;
-	TAILQ_INSERT_TAIL(&mesh->changed, conn, change);
-}
-
-struct connection *
-mesh_connection_mark_dirty(struct mesh *mesh, uint32_t id)
-{
-	struct connection *conn = connection_find(&mesh->connections, id);
-
-	if (conn != NULL)
-		mesh_connection_changed(mesh, conn);
-	return conn;
-}
-
-struct connection *
 mesh_connection_new(struct mesh *mesh, int fd, struct endpoint local,
     struct endpoint remote, bool outbound, uint64_t now)
 {
@@ -190,17 +162,6 @@ mesh_set_slept(struct mesh *mesh, uint64_t slept)
 	}
 }
 
-static void
-update_watch(struct mesh *mesh, struct connection *conn, bool read, bool write)
-{
-	if (conn->shortcut ||
-	    (read == conn->watching_read && write == conn->watching_write))
-		return;
-	conn->watching_read = read;
-	conn->watching_write = write;
-	mesh->ops->watch(mesh->arg, conn->id, conn->fd, read, write);
-}
-
 /*
  * Once a connection is up, its output is batched: mesh_write_output() writes it
  * at the end of the tick. The event loop watches the socket for writability
@@ -219,21 +180,7 @@ on_watch(void *arg, struct connection *conn, bool read, bool write)
 		conn->has_output = true;
 		mesh->urgent |= !mesh->ticking;
 	}
-	update_watch(mesh, conn, read, write);
-}
-
-void
-mesh_write_output(struct mesh *mesh, uint64_t now)
-{
-	struct connection *conn;
-
-	while ((conn = TAILQ_FIRST(&mesh->output)) != NULL) {
-		TAILQ_REMOVE(&mesh->output, conn, output);
-		conn->has_output = false;
-		connection_writable(conn, now);
-		if (conn->state == CONNECTION_UP && conn->watch_write)
-			update_watch(mesh, conn, conn->watch_read, true);
-	}
+	mesh_update_watch(mesh, conn, read, write);
 }
 
 /*

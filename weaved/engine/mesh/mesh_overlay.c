@@ -209,3 +209,14 @@ mesh_routes_version(const struct mesh *mesh)
 {
 	return mesh->routes_version;
 }
+
+void
+mesh_forget_peers(struct mesh *mesh, const uint64_t *peers, size_t n)
+{
+	if (n > 0)
+		mesh->ops->overlay_peers_gone(mesh->overlay, peers, n);
+	for (size_t i = 0; i < n; i++)
+		shortcut_forget(&mesh->paths, peers[i]);
+	for (size_t i = 0; i < n && mesh->gossip.local.local; i++)
+		mesh->gossip.ops->peer_gone(mesh->gossip.arg, peers[i]);
+}

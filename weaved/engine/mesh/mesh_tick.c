@@ -187,17 +187,6 @@ tick_collect(struct mesh *mesh, uint64_t now)
 	return UINT64_MAX;
 }
 
-void
-mesh_forget_peers(struct mesh *mesh, const uint64_t *peers, size_t n)
-{
-	if (n > 0)
-		mesh->ops->overlay_peers_gone(mesh->overlay, peers, n);
-	for (size_t i = 0; i < n; i++)
-		shortcut_forget(&mesh->paths, peers[i]);
-	for (size_t i = 0; i < n && mesh->gossip.local.local; i++)
-		mesh->gossip.ops->peer_gone(mesh->gossip.arg, peers[i]);
-}
-
 static uint64_t
 tick_routes(struct mesh *mesh, uint64_t now)
 {
