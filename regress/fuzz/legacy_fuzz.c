@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "weaved/netcfg/foreign/foreign_chain.h"
 #include "weaved/netcfg/foreign/legacy.h"
 
 #define RULES_MAX 128
@@ -63,7 +64,7 @@ foreign_chains(const struct entry *entries, size_t n)
 
 	for (size_t i = 0; i < n; i++)
 		count += begins_chain(&entries[i]) &&
-		    !foreign_rules_is_weave(entries[i].target.error.errorname);
+		    !foreign_chain_is_weave(entries[i].target.error.errorname);
 	return count;
 }
 

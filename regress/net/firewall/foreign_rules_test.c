@@ -5,6 +5,7 @@
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/test.h"
 #include "weaved/netcfg/foreign/foreign_rules.h"
+#include "weaved/netcfg/foreign/weave_rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -298,14 +299,14 @@ TEST(only_weave_net_rules_are_removed)
 	    "oifname weave ct state new log group 86; "
 	    "oifname weave counter drop; jump WEAVELIKE; "
 	    "oifname weave ip saddr 192.0.2.1 drop; }; }'");
-	ATF_CHECK(foreign_rules_remove_weave("weave", false));
+	ATF_CHECK(weave_rules_remove("weave", false));
 	/* Without chains of Weave Net, this rule belongs to somebody else. */
 	net_run(ns, "nft add rule ip filter FORWARD oifname weave drop");
-	ATF_CHECK(!foreign_rules_remove_weave("weave", false));
+	ATF_CHECK(!weave_rules_remove("weave", false));
 	require_left(
 	    "oifname weaver drop jump WEAVELIKE "
 	    "oifname weave ip saddr 192.0.2.1 drop oifname weave drop");
-	ATF_CHECK(foreign_rules_remove_weave("weave", true));
+	ATF_CHECK(weave_rules_remove("weave", true));
 	require_left("oifname weaver drop jump WEAVELIKE");
 }
 

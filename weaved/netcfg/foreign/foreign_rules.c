@@ -1,50 +1,23 @@
 /*
- * Three independent jobs on other programs' nftables rules:
+ * Warns of other programs' nftables chains that drop the pods' packets.
  *
- *   foreign_rules_accept()        appends accept rules to iptables' FORWARD
- *   foreign_rules_scan()          only warns, of chains that drop pods' packets
- *   foreign_rules_remove_weave()  deletes the rules of Weave Net
- *
- * Rules are read in two ways. A "scan" (scan_chain()) looks for known rules in
- * one chain. A "walk" (foreign_walk.h) follows pods' packets from a "hook",
- * which here means a base chain at the forward or input hook, through its
- * jumps.
+ * * Rules are read in two ways. A "scan" (foreign_chain.h) looks for known
+ * rules in one chain. A "walk" (foreign_walk.h) follows pods' packets from a
+ * "hook", which here means a base chain at the forward or input hook, through
+ * its jumps.
  *
  * A walk cannot evaluate tests of addresses. It assumes that pods pass them,
  * unless listing.blocked is set; see walk_rule().
  */
 #include <string.h>
 
-#include "common/log.h"
 #include "weaved/netcfg/foreign/foreign_advice.h"
+#include "weaved/netcfg/foreign/foreign_chain.h"
 #include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
-/* Maximum number of forward and input chains to check. A host has a few. */
-#define HOOKS_MAX 64
 /* The DNS queries of containers that are only in the mesh arrive here. */
 #define DOCKER_BRIDGE "docker_gwbridge"
-
-struct hooks {
-	const struct foreign_needs *needs;
-	struct foreign_chain chains[HOOKS_MAX];
-	size_t n;
-};
-
-/* What the rules of one chain do with packets of the bridge. */
-struct scan {
-	const char *bridge;
-	/* a rule without further conditions accepts: */
-	bool from; /* all packets from the bridge */
-	bool to; /* all packets to the bridge */
-	bool published; /* connections that DNAT has redirected to the bridge */
-	bool replies; /* packets of known connections to the bridge */
-	bool to_weave; /* a rule jumps to a chain of Weave Net */
-	/* firewalld: the chain of the bridge's zone, or of the default zone */
-	char zone[FOREIGN_NAME_MAX];
-	bool source_zone; /* some zone has source addresses */
-	bool own_zone; /* "zone" is the bridge's, not the default one */
-};
 
 /* Where foreign_walk() gets its rules from. */
 struct listing {
@@ -58,51 +31,7 @@ struct listing {
 	struct foreign_walk *walk;
 };
 
-/* The removal of Weave Net's rules from one table. */
-struct removal {
-	struct nft_batch batch;
-	const char *table, *bridge;
-	bool all; /* see foreign_rules_remove_weave() */
-	bool found; /* the batch removes something */
-	/* what visit_weave_chain() does: flush or delete */
-	void (*each_chain)(struct nft_batch *, const char *);
-};
-
 static foreign_lister list_chain;
-
-/* Returns true if the name has no character that a shell or nft interprets. */
-static bool
-is_shell_safe(const char *name)
-{
-	static const char letters[] = "abcdefghijklmnopqrstuvwxyz"
-				      "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
-
-	return name[0] != '-' && name[strspn(name, letters)] == '\0';
-}
-
-bool
-foreign_rules_is_weave(const char *name)
-{
-	return strncmp(name, "WEAVE", 5) == 0 &&
-	    (name[5] == '\0' || name[5] == '-') && is_shell_safe(name);
-}
-
-static bool
-starts_with(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
-/* Returns true for a forward or input chain of a family that pods use. */
-static bool
-sees_pods(const struct foreign_chain *chain, const struct foreign_needs *needs)
-{
-	if (chain->hook != NF_INET_FORWARD && chain->hook != NF_INET_LOCAL_IN)
-		return false;
-	if (chain->family == NFPROTO_IPV6)
-		return needs->ipv6;
-	return chain->family == NFPROTO_IPV4 || chain->family == NFPROTO_INET;
-}
 
 /* Returns true if the health check has lost probes at this hook. */
 static bool
@@ -115,7 +44,8 @@ lost_probes(const struct foreign_needs *needs, uint32_t hook)
 static bool
 has_safe_names(const struct foreign_chain *chain)
 {
-	return is_shell_safe(chain->table) && is_shell_safe(chain->name);
+	return foreign_chain_is_shell_safe(chain->table) &&
+	    foreign_chain_is_shell_safe(chain->name);
 }
 
 /* Returns true if the chain drops what its rules have not accepted. */
@@ -123,127 +53,6 @@ static bool
 drops_others(const struct foreign_chain *chain, unsigned passes)
 {
 	return chain->drops || (passes & PASSES_DROPS_OTHERS) != 0;
-}
-
-/* Keeps another program's forward or input chain, if pods' packets pass it. */
-static void
-collect_hook(const struct nlmsghdr *hdr, void *arg)
-{
-	struct hooks *hooks = arg;
-	struct foreign_chain chain;
-
-	if (foreign_chain_parse(hdr, &chain) &&
-	    !starts_with(chain.table, "weaved-") &&
-	    sees_pods(&chain, hooks->needs) && hooks->n < HOOKS_MAX)
-		hooks->chains[hooks->n++] = chain;
-}
-
-/*
- * Returns true if the rule sends the bridge's packets to a firewalld zone. The
- * chain of a zone is called filter_FWD_ZONE, or filter_FWDI_ZONE before version
- * 1.0 of firewalld. The rule for the default zone is the last.
- */
-static bool
-selects_zone(const struct foreign_rule *rule)
-{
-	if (!starts_with(rule->target, "filter_FWD") ||
-	    starts_with(rule->target, "filter_FWD_policy_"))
-		return false;
-	return rule->in == LINK_BRIDGE || (rule->in == LINK_ANY && !rule->more);
-}
-
-/* Adds what one rule does to the struct scan. */
-static void
-scan_rule(const struct nlmsghdr *hdr, void *arg)
-{
-	struct scan *scan = arg;
-	struct foreign_rule rule;
-
-	if (!foreign_rule_parse(hdr, scan->bridge, &rule))
-		return;
-	scan->to_weave |= foreign_rules_is_weave(rule.target);
-	if (rule.verdict == VERDICT_ACCEPT && !rule.more) {
-		if (rule.in == LINK_BRIDGE && rule.out == LINK_ANY)
-			scan->from |= !rule.state;
-		if (rule.in == LINK_ANY && rule.out == LINK_BRIDGE) {
-			scan->to |= !rule.state;
-			scan->replies |= !rule.state || rule.replies;
-			scan->published |= !rule.state || rule.redirected;
-		}
-	}
-	scan->source_zone |= rule.origin;
-	if (scan->zone[0] == '\0' && selects_zone(&rule)) {
-		memcpy(scan->zone, rule.target, sizeof(scan->zone));
-		scan->own_zone = rule.in == LINK_BRIDGE;
-	}
-}
-
-/*
- * Scans a chain's rules. Returns false if they changed meanwhile; the kernel
- * then reports that change, and netcfg scans again.
- */
-static bool
-scan_chain(struct scan *result, const char *bridge, uint8_t family,
-    const char *table, const char *chain)
-{
-	*result = (struct scan){bridge};
-	return nft_dump(
-	    NFT_MSG_GETRULE, family, table, chain, scan_rule, result);
-}
-
-/*
- * Appends the missing accept rules to a chain FORWARD that drops by default.
- *
- * The rules are at the end of the chain, so that they accept only packets that
- * its other rules have not dropped. iptables-nft must be able to read them;
- * otherwise it would refuse to work on the whole table. An operator who
- * redirects a port to a pod wants the pod to be reached, so such connections
- * are accepted, as Docker does for its own containers.
- */
-static void
-add_accept_rules(const struct foreign_needs *needs, uint8_t family)
-{
-	struct hooks hooks = {needs};
-	char text[CAUSE_TEXT_MAX];
-	struct nft_batch batch;
-	struct scan has;
-	struct reason why;
-	bool add_to, add_replies, add_published;
-
-	nft_get_chain(family, "filter", "FORWARD", collect_hook, &hooks);
-	if (hooks.n == 0 || !hooks.chains[0].drops ||
-	    !scan_chain(&has, needs->bridge, family, "filter", "FORWARD"))
-		return;
-	add_to = needs->inbound && !has.to;
-	add_replies = !needs->inbound && needs->exposed && !has.replies;
-	add_published = !needs->inbound && needs->exposed && !has.published;
-	if (has.from && !add_to && !add_replies && !add_published)
-		return;
-	nft_begin(&batch, family, "filter");
-	if (!has.from)
-		nft_add_rule(&batch, "FORWARD", "iifname \"%s\" counter accept",
-		    needs->bridge);
-	if (add_to || add_replies)
-		nft_add_rule(&batch, "FORWARD",
-		    "oifname \"%s\" %s counter accept", needs->bridge,
-		    add_to ? "" : "xt ct state established,related");
-	if (add_published)
-		nft_add_rule(&batch, "FORWARD",
-		    "oifname \"%s\" xt ct status dnat counter accept",
-		    needs->bridge);
-	if (nft_commit(&batch, &why))
-		log_info("iptables drops forwarded packets; added rules to its "
-			 "chain FORWARD that accept those of pods");
-	else
-		log_rarely(LOGLEVEL_WARNING, "%s", reason_text(&why, text));
-}
-
-void
-foreign_rules_accept(const struct foreign_needs *needs)
-{
-	add_accept_rules(needs, NFPROTO_IPV4);
-	if (needs->ipv6)
-		add_accept_rules(needs, NFPROTO_IPV6);
 }
 
 /*
@@ -255,15 +64,15 @@ program_for(const struct foreign_chain *chain)
 {
 	const bool forward = chain->hook == NF_INET_FORWARD;
 	const bool ipv4 = chain->family == NFPROTO_IPV4;
-	struct hooks none = {&(struct foreign_needs){0}};
+	struct foreign_hooks none = {&(struct foreign_needs){0}};
 
 	if (chain->family == NFPROTO_INET ||
 	    strcmp(chain->name, forward ? "FORWARD" : "INPUT") != 0)
 		return NULL;
 	/* Only the existence of this chain matters: it shows that ufw runs. */
 	if (nft_get_chain(chain->family, chain->table,
-		ipv4 ? FOREIGN_UFW_CHAIN : "ufw6-user-input", collect_hook,
-		&none))
+		ipv4 ? FOREIGN_UFW_CHAIN : "ufw6-user-input",
+		foreign_chain_collect, &none))
 		return FOREIGN_UFW;
 	if (!forward ||
 	    (strcmp(chain->table, "filter") != 0 &&
@@ -335,10 +144,11 @@ detect_firewalld(
 	    "filter_FORWARD_IN_ZONES", "filter_FORWARD_POLICIES"};
 	const bool blocked = lost_probes(needs, NF_INET_FORWARD);
 	const char *bridge = needs->bridge;
-	struct scan has;
+	struct foreign_scan has;
 
 	for (size_t i = 0; i < sizeof(chains) / sizeof(chains[0]); i++) {
-		scan_chain(&has, bridge, NFPROTO_INET, "firewalld", chains[i]);
+		foreign_chain_scan(
+		    &has, bridge, NFPROTO_INET, "firewalld", chains[i]);
 		if (has.zone[0] == '\0')
 			continue;
 		if (has.own_zone ||
@@ -362,11 +172,11 @@ detect_firewalld(
 static void
 detect_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 {
-	struct scan forward, input, nat;
+	struct foreign_scan forward, input, nat;
 
-	scan_chain(&forward, bridge, NFPROTO_IPV4, "filter", "FORWARD");
-	scan_chain(&input, bridge, NFPROTO_IPV4, "filter", "INPUT");
-	scan_chain(&nat, bridge, NFPROTO_IPV4, "nat", "POSTROUTING");
+	foreign_chain_scan(&forward, bridge, NFPROTO_IPV4, "filter", "FORWARD");
+	foreign_chain_scan(&input, bridge, NFPROTO_IPV4, "filter", "INPUT");
+	foreign_chain_scan(&nat, bridge, NFPROTO_IPV4, "nat", "POSTROUTING");
 	if (forward.to_weave || input.to_weave)
 		reason_set(&found[FOREIGN_WEAVE_FILTER], CAUSE_WEAVE_FILTER,
 		    "iptables -S | sed -nE '/-j WEAVE(-|$)|^-A FORWARD -o weave "
@@ -378,15 +188,15 @@ detect_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 }
 
 /*
- * Lists the hooks that collect_hook() keeps. kube-proxy has tens of thousands
- * of chains, but few with a hook. So all are listed only if such a chain is new
- * or has changed. Otherwise it is enough to check that the known ones still
- * exist.
+ * Lists the hooks that foreign_chain_collect() keeps. kube-proxy has tens of
+ * thousands of chains, but few with a hook. So all are listed only if such a
+ * chain is new or has changed. Otherwise it is enough to check that the known
+ * ones still exist.
  */
 static void
-find_hooks(struct hooks *hooks)
+find_hooks(struct foreign_hooks *hooks)
 {
-	static struct hooks known;
+	static struct foreign_hooks known;
 	static bool complete;
 	const bool unchanged = nft_hooks_unchanged();
 
@@ -394,10 +204,10 @@ find_hooks(struct hooks *hooks)
 		for (size_t i = 0; i < known.n; i++)
 			nft_get_chain(known.chains[i].family,
 			    known.chains[i].table, known.chains[i].name,
-			    collect_hook, hooks);
+			    foreign_chain_collect, hooks);
 	else {
 		complete = nft_dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, NULL,
-		    NULL, collect_hook, hooks);
+		    NULL, foreign_chain_collect, hooks);
 		known = *hooks;
 	}
 }
@@ -506,7 +316,7 @@ void
 foreign_rules_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
-	struct hooks hooks = {needs};
+	struct foreign_hooks hooks = {needs};
 	bool has_zones;
 
 	memset(found, 0, FOREIGN_KINDS * sizeof(found[0]));
@@ -534,103 +344,4 @@ foreign_rules_scan(
 			check_docker_dns(needs, chain, &found[FOREIGN_DNS]);
 	}
 	detect_weave(needs->bridge, found);
-}
-
-/*
- * Returns true if the rule must be deleted by itself. Rules inside Weave Net's
- * chains go with their chain.
- */
-static bool
-must_remove(const struct foreign_rule *rule, bool all)
-{
-	bool forward = strcmp(rule->chain, "FORWARD") == 0;
-
-	if (foreign_rules_is_weave(rule->chain))
-		return false;
-	if (foreign_rules_is_weave(rule->target))
-		return true;
-	if (all)
-		return (forward || strcmp(rule->chain, "INPUT") == 0) &&
-		    (rule->in == LINK_BRIDGE || rule->out == LINK_BRIDGE);
-	/* Weave Net logs and drops what its chains did not accept. */
-	return forward && rule->in == LINK_ANY && rule->out == LINK_BRIDGE &&
-	    (rule->nflog ||
-		(rule->verdict == VERDICT_DROP && !rule->state && !rule->more));
-}
-
-static void
-remove_rule(const struct nlmsghdr *hdr, void *arg)
-{
-	struct removal *removal = arg;
-	struct foreign_rule rule;
-
-	if (foreign_rule_parse(hdr, removal->bridge, &rule) &&
-	    must_remove(&rule, removal->all)) {
-		nft_delete_rule(&removal->batch, rule.chain, rule.handle);
-		removal->found = true;
-	}
-}
-
-static void
-visit_weave_chain(const struct nlmsghdr *hdr, void *arg)
-{
-	struct removal *removal = arg;
-	struct foreign_chain chain;
-
-	if (foreign_chain_parse(hdr, &chain) &&
-	    strcmp(chain.table, removal->table) == 0 &&
-	    foreign_rules_is_weave(chain.name)) {
-		removal->each_chain(&removal->batch, chain.name);
-		removal->found = true;
-	}
-}
-
-/*
- * Empties Weave Net's chains, deletes the rules that jump to them, and only
- * then the chains, as the kernel demands. Returns true if it removed any.
- */
-static bool
-remove_from_table(
-    uint8_t family, const char *table, const char *bridge, bool all)
-{
-	struct removal removal = {.table = table, .bridge = bridge, .all = all};
-	char text[CAUSE_TEXT_MAX];
-	struct reason why;
-
-	nft_begin(&removal.batch, family, table);
-	removal.each_chain = nft_flush_chain;
-	nft_dump(
-	    NFT_MSG_GETCHAIN, family, NULL, NULL, visit_weave_chain, &removal);
-	if (removal.found || all) {
-		nft_dump(NFT_MSG_GETRULE, family, table, NULL, remove_rule,
-		    &removal);
-		removal.each_chain = nft_delete_chain;
-		nft_dump(NFT_MSG_GETCHAIN, family, NULL, NULL,
-		    visit_weave_chain, &removal);
-	}
-	if (!nft_commit(&removal.batch, &why)) {
-		log_warn(
-		    "cannot remove the rules of Weave Net from table %s: %s",
-		    table, reason_text(&why, text));
-		return false;
-	}
-	if (removal.found)
-		log_info("removed the rules of Weave Net from table %s %s",
-		    family == NFPROTO_IPV4 ? "ip" : "ip6", table);
-	return removal.found;
-}
-
-bool
-foreign_rules_remove_weave(const char *bridge, bool all)
-{
-	static const char *const tables[] = {"filter", "nat", "mangle"};
-	bool removed = false;
-
-	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
-		removed |=
-		    remove_from_table(NFPROTO_IPV4, tables[i], bridge, all);
-	if (all)
-		removed |=
-		    remove_from_table(NFPROTO_IPV6, "filter", bridge, all);
-	return removed;
 }

@@ -1,7 +1,4 @@
-/*
- * Deals with rules that other programs made in nftables: those that block the
- * traffic of pods, and those that Weave Net left behind.
- */
+/* Handles other programs' rules in nftables that block the pods' traffic. */
 #ifndef NETCFG_FOREIGN_FOREIGN_RULES_H
 #define NETCFG_FOREIGN_FOREIGN_RULES_H
 
@@ -58,13 +55,6 @@ void foreign_rules_accept(const struct foreign_needs *needs);
  */
 void foreign_rules_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS]);
-/*
- * Removes from the tables filter, nat and mangle Weave Net's chains, the rules
- * that jump to them, and the rules that log and drop what they did not accept.
- * If "all" is true, also removes all other rules about the bridge from FORWARD
- * and INPUT, whoever made them. Returns true if rules were removed.
- */
-bool foreign_rules_remove_weave(const char *bridge, bool all);
 
 /*
  * Describes a chain that drops what is needed, by its policy or by a rule, with
@@ -74,7 +64,5 @@ bool foreign_rules_remove_weave(const char *bridge, bool all);
 void foreign_rules_warn(const struct foreign_needs *needs,
     const struct foreign_chain *chain, unsigned passes, const char *program,
     struct reason found[FOREIGN_KINDS]);
-/* Returns true if a chain with this name belongs to Weave Net. */
-bool foreign_rules_is_weave(const char *chain);
 
 #endif

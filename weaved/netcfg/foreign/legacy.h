@@ -20,7 +20,7 @@ void legacy_open(void);
  */
 void legacy_appeared(int fd);
 /*
- * Like foreign_rules_remove_weave(), removes the rules that Weave Net left.
+ * Like weave_rules_remove(), removes the rules that Weave Net left.
  * Returns true if rules were removed.
  *
  * A host that drops forwarded packets by default needs Weave Net's chains to
