@@ -339,9 +339,6 @@ execute(struct call *call, struct plan *plan)
 		print_result(plan, call->json);
 		return true;
 	}
-	if (ctlclient_refusal(call->link) == CAUSE_MESH_FORCE &&
-	    strrchr(error, ';') != NULL)
-		*strrchr(error, ';') = '\0'; /* evict has no --force */
 	print_error("%s", error);
 	print_error(
 	    "the eviction is not finished; repeat the command, and add any "

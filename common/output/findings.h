@@ -26,6 +26,8 @@ struct finding {
 	const struct ctl_connection *row;
 	const char *text; /* what is wrong */
 	const char *advice; /* what to do; a note may have none */
+	/* the first detail of a daemon's finding, such as a peer, or empty */
+	const char *about;
 };
 
 typedef void findings_take(void *arg, const struct finding *finding);

@@ -115,6 +115,7 @@ struct doctor_check {
 	enum doctor_verdict verdict;
 	char text[DOCTOR_TEXT_MAX]; /* what the check found */
 	char advice[DOCTOR_TEXT_MAX]; /* what to do about it, or empty */
+	size_t detail_at, detail_len; /* see doctor_add_detail() */
 	bool has_cause; /* the advice names a rule or a route */
 	/* number of the finding that this line shows, or 0 */
 	enum cause number;
@@ -259,6 +260,9 @@ void doctor_examine_host(
 struct doctor_check *doctor_add(struct doctor_checks *checks, const char *name);
 void doctor_set_result(struct doctor_check *check, enum doctor_verdict verdict,
     const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+/* Appends a detail that only scripts need; a terminal does not get it. */
+void doctor_add_detail(struct doctor_check *check, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
 void doctor_advise(struct doctor_check *check, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 /* Makes the line show this finding. */

@@ -41,9 +41,23 @@ doctor_set_result(struct doctor_check *check, enum doctor_verdict verdict,
 	va_list ap;
 
 	check->verdict = verdict;
+	check->detail_at = check->detail_len = 0;
 	va_start(ap, fmt);
 	vsnprintf(check->text, sizeof(check->text), fmt, ap);
 	va_end(ap);
+}
+
+void
+doctor_add_detail(struct doctor_check *check, const char *fmt, ...)
+{
+	const size_t at = strlen(check->text);
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(check->text + at, sizeof(check->text) - at, fmt, ap);
+	va_end(ap);
+	check->detail_at = at;
+	check->detail_len = strlen(check->text) - at;
 }
 
 void
@@ -96,18 +110,6 @@ doctor_has_problem(const struct doctor_checks *checks)
 	return false;
 }
 
-/* Removes a detail that only scripts need, such as ", epoch 3". */
-static void
-cut_detail(char *text, const char *beginning)
-{
-	char *at = strstr(text, beginning), *end;
-
-	if (at == NULL)
-		return;
-	end = at + 1 + strcspn(at + 1, ",;");
-	memmove(at, end, strlen(end) + 1);
-}
-
 static void
 print_plain_line(const struct doctor_check *check, const char *text, FILE *out)
 {
@@ -120,7 +122,8 @@ print_plain_line(const struct doctor_check *check, const char *text, FILE *out)
 
 /* A terminal gets colour, nicknames, and the advice on its own line. */
 static void
-print_terminal_line(const struct doctor_check *check, char *text, FILE *out)
+print_terminal_line(
+    const struct doctor_check *check, const char *text, FILE *out)
 {
 	const char *word = verdicts[check->verdict];
 	const char *name =
@@ -129,8 +132,6 @@ print_terminal_line(const struct doctor_check *check, char *text, FILE *out)
 
 	if (check->heading != NULL)
 		fprintf(out, "%s\n", check->heading);
-	cut_detail(text, ", overlay sleeve");
-	cut_detail(text, ", epoch ");
 	if (check->verdict == DOCTOR_OK)
 		table_paint(TABLE_GREEN, word, out);
 	else if (check->verdict == DOCTOR_PROBLEM)
@@ -147,11 +148,14 @@ print_terminal_line(const struct doctor_check *check, char *text, FILE *out)
 void
 doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
 {
+	const bool terminal = isatty(fileno(out));
+	const size_t skipped = terminal ? check->detail_len : 0;
 	char text[2 * DOCTOR_TEXT_MAX];
 
-	snprintf(text, sizeof(text), "%s%s%s", peer,
-	    peer[0] == '\0' ? "" : ": ", check->text);
-	if (isatty(fileno(out)))
+	snprintf(text, sizeof(text), "%s%s%.*s%s", peer,
+	    peer[0] == '\0' ? "" : ": ", (int)check->detail_at, check->text,
+	    check->text + check->detail_at + skipped);
+	if (terminal)
 		print_terminal_line(check, text, out);
 	else
 		print_plain_line(check, text, out);

@@ -158,20 +158,31 @@ step_address(struct trace *trace, struct doctor_check *check)
 	}
 }
 
+/* The warning that two pods have the address of a trace. */
+struct duplicate {
+	const char *address;
+	struct doctor_check *check;
+};
+
+static void
+take_duplicate(void *arg, const struct finding *finding)
+{
+	const struct duplicate *duplicate = arg;
+	char line[TEXT_CLEAN_MAX];
+
+	if ((finding->number == CAUSE_ADDRESS_TWICE ||
+		finding->number == CAUSE_ADDRESS_TWICE_HERE) &&
+	    strcmp(finding->about, duplicate->address) == 0)
+		doctor_set_result(duplicate->check, DOCTOR_PROBLEM, "%s",
+		    findings_line(finding, line));
+}
+
 /* Adds a line only if the daemon warns that two pods have this address. */
 static void
 step_duplicate(struct trace *trace, struct doctor_check *check)
 {
-	char word[IPADDR_STRLEN + 2], clean[TEXT_CLEAN_MAX];
-	const struct ctl_cause *row;
-
-	snprintf(word, sizeof(word), " %s ", trace->address);
-	REPORT_FOREACH(row, trace->report, REPORT_WARNINGS)
-		if ((row->cause == CAUSE_ADDRESS_TWICE ||
-			row->cause == CAUSE_ADDRESS_TWICE_HERE) &&
-		    strstr(row->text, word) != NULL)
-			doctor_set_result(check, DOCTOR_PROBLEM, "%s",
-			    text_clean(row->text, clean));
+	findings_list(trace->report, take_duplicate,
+	    &(struct duplicate){trace->address, check});
 }
 
 static void

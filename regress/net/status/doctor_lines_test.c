@@ -278,11 +278,13 @@ TEST(pod_is_found_by_its_names_and_keeps_port_and_protocol)
 TEST(only_a_duplicate_of_this_address_is_reported)
 {
 	begin_pod();
-	sample_finding(&report, CAUSE_ADDRESS_TWICE, true,
-	    "two pods use 10.32.0.77 now", "");
+	sample_finding(
+	    &report, CAUSE_ADDRESS_TWICE, true, "two pods use it", "");
+	ADD(CTL_ABOUT, ctl_about, CAUSE_ADDRESS_TWICE, "10.32.0.77");
 	CHECK_HAS(doctor("web", NULL), "ok       address");
-	sample_finding(&report, CAUSE_ADDRESS_TWICE, true,
-	    "two pods use 10.32.0.7 now", "");
+	sample_finding(
+	    &report, CAUSE_ADDRESS_TWICE, true, "two pods use it", "");
+	ADD(CTL_ABOUT, ctl_about, CAUSE_ADDRESS_TWICE, "10.32.0.7");
 	CHECK_HAS(doctor("web", NULL), "problem  address");
 }
 

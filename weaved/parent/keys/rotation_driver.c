@@ -269,10 +269,14 @@ op_progress(const struct ctl_rotation_node *node)
 }
 
 static void
-op_ended(void *arg, const struct reason *why, const char *step)
+op_ended(void *arg, const struct reason *result, const char *step)
 {
+	struct reason copy = *result, *why = &copy;
 	char text[CAUSE_TEXT_MAX];
 
+	/* "peer evict" has no --force. */
+	if (eviction_leading() && why->cause == CAUSE_MESH_FORCE)
+		why->cause = CAUSE_MESH_MISSING;
 	/* An eviction has several rotations; answer only after the last. */
 	if (eviction_advance(why->cause))
 		return;
