@@ -204,6 +204,22 @@ TEST(stale_mac_of_namespace_is_handled)
 	NET_WAIT(pings(ns[1], "10.32.1.6"));
 }
 
+/* MetalLB announces a load balancer's address on every interface. */
+TEST(gratuitous_arp_for_a_foreign_address_is_no_finding)
+{
+	uint64_t dropped;
+
+	begin(3, false);
+	net_run(one->ns, "ip address add 192.168.5.1/32 dev weave");
+	dropped = host_counter(one, "overlay.drop.local_source");
+	net_try(one->ns,
+	    "busybox arping -U -c 2 -I weave -s 192.168.5.1 192.168.5.1");
+	NET_WAIT(host_counter(one, "overlay.drop.local_source") > dropped);
+	ATF_CHECK(!SAYS(one, RANGES_LOCAL_SOURCE));
+	NET_WAIT(!pings(one->ns, "-r -I weave 192.168.5.2") &&
+	    SAYS(one, RANGES_LOCAL_SOURCE));
+}
+
 /* A line that is removed or unreadable, and a LAN that a host routes. */
 TEST(edited_ranges_take_effect)
 {

@@ -296,7 +296,11 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 	if (dest == DEST_NONE ||
 	    !(ends.link_local_ns || owns(overlay, own, ends.from))) {
 		overlay_drop(overlay, DROP_LOCAL_SOURCE);
-		if (ends.from != 0 && dest != DEST_NONE)
+		/*
+		 * Gratuitous ARP holds no traffic back. A load balancer sends
+		 * it on every interface.
+		 */
+		if (ends.from != 0 && ends.from != ends.to && dest != DEST_NONE)
 			own->dropped =
 			    (struct range_drop){ends.from, now + REPORT_MS};
 		return;
