@@ -50,6 +50,7 @@ static const struct {
     {NULL, "gettimeofday"},
     /* only some versions of libevent and libc make these calls */
     {NULL, "epoll_pwait"},
+    {NULL, "epoll_pwait2"},
     {NULL, "readv"},
     {NULL, "writev"},
     /*

@@ -36,12 +36,13 @@
  * Calls that every child needs, for memory, its event loop, its pipes and exit.
  * libevent reads the time by gettimeofday(2), which is a system call only if
  * the kernel's clock source has no vDSO, as on machines without a stable TSC.
+ * From version 2.2 on, libevent waits with epoll_pwait2(2).
  */
-#define CALLS_COMMON                                                          \
-	"read", "readv", "writev", "recvmsg", "sendmsg", "close",             \
-	    "epoll_wait", "epoll_pwait", "epoll_ctl", "fcntl",                \
-	    "clock_gettime", "gettimeofday", "getrandom", "futex", "mmap",    \
-	    "mprotect", "munmap", "mremap", "madvise", "brk", "rt_sigreturn", \
+#define CALLS_COMMON                                                           \
+	"read", "readv", "writev", "recvmsg", "sendmsg", "close",              \
+	    "epoll_wait", "epoll_pwait", "epoll_pwait2", "epoll_ctl", "fcntl", \
+	    "clock_gettime", "gettimeofday", "getrandom", "futex", "mmap",     \
+	    "mprotect", "munmap", "mremap", "madvise", "brk", "rt_sigreturn",  \
 	    "rt_sigprocmask", "restart_syscall", "exit", "exit_group"
 
 #ifdef WEAVED_SANITIZE
