@@ -173,6 +173,19 @@ group_depends_on_its_own_steps_and_on_the_product_body() {
 	atf_check_equal "$groups $others" "$(checks_that_read weaved/main.c)"
 }
 
+edit_voids_only_the_checks_that_it_can_affect_body() {
+	atf_check -o save:commands -e ignore make -n -C "$WEAVED_SRCDIR" check-oldest \
+	    check-engines check-cluster-stuck check-cluster-use check-strict-plain
+	atf_check_equal "check-cluster-use check-strict-plain" \
+	    "$(checks_that_read etc/helm/weaved/files/weaved.json)"
+	atf_check_equal "check-cluster-stuck check-cluster-use check-strict-plain" \
+	    "$(checks_that_read etc/kubernetes/kubectl-weave/status.sh)"
+	atf_check_equal "check-cluster-stuck check-cluster-use check-strict-plain" \
+	    "$(checks_that_read etc/helm/weaved/files/ready.sh)"
+	atf_check_equal check-strict-plain "$(checks_that_read docs/guides/faq.md)"
+	atf_check_equal "check-engines check-strict-plain" "$(checks_that_read docs/guides/containers.md)"
+}
+
 # A name server that does not answer would hold the demo up for minutes.
 demo_sends_nothing_from_the_machine_head() { atf_set require.user root; }
 demo_sends_nothing_from_the_machine_body() {
