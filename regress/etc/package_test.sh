@@ -18,6 +18,7 @@ installed() {
 	if [ "${EARLIER:-}" = yes ] && [ -e "$last/Makefile" ]; then
 		source=$last build=$last/build
 	fi
+	mkdir -p "$directory/etc/init.d"
 	env -u MAKEFLAGS -u MAKELEVEL make -s -C "$source" -o all \
 	    BUILD="$build" DESTDIR="$PWD/$directory" "$@" install >install.out ||
 	    atf_fail "make install"
