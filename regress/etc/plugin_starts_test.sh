@@ -36,6 +36,14 @@ each_command_names_node_and_cause_body() {
 	atf_check -o match:'^a  *ok' -o match:'^b  *warning' cat out
 }
 
+failure_is_over_once_the_pod_pulls_its_image_body() {
+	cluster_with_failure
+	change events.json '.items += [.items[0] | .reason = "Pulling" | .lastTimestamp = (1 | todate)]'
+	weave_says 0 '^b  *ok' status
+	has_failed web 'disk full again'
+	weave_says 1 'no network for the pod shop/web: disk full again$' status
+}
+
 advice_fits_the_plugin_and_its_directory_body() {
 	cluster_with_failure
 	change pods.json '.items[].spec.volumes = [{name: "cni-bin", hostPath: {path: "/opt/cni/bin"}}]'

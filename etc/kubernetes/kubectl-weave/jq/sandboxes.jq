@@ -2,7 +2,7 @@
 # lack a sandbox for the same cause, the largest first. A group can span nodes, and
 # is {cause, own, count, example}. Its cause is null if the kubelet has reported none.
 # With "own", the cause is probably in the pods' settings, and the node is well.
-# Variables: events pods
+# Variables: events pods pulls
 include "objects";
 include "runtime";
 
@@ -25,10 +25,15 @@ def is_own_fault($cause): ($cause | test("memory limit|bandwidth (info|annotatio
 def cause: (map(select(.reason == "FailedCreatePodSandBox")) | max_by(.lastTimestamp).message // empty | runtime_error) //
 	(select(any(.count > 2)) | "the kubelet keeps trying to replace the sandbox, and its log has the cause") // null;
 
-(reduce $events[].items[] as $event ({};
+# Takes a pod's events. Up to 1.35, the kubelet reports a new sandbox only after the
+# images are pulled. But it pulls only for a pod that has its sandbox.
+def is_pulling: max_by(.lastTimestamp).reason == "Pulling";
+
+(reduce ($pulls[], $events[]).items[] as $event ({};
     .["\($event.metadata.namespace) \($event.involvedObject.uid)"] += [$event])) as $events_of |
 [$pods | objects_of | select(needs_network and lacks_sandbox) | sandbox.lastTransitionTime as $since |
-    ([$events_of[id][]? | select(.lastTimestamp >= $since)] | cause) as $cause | select($cause or may_hang) |
+    [$events_of[id][]? | select(.lastTimestamp >= $since)] as $recent | select($recent | is_pulling | not) |
+    ($recent | map(select(.reason != "Pulling")) | cause) as $cause | select($cause or may_hang) |
     {$cause, own: ($cause and is_own_fault($cause)), node: .spec.nodeName, pod: "\(.metadata.namespace)/\(.metadata.name)"}] as $waiting |
 .sandboxes = reduce ($waiting | group_by(.cause, .own) | sort_by(-length)[]) as $group ({};
     .[$group | map(.node | values) | unique[]] += [$group[0] | {cause, own, count: ($group | length), example: .pod}])
