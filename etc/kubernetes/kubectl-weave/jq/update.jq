@@ -6,8 +6,8 @@ def time: (.lastTimestamp // .metadata.creationTimestamp // empty) | fromdateiso
 def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .volumes | not) |
 	["hostNetwork", "volumes", "tolerations"] - keys | join(", ") |
 	"an edit has removed \(.) from the DaemonSet weave-net, as applying a shortened manifest does; " +
-	"undo it: kubectl -n kube-system rollout undo daemonset weave-net; " +
-	"with Helm 4, the next upgrade then needs --force-conflicts";
+	"undo it: kubectl -n kube-system rollout undo daemonset weave-net; to restore the strategy of updates, " +
+	"then apply the whole manifest, or run helm upgrade, with Helm 4 with --force-conflicts";
 [edit][0] as $edit |
 [.[2].items[].metadata.annotations["weaved/from-flannel"] | values | {step: .}][0] as $move |
 [.[2].items[] | select(.kind == "DaemonSet" and .metadata.name != "weave-net-move")][0] as $set |
