@@ -12,12 +12,16 @@ failed=0
 for file in jq/*.jq; do
 	variables=$(sed -n '/^# Variables:/{s///; s/ \([a-z_]*\)/ --arg \1 x/gp;}' "$file")
 	# shellcheck disable=SC2046,SC2086 # lists of words
-	jq $variables "$(cat jq/lib/findings.jq \
+	jq $variables "$(./numbered.sh jq/lib/findings.jq \
 	    $(sed -n 's|^include "\(.*\)";$|jq/lib/\1.jq|p' "$file") "$file" |
 	    grep -v '^include '; tail -n 1 "$file" | sed -n 's/.*;$/./p')" </dev/null || { echo "$file does not compile"; failed=1; }
 done
 if grep -nE '(jq|query) .*-e( |$)' ./*.sh; then
 	echo "jq -e succeeds on empty input; use holds() of common.sh"
+	failed=1
+fi
+if grep -rnE 'Number *(==|\| IN\() *[0-9]' jq; then
+	echo "write a finding's name, such as CAUSE_NO_PATH, and not its number"
 	failed=1
 fi
 ./build.sh | cmp -s - ../kubectl-weave.sh || {

@@ -1,6 +1,6 @@
 # During the move from Flannel, prints each node's answer with "move_warning" and
 # "move_notes" in place of the findings that advise to remove Flannel's file
-# (508) and its rule for masquerading (661), which the move still needs.
+# (CAUSE_PODS_ELSEWHERE) and its rule for masquerading (CAUSE_HEALTH_SOURCE), which the move still needs.
 # Variables: cluster
 
 include "move_steps";
@@ -57,5 +57,5 @@ def cluster_notes:
 .[] | . + {
     move_warning: warning,
     move_notes: [$notes[], (select(($next.node // .node) == .node) | "next step: " + wording[$next.action])]} |
-if .move_warning then without(508) else . end | without(661) |
+if .move_warning then without(CAUSE_PODS_ELSEWHERE) else . end | without(CAUSE_HEALTH_SOURCE) |
 if facts.given == "flannel" or (.foreign // "" | contains("flannel")) then .foreign = "" else . end
