@@ -18,6 +18,8 @@ usage() {
 	  policy suggest -n NS    print policies that allow the recorded flows
 	  password rotate         change the password on all nodes
 	  password finish         bring the password of the Secret to all nodes
+	  version                 print the version of this plugin
+	  help [COMMAND]          show how a command is used
 	  --node NODE COMMAND...  run weavectl on that node, such as "ip owners"
 
 	Aliases: peer and peer list (status), ping (doctor), flows (policy flows),
@@ -31,24 +33,6 @@ usage() {
 	  -o json, -j, --json     print JSON: status, doctor, policy flows, policy denied,
 	                          --node
 	END
-}
-
-# Prints a question if one of the words on standard input is close to this one.
-did_you_mean() {	# word
-	jq -R -s -r --arg typed "$1" "$jq_nearest"' | "; did you mean \(.)?"' 2>/dev/null || :
-}
-
-refuse_mistyped_option() {	# word...
-	for word; do
-		case $word in --*) ;; *) continue ;; esac
-		hint=$(usage | grep -oE -e '--[a-z-]+' | did_you_mean "${word%%=*}")
-		[ -z "$hint" ] || die "wrong option $word$hint"
-	done
-}
-
-refuse_command() {	# word...
-	refuse_mistyped_option "$@"
-	die "name the node that shall run this: kubectl weave --node NODE $*"
 }
 
 run_weavectl() {	# node argument...
@@ -70,6 +54,11 @@ run_weavectl() {	# node argument...
 	kube -n kube-system exec $terminal "$pod" -c weave -- weavectl "$@"
 }
 
+if [ "${0##*/}" = kubectl_complete-weave ]; then
+	complete_words "$@"
+	exit
+fi
+given=$*
 # Options may stand anywhere. Those with a value become one word, and the other
 # words stay in "$@". "only" is the user's namespace; "namespace" is that of the
 # test, which remove_pods deletes.
@@ -107,9 +96,14 @@ for word; do
 	case $word in -h | --help) help=true ;; -*) set -- "$@" "$word" ;; esac
 done
 if $help || [ "${1:-}" = help ]; then
-	usage
+	show_help "$@"
 	exit
 fi
+if [ "$*" = version ]; then
+	if $json; then echo "{\"Version\": \"$plugin_version\"}"; else echo "kubectl weave $plugin_version"; fi
+	exit
+fi
+typed=$*
 # From here on, a command has the name of its function.
 case ${1:-},${2:-} in
 peer, | peer,list | peer,ls) set -- status ;;
@@ -126,14 +120,14 @@ case $#,${1:-} in
 *,policy)
 	case ${2:-} in
 	try | suggest) ;;
-	*) refuse_command "$@" ;;
+	*) refuse_command ;;
 	esac
 	;;
 1,status | [13],doctor | 1,flows | 1,denied | 1,test | [12],report | 1,rotate-key) ;;
 2,denied) [ "$2" = --follow ] || die "policy denied: the only option besides -n is --follow" ;;
 2,rotate-key) [ "$2" = finish ] || die "password: use one of: rotate, finish" ;;
 0,) usage >&2; exit 2 ;;
-*) refuse_command "$@" ;;
+*) refuse_command ;;
 esac
 command -v jq >/dev/null || die "jq is missing; install the package jq"
 work=$(mktemp -d)
