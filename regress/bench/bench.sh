@@ -21,9 +21,9 @@ range=$((2 * rounds + 1))-$limit
 seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
-# The last two have many pods, which the kernel needs a while to remove.
+# The last parts have many pods, which the kernel needs a while to remove.
 parts=${parts:-apps pinned busy lanes quota overlays way ipv6 punched shared links \
-names ciphers policies flows meshes scope attach guard multicast}
+names ciphers policies flows meshes scope commands attach guard multicast}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WEAVER:+weave} \
 $($here/kernel_peers.sh)}
@@ -161,6 +161,14 @@ part_attach() {
 	(cd "$out" && ../regress/bench/attach_bench times) \
 	    >"$out/attach.txt" 2>&1 &&
 	    grep -E '^(weaved|bridge)-[0-9]+ ' "$out/attach.txt"
+}
+
+part_commands() {
+	for case in usual_host usual_node tenfold_host tenfold_node; do
+		(cd "$out" && ../regress/bench/commands_bench $case) || return
+	done >"$out/commands.txt" 2>&1
+	grep -E '^(usual|tenfold) ' "$out/commands.txt" &&
+	    $here/plugin.sh "$build/kubectl-weave"
 }
 
 part_scope() {

@@ -26,6 +26,16 @@ across() {		# heading cell subject...
 	echo
 }
 
+# Prints a row for each line of the file "commands".
+commands() {
+	awk -F '|' '!/^#/ {
+		key = $2
+		gsub(/[^A-Za-z0-9]/, "_", key)
+		printf "| %s%s | {~usual %s} | {~tenfold %s} |\n",
+		    $1 == "http" ? "GET " : "", $2, key, key
+	}' "$(dirname "$0")/commands"
+}
+
 app() {			# metric heading unit
 	echo "| $2 | {vxlan-nat $1} $3 | {%weaved-guard:vxlan-nat $1} |" \
 	    "{%nebula-nat:vxlan-nat $1} | {%wireguard-go-nat:vxlan-nat $1} |" \
@@ -187,6 +197,10 @@ across 'a UDP packet between two pods of this host' '{@ packet_ns 1000} µs' \
 |---|---|---|---|---|
 $(rows '{weaved-@ add} | {weaved-@:bridge-@ add} | '\
 '{weaved-@ del} | {weaved-@:bridge-@ del}' 1=1 110=110 1000=1,000)
+== commands
+| | usual size, ms | ten times that, ms |
+|---|--:|--:|
+$(commands)
 == guard
 | with the guard, divided by without it | ratio |
 |---|---|
