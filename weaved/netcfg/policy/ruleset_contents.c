@@ -247,15 +247,10 @@ ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
 	}
 }
 
-/*
- * The chain "wait" has rules only while a new pod is blocked. Otherwise it is
- * empty, so that packets pass it quickly.
- */
 void
 ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
-    uint32_t addr, bool closed, bool others)
+    uint32_t addr, bool closed)
 {
-	char name[NAME_SIZE];
 	struct nft_key key;
 
 	for (enum form form = 0; form < FORMS; form++) {
@@ -269,10 +264,16 @@ ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
 		if (!closed)
 			write_element(batch, "waiting", form, key, false);
 	}
-	if (others)
-		return;
+}
+
+void
+ruleset_wait_rules(
+    struct nft_batch *batch, const struct ruleset_conf *conf, bool wanted)
+{
+	char name[NAME_SIZE];
+
 	nft_flush_chain(batch, "wait");
-	if (!closed)
+	if (!wanted)
 		return;
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	    form++) {

@@ -7,6 +7,12 @@
 
 static uint32_t keys[ADDRESSES_MAX + POD_PORTS_MAX];
 static size_t nkeys;
+/* Whether the table in force has the rules of ruleset_wait_rules(). */
+static enum {
+	RULES_UNKNOWN,
+	RULES_ABSENT,
+	RULES_PRESENT
+} rules;
 
 /* Returns the index of the key, or nkeys if it is not listed. */
 static size_t
@@ -41,20 +47,27 @@ void
 waiting_clear(void)
 {
 	nkeys = 0;
+	rules = RULES_UNKNOWN;
 }
 
 /* Commits ruleset_waiting() to the table, if there is one. */
 static bool
 change_table(const char *table, const struct ruleset_conf *conf, uint32_t key,
-    bool closed, bool others, struct reason *why)
+    bool closed, struct reason *why)
 {
 	struct nft_batch batch;
 
 	if (table == NULL)
 		return true;
 	nft_begin(&batch, NFPROTO_INET, table);
-	ruleset_waiting(&batch, conf, key, closed, others);
-	return nft_commit(&batch, why);
+	ruleset_waiting(&batch, conf, key, closed);
+	if (closed && rules != RULES_PRESENT)
+		ruleset_wait_rules(&batch, conf, true);
+	if (!nft_commit(&batch, why))
+		return false;
+	if (closed)
+		rules = RULES_PRESENT;
+	return true;
 }
 
 bool
@@ -68,7 +81,7 @@ waiting_add(const char *table, const struct ruleset_conf *conf, uint32_t key,
 		reason_set(why, CAUSE_NO_MEMORY);
 		return false;
 	}
-	if (!change_table(table, conf, key, true, nkeys > 0, why))
+	if (!change_table(table, conf, key, true, why))
 		return false;
 	keys[nkeys++] = key;
 	return true;
@@ -76,13 +89,13 @@ waiting_add(const char *table, const struct ruleset_conf *conf, uint32_t key,
 
 bool
 waiting_remove(const char *table, const struct ruleset_conf *conf, uint32_t key,
-    bool outdated, struct reason *why)
+    struct reason *why)
 {
 	const size_t i = find(key);
 
 	if (i == nkeys)
 		return true;
-	if (!change_table(table, conf, key, false, outdated || nkeys > 1, why))
+	if (!change_table(table, conf, key, false, why))
 		return false;
 	keys[i] = keys[--nkeys];
 	return true;
@@ -98,7 +111,21 @@ waiting_remove_with(
 		return;
 	keys[i] = keys[--nkeys];
 	if (batch != NULL)
-		ruleset_waiting(batch, conf, key, false, nkeys > 0);
+		ruleset_waiting(batch, conf, key, false);
+}
+
+void
+waiting_rest(const char *table, const struct ruleset_conf *conf)
+{
+	struct nft_batch batch;
+	struct reason why;
+
+	if (table == NULL || nkeys > 0 || rules == RULES_ABSENT)
+		return;
+	nft_begin(&batch, NFPROTO_INET, table);
+	ruleset_wait_rules(&batch, conf, false);
+	if (nft_commit(&batch, &why))
+		rules = RULES_ABSENT;
 }
 
 /* "arg" points to true for an address, which is in network byte order. */
@@ -125,5 +152,8 @@ void
 waiting_write(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	for (size_t i = 0; i < nkeys; i++)
-		ruleset_waiting(batch, conf, keys[i], true, i > 0);
+		ruleset_waiting(batch, conf, keys[i], true);
+	ruleset_wait_rules(batch, conf, nkeys > 0);
+	/* The kernel may refuse the new table, and keep the old one. */
+	rules = RULES_UNKNOWN;
 }

@@ -12,12 +12,17 @@
 /* On failure, these change nothing and return false with the reason. */
 bool waiting_add(const char *table, const struct ruleset_conf *conf,
     uint32_t key, struct reason *why);
-/* An "outdated" table may still block keys that are no longer listed. */
 bool waiting_remove(const char *table, const struct ruleset_conf *conf,
-    uint32_t key, bool outdated, struct reason *why);
+    uint32_t key, struct reason *why);
 /* Removes a key as part of another transaction, which may be NULL. */
 void waiting_remove_with(
     struct nft_batch *batch, const struct ruleset_conf *conf, uint32_t key);
+/*
+ * Removes the rules for blocking if no key is listed. They stay until this call
+ * because the kernel checks the whole table when a rule is added, and a pod would
+ * need that twice. The table must not have keys that are no longer listed.
+ */
+void waiting_rest(const char *table, const struct ruleset_conf *conf);
 
 /* Lists the keys that the table of an earlier process blocks. */
 void waiting_inherit(const char *table);
