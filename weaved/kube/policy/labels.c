@@ -198,3 +198,29 @@ selector_matches(const struct intern *selector, const struct intern *labels)
 			return false;
 	return true;
 }
+
+const struct intern *
+labels_key_of(const struct intern *label)
+{
+	return label->parts[LABEL_KEY];
+}
+
+const struct intern *
+labels_value_of(const struct intern *label)
+{
+	return label->parts[LABEL_VALUE];
+}
+
+const struct intern *
+selector_demand(const struct intern *selector, const struct intern **key)
+{
+	for (uint32_t i = 0; i < selector->nparts; i++) {
+		const struct intern *requirement = selector->parts[i];
+
+		if (*(const uint8_t *)intern_data(requirement) == IN) {
+			*key = requirement->parts[REQUIREMENT_KEY];
+			return requirement->parts[REQUIREMENT_VALUES];
+		}
+	}
+	return NULL;
+}

@@ -31,5 +31,14 @@ bool labels_unknown(const struct intern *intern);
  */
 bool selector_matches(
     const struct intern *selector, const struct intern *labels);
+/* Returns the key and the value of one of the parts of readable labels. */
+const struct intern *labels_key_of(const struct intern *label);
+const struct intern *labels_value_of(const struct intern *label);
+/*
+ * If the selector matches only labels in which some key has one of some values,
+ * returns that INTERN_VALUES and sets *key. Otherwise returns NULL.
+ */
+const struct intern *selector_demand(
+    const struct intern *selector, const struct intern **key);
 
 #endif

@@ -719,6 +719,9 @@ compiler_run(struct compiler *compiler, bool *failed)
 	compiler->share = SHARE_ALL;
 	for (;;) {
 		serial = attempt_change(compiler);
+		label_index_free(compiler->index);
+		compiler->index = NULL;
+		compiler->pods_tried = 0;
 		if (serial != 0 || compiler->failed || tables_fit(compiler))
 			break;
 		if (compiler->whole)

@@ -5,6 +5,7 @@
 #include <sys/queue.h>
 
 #include "weaved/kube/policy/compile/compile.h"
+#include "weaved/kube/policy/compile/label_index.h"
 #include "weaved/shared/policy.h"
 
 /*
@@ -84,6 +85,9 @@ struct compiler {
 	 * is not counted, because only what has changed is sent
 	 */
 	struct namespace *charged;
+	/* Only during one attempt at a change; see set_add_pods(). */
+	struct label_index *index;
+	size_t pods_tried;
 	/* Messages to netcfg that are being filled. */
 	struct policy_members added;
 	struct policy_members removed;

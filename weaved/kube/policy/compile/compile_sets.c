@@ -23,6 +23,8 @@
 #include "weaved/kube/policy/rule_expand.h"
 #include "weaved/kube/policy/verdict.h"
 
+#define INDEX_COST 8 /* time to index a pod, in tries of a selector */
+
 void
 compiler_members_flush(
     struct compiler *compiler, struct policy_members *members)
@@ -170,25 +172,57 @@ send_networks(
 	compiler_use(compiler, TABLE_MEMBERS, set->n);
 }
 
-/*
- * Adds the matching pods to a set. Most policies name few namespaces, so the
- * pods of the others are skipped.
- */
+struct filling {
+	struct compiler *compiler;
+	struct set *set;
+};
+
 static void
-set_add_pods(struct compiler *compiler, struct set *set)
+try_pod(struct pod *pod, void *arg)
+{
+	const struct filling *filling = arg;
+
+	compiler_set_update(filling->compiler, filling->set, pod->address);
+}
+
+/* Most policies name few namespaces, so the pods of the others are skipped. */
+static void
+try_all_pods(struct compiler *compiler, struct set *set)
 {
 	struct namespace *namespace;
 	struct pod *pod;
 
 	RB_FOREACH(namespace, namespace_tree, &compiler->cluster->namespaces) {
+		compiler->pods_tried++;
 		if (set->intern->kind == INTERN_PEERS &&
 		    !peers_select(set->intern, namespace))
 			continue;
-		RB_FOREACH(pod, pod_tree, &namespace->pods)
+		RB_FOREACH(pod, pod_tree, &namespace->pods) {
+			compiler->pods_tried++;
 			if (pod->address != NULL)
 				compiler_set_update(
 				    compiler, set, pod->address);
+		}
 	}
+}
+
+/*
+ * Adds the matching pods to a set. Makes an index, at most once in a change, when
+ * trying the pods has taken about as long as that does.
+ */
+static void
+set_add_pods(struct compiler *compiler, struct set *set)
+{
+	const size_t enough = INDEX_COST * compiler->cluster->npods;
+	const size_t before = compiler->pods_tried;
+
+	if (compiler->index != NULL && set->intern->kind == INTERN_PEERS &&
+	    label_index_each(compiler->index, set->intern, try_pod,
+		&(struct filling){compiler, set}))
+		return;
+	try_all_pods(compiler, set);
+	if (before <= enough && compiler->pods_tried > enough)
+		compiler->index = label_index_new(compiler->cluster);
 }
 
 /* Sends a new set and its members to the netcfg process. */
