@@ -421,6 +421,18 @@ mark_present(void *arg, uint32_t addr, const uint8_t mac[6])
 		    peername_get(mac) != ctl_daemon_mac(list->peer);
 }
 
+static void
+forget_neighbour(uint32_t addr)
+{
+	struct arpreq entry = {.arp_dev = PODS_IFNAME};
+	const struct sockaddr_in at = {AF_INET, .sin_addr = {htonl(addr)}};
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	memcpy(&entry.arp_pa, &at, sizeof(at));
+	ioctl(fd, SIOCDARP, &entry);
+	close(fd);
+}
+
 /*
  * Repeats ARP, and returns true if the pod still answers. The temporary pods of
  * another host's test vanish at any time.
@@ -428,14 +440,9 @@ mark_present(void *arg, uint32_t addr, const uint8_t mac[6])
 static bool
 resolve_again(struct sender *pod, uint64_t peer, uint32_t addr)
 {
-	struct arpreq entry = {.arp_dev = PODS_IFNAME};
-	const struct sockaddr_in at = {AF_INET, .sin_addr = {htonl(addr)}};
-	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct candidates list = {peer};
 
-	memcpy(&entry.arp_pa, &at, sizeof(at));
-	ioctl(fd, SIOCDARP, &entry);
-	close(fd);
+	forget_neighbour(addr);
 	add_candidate(pod, &list, addr);
 	/* In case of packet loss, the kernel asks again each second. */
 	for (int i = 0; !list.present[0] && i < TRIES * 1000000 / ARP_US; i++) {
@@ -515,6 +522,10 @@ search_remote_pods(struct sender *pod, uint64_t peer, const char *host)
 		usleep(ARP_US);
 	netlink_list_neighbours(
 	    pod->netlink, pod->link.index, mark_present, &list);
+	/* The kernel would repeat its requests, which reach all pods of the mesh. */
+	for (size_t i = 0; i < list.n; i++)
+		if (!list.present[i])
+			forget_neighbour(list.addrs[i]);
 	for (size_t i = 0; i < list.n && check.verdict != DOCTOR_OK; i++) {
 		if (!list.present[i])
 			continue;
