@@ -58,6 +58,8 @@
 #define TTL_S 1
 #define REVERSE ".in-addr.arpa."
 #define LOCALHOST "localhost."
+#define PODMAN_DOMAIN "dns.podman."
+#define TASKS "tasks." /* in Swarm, all replicas of the name that follows */
 /* length of the short container id in Docker and podman */
 #define SHORT_ID_DIGITS 12
 
@@ -140,6 +142,9 @@ read_reverse(char *name, uint32_t *addr)
  * Sets the kind of the question, and the name or address to look up. May change
  * "name". A name without dots is a container's if the question is for
  * addresses. For other types it may also be a top-level domain.
+ *
+ * podman lists its own name server and ours in a random order. We refuse its
+ * names, because the client then asks the next server, unlike after NXDOMAIN.
  */
 static void
 set_question_kind(char *name, bool class_in, struct dns_question *question)
@@ -152,6 +157,8 @@ set_question_kind(char *name, bool class_in, struct dns_question *question)
 	question->in_domain = names_in_zone(name, NAMES_DOMAIN);
 	if (class_in && names_in_zone(name, LOCALHOST))
 		question->kind = DNS_LOCALHOST;
+	else if (names_in_zone(name, PODMAN_DOMAIN))
+		question->error = DNS_REFUSED;
 	else if (question->in_domain || (one_label && wants_address)) {
 		question->kind = DNS_OURS;
 		if (!class_in)
@@ -171,6 +178,18 @@ set_question_kind(char *name, bool class_in, struct dns_question *question)
 	if ((question->kind == DNS_OURS || question->kind == DNS_SHORT) &&
 	    !names_complete(name, question->name))
 		question->name[0] = '\0';
+}
+
+bool
+dns_drop_tasks(struct dns_question *question)
+{
+	char *rest = question->name + strlen(TASKS);
+
+	if (strncasecmp(question->name, TASKS, strlen(TASKS)) != 0 ||
+	    strcasecmp(rest, NAMES_DOMAIN) == 0)
+		return false;
+	memmove(question->name, rest, strlen(rest) + 1);
+	return true;
 }
 
 /* Returns the offset after the name. It exceeds len if the name is cut off. */

@@ -70,6 +70,11 @@ struct dns_found {
 
 /* Returns false if the message is not a query, and so must not be answered. */
 bool dns_parse(const uint8_t *query, size_t len, struct dns_question *question);
+/*
+ * Turns the name "tasks.NAME" of a question into "NAME". Returns false for any
+ * other name. Docker answers NAME itself, with its own host's replicas only.
+ */
+bool dns_drop_tasks(struct dns_question *question);
 /* Inserts the row's address at a random position in the list. */
 void dns_found_add(struct dns_found *found, const struct ctl_name *row);
 /*

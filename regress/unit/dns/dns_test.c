@@ -241,6 +241,39 @@ TEST(connection_from_an_unknown_or_outer_interface_is_closed)
 	CHECK_TEXT("lookup", transcript());
 }
 
+TEST(tasks_of_a_name_are_that_name_unless_a_container_has_it)
+{
+	begin();
+	sender.addr = LOOPBACK;
+	ask("\5TASKS\3web", TYPE_A);
+	end_lookup(NULL);
+	CHECK_TEXT("web.weave.local.",
+	    LAST_GOT(control, CTL_NAME_LOOKUP, ctl_name)->name);
+	give_row("web.weave.local.");
+	end_lookup(NULL);
+	CHECK_TEXT("lookup; lookup; ok 0 with 1", transcript());
+	ask("\5tasks\3web", TYPE_A);
+	give_row("tasks.web.weave.local.");
+	end_lookup(NULL);
+	CHECK_TEXT("lookup; ok 0 with 1", transcript());
+
+	ask("\5tasks\1a\3org", TYPE_A);
+	end_lookup(NULL);
+	end_lookup(NULL);
+	CHECK_TEXT("lookup; lookup; relay", transcript());
+	ask("\5tasks", TYPE_A);
+	end_lookup(NULL);
+	CHECK_TEXT("lookup; nxdomain 0 with 0", transcript());
+}
+
+TEST(names_of_podman_are_left_to_the_next_server)
+{
+	begin();
+	ask("\2db\3dns\6podman", TYPE_A);
+	ask("\2db\3dns\6podman", TYPE_AAAA);
+	CHECK_TEXT("refused 0 with 0; refused 0 with 0", transcript());
+}
+
 TEST(result_of_the_lookup_decides_between_answer_and_relay)
 {
 	begin();
