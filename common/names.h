@@ -33,7 +33,10 @@ struct ctl_name {
 	 * request fails with CAUSE_NAME_ASKER if another host owns it.
 	 */
 	uint32_t asker;
-	/* for CTL_NAME_ADD: 1 removes the name when no port has its address */
+	/*
+	 * 1 for a pod's name, which is removed when no port has its address.
+	 * Its requests do not wait for the disk.
+	 */
 	uint8_t pod;
 	uint8_t local;
 	/*

@@ -13,6 +13,7 @@
 #include "weaved/engine/connection/wire.h"
 #include "weaved/engine/mesh/envelope.h"
 #include "weaved/engine/multicast/listeners.h"
+#include "weaved/engine/names/table.h"
 #include "weaved/engine/topology/topology.h"
 #include "weaved/shared/lanes.h"
 #include "weaved/shared/pod_address.h"
@@ -142,14 +143,16 @@ send_record(uint64_t name, uint64_t first, uint64_t second)
 	advance(1000);
 }
 
+/* "software" is empty for a Weave Net router. */
 static void
-neighbour_joins(void)
+neighbour_joins_as(const char *software)
 {
-	const struct features features = {PEER, 5, .has_overlays = true,
-	    .overlays = "sleeve", .software = "test"};
+	struct features features = {
+	    PEER, 5, .has_overlays = true, .overlays = "sleeve"};
 	struct imsg_dialled dialled = {.local = {IPADDR4(0xc0000201), 40000}};
 	uint8_t bytes[FEATURES_MAX];
 
+	strlcpy(features.software, software, sizeof(features.software));
 	PLAY(&parent, IMSG_TARGET_ADD, 0,
 	    (struct imsg_target){.target = 1, .text = "192.0.2.2"});
 	ATF_REQUIRE_EQ(1, take(&parent.got[IMSG_DIAL]));
@@ -162,6 +165,12 @@ neighbour_joins(void)
 	    bytes, features_encode(&features, bytes, sizeof(bytes)));
 	ATF_REQUIRE_EQ(8, read(neighbour, bytes, 8));
 	send_record(PEER, SELF, 0);
+}
+
+static void
+neighbour_joins(void)
+{
+	neighbour_joins_as("test");
 }
 
 /* Reads all that the neighbour has got, and counts that of this channel. */
@@ -339,6 +348,81 @@ TEST(only_changes_of_names_wait_for_the_disk_and_their_number_is_limited)
 		ATF_REQUIRE_EQ(UNANSWERED, add_name());
 	ATF_CHECK_EQ(CAUSE_ENGINE_BUSY, add_name());
 	ATF_CHECK_EQ(1, lookup((struct ctl_name){.name = NAME}));
+}
+
+TEST(name_of_a_pod_waits_for_no_disk)
+{
+	const struct ctl_name name = {"pod", NAME, .addr = POD(2), .pod = 1};
+
+	start();
+	give_file(STATE_FILE_NAMES, "");
+	ATF_REQUIRE_EQ(UNANSWERED, add_name());
+	ATF_CHECK_EQ(CAUSE_NONE, ask_name(IMSG_NAME_ADD, name));
+	ATF_CHECK_EQ(CAUSE_NONE, ask_name(IMSG_NAME_REMOVE, name));
+}
+
+/* Sends NAME with these addresses, from a clock that is seconds ahead. */
+static void
+neighbour_names(uint32_t from, uint32_t to, int64_t ahead, bool deleted)
+{
+	static struct name_entry entries[512];
+	const struct name_entry *list[NROWS(entries)];
+	const int64_t wall = time(NULL) + ahead;
+	struct gob_encoder enc;
+
+	while (from < to) {
+		size_t n = 0;
+
+		for (; n < NROWS(entries) && from < to; n++) {
+			entries[n] = (struct name_entry){"id", NAME ".", PEER,
+			    from++, .tombstone = deleted ? wall : 0};
+			list[n] = &entries[n];
+		}
+		ATF_REQUIRE(entries_encode(&enc, wall, list, n));
+		neighbour_gossips((struct envelope){WIRE_GOSSIP,
+				      .channel = "nameserver", .source = PEER},
+		    enc.data, enc.len);
+		gob_encode_free(&enc);
+	}
+}
+
+static void
+note_cause(void *wanted, const struct reason *why)
+{
+	if (why->cause == *(uint32_t *)wanted)
+		note("found");
+}
+
+static bool
+warns_of(uint32_t cause)
+{
+	ping_after(2000);
+	transcript();
+	finding_each(note_cause, &cause);
+	return *transcript() != '\0';
+}
+
+TEST(router_with_another_clock_keeps_its_names_and_causes_a_warning)
+{
+	start();
+	give_file(STATE_FILE_NAMES, "");
+	neighbour_joins_as("");
+	neighbour_names(1, 2, 3600, false);
+	ATF_CHECK_EQ(1, lookup((struct ctl_name){.name = NAME}));
+	ATF_CHECK(warns_of(CAUSE_NAMES_CLOCK));
+	neighbour_names(1, 2, 0, false);
+	ATF_CHECK(!warns_of(CAUSE_NAMES_CLOCK));
+}
+
+TEST(full_table_of_names_is_a_warning)
+{
+	start();
+	give_file(STATE_FILE_NAMES, "");
+	neighbour_joins();
+	neighbour_names(0, NAMES_OTHERS_MAX, 0, false);
+	ATF_CHECK(warns_of(CAUSE_NAMES_DROPPED));
+	neighbour_names(0, 1, 0, true);
+	ATF_CHECK(!warns_of(CAUSE_NAMES_DROPPED));
 }
 
 TEST(only_a_valid_address_of_a_pod_is_broadcast)

@@ -43,6 +43,9 @@ gossip_dns_send(struct mesh *mesh, struct connection *conn)
 bool
 gossip_dns_is_skewed(const struct mesh *mesh, const struct connection *conn)
 {
+	/* The router may have been replaced by weaved. */
+	if (features_weaved(&conn->features))
+		return false;
 	for (size_t i = 0; i < GOSSIP_SKEWED_MAX; i++)
 		if (mesh->gossip.skewed[i] == conn->features.name)
 			return true;

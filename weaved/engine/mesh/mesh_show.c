@@ -744,6 +744,20 @@ show_no_range(const struct show *show)
 		}
 }
 
+static void
+show_skewed(const struct show *show)
+{
+	struct neighbour_tree tree = show->mesh->neighbours;
+	struct connection *conn;
+	char name[PEERNAME_STRLEN];
+
+	RB_FOREACH(conn, neighbour_tree, &tree)
+		if (gossip_dns_is_skewed(show->mesh, conn))
+			show->found(show->arg,
+			    REASON(NAMES_CLOCK,
+				peername_format(conn->features.name, name)));
+}
+
 void
 mesh_findings(
     const struct mesh *mesh, finding_take *take, void *arg, uint64_t now)
@@ -758,6 +772,7 @@ mesh_findings(
 	show_proving(&show);
 	show_crowded(&show);
 	show_no_range(&show);
+	show_skewed(&show);
 }
 
 void

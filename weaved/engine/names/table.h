@@ -11,10 +11,10 @@
 #include "weaved/engine/names/entries.h"
 
 #define NAMES_OWN_MAX 16384 /* maximum number of names of this host */
-/* maximum number of other hosts' names, including deleted ones */
+/* maximum number of other hosts' names; deleted ones make room for others */
 #define NAMES_OTHERS_MAX 65536
 #define NAMES_FOUND_MAX 1024 /* maximum number of results of a look-up */
-#define NAMES_CLOCK_S 900 /* largest difference between two hosts' clocks */
+#define NAMES_CLOCK_S 900 /* largest clock skew that Weave Net accepts */
 
 struct names;
 
@@ -27,8 +27,7 @@ typedef void names_send(void *arg, const uint8_t *data, size_t len);
 enum names_verdict {
 	NAMES_MERGED,
 	NAMES_MALFORMED,
-	NAMES_CLOCK, /* ignored, because the sender's clock differs */
-	NAMES_FULL /* merged, but some names did not fit */
+	NAMES_CLOCK /* merged, but the sender's clock differs from ours */
 };
 
 /* Returns NULL if there is no memory. */
@@ -42,6 +41,8 @@ bool names_add(struct names *names, const struct ctl_name *name, int64_t wall);
 /* Deletes this host's names that match as CTL_NAME_REMOVE says. */
 void names_remove(
     struct names *names, const struct ctl_name *pattern, int64_t wall);
+/* Deletes this host's names, except those of pods. */
+void names_remove_kept(struct names *names, int64_t wall);
 /* Deletes the names of this host's pods that have this address. */
 void names_remove_pods(struct names *names, uint32_t addr, int64_t wall);
 /*
@@ -57,6 +58,10 @@ bool names_has_pods(const struct names *names);
 size_t names_own(const struct names *names);
 /* Returns a number that grows whenever this host's names change. */
 uint64_t names_changes(const struct names *names);
+/* The same, without the names of pods. */
+uint64_t names_kept_changes(const struct names *names);
+/* Returns true if a further name of another host would be dropped. */
+bool names_is_full(const struct names *names);
 
 /* Finds the entries with this whole name or, if it is empty, this address. */
 void names_lookup(struct names *names, const char *name, uint32_t addr,

@@ -78,9 +78,6 @@ TEST(newer_version_wins)
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, OTHER, 7};
 
-	ATF_CHECK_EQ(
-	    NAMES_CLOCK, receive(names, &entry, WALL + NAMES_CLOCK_S + 1));
-	ATF_CHECK_EQ(0, found(names));
 	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
 		entry.version = steps[i].version;
 		entry.tombstone = steps[i].tombstone;
@@ -156,7 +153,8 @@ TEST(table_is_bounded)
 
 	for (entry.addr = 1; entry.addr <= NAMES_OTHERS_MAX; entry.addr++)
 		ATF_REQUIRE_EQ(NAMES_MERGED, receive(names, &entry, WALL));
-	ATF_CHECK_EQ(NAMES_FULL, receive(names, &entry, WALL));
+	receive(names, &entry, WALL);
+	ATF_CHECK(nsent == 0 && names_is_full(names));
 	for (own.addr = 1; own.addr <= NAMES_OWN_MAX; own.addr++)
 		ATF_REQUIRE(names_add(names, &own, WALL));
 	ATF_CHECK(!names_add(names, &own, WALL));
@@ -279,5 +277,60 @@ TEST(many_deletions_cost_no_live_name)
 	}
 	names_sweep(names, WALL);
 	ATF_CHECK_EQ(1, found(names));
+	names_free(names);
+}
+
+TEST(deletions_of_other_hosts_cost_no_live_name)
+{
+	struct names *names = names_new(SELF, is_known);
+	struct name_entry job = {
+	    "job", "a.weave.local.", OTHER, .tombstone = WALL};
+
+	for (job.addr = 1; job.addr <= NAMES_OTHERS_MAX + 1; job.addr++)
+		receive(names, &job, WALL);
+	ATF_CHECK(!names_is_full(names));
+	receive(names, &(struct name_entry){"id", NAME, OTHER, 7}, WALL);
+	ATF_CHECK_EQ(1, found(names));
+
+	/* A full queue would drop the last message. */
+	names_send_all(names, record_message, NULL, WALL);
+	ATF_CHECK(sent.tombstone != 0);
+	names_free(names);
+}
+
+TEST(names_come_and_go_whatever_the_clock_of_their_host)
+{
+	static const int64_t clocks[] = {
+	    60, WALL - 3600, WALL + 3600, INT64_C(4000000000)};
+
+	for (size_t i = 0; i < sizeof(clocks) / sizeof(clocks[0]); i++) {
+		struct names *names = names_new(SELF, is_known);
+		struct name_entry entry = {"id", NAME, OTHER, 7, clocks[i]};
+
+		ATF_CHECK_EQ(NAMES_CLOCK, receive(names, &entry, clocks[i]));
+		ATF_CHECK_EQ(1, found(names));
+		entry.version++;
+		entry.tombstone = clocks[i] - 10;
+		receive(names, &entry, clocks[i]);
+		ATF_CHECK_EQ(0, found(names));
+		ATF_CHECK_EQ(WALL - 10, sent.tombstone);
+
+		/* The same deletion is no news, although it seems later. */
+		receive(names, &entry, clocks[i] - 1);
+		ATF_CHECK_EQ(0, nsent);
+		names_free(names);
+	}
+}
+
+/* The host has booted with its clock set back, and the container returns. */
+TEST(returning_name_outranks_its_deletion)
+{
+	struct names *names = names_new(SELF, is_known);
+	const struct name_entry old = {"id", NAME, SELF, 7, WALL + 3600, WALL};
+
+	receive(names, &old, WALL);
+	names_add(names, &(struct ctl_name){"id", NAME, .addr = 7}, WALL);
+	names_send_dirty(names, record_message, NULL, WALL);
+	ATF_CHECK(sent.version > old.version && sent.tombstone == 0);
 	names_free(names);
 }
