@@ -45,6 +45,7 @@ create(json_t *network, json_t **output, struct cni_error *error)
 	json_t *subnet = json_array_get(json_object_get(network, "subnets"), 0);
 	const char *ipam = json_string_value(json_object_get(
 	    json_object_get(network, "ipam_options"), "driver"));
+	const char *name = json_string_value(json_object_get(network, "name"));
 	const char *key;
 	json_t *value;
 
@@ -69,6 +70,11 @@ create(json_t *network, json_t **output, struct cni_error *error)
 	    (ipam != NULL && strcmp(ipam, "dhcp") == 0))
 		return cni_fail(error, CNI_CONFIG, NULL,
 		    "--interface-name and --ipam-driver are not supported; leave them out");
+	if (subnet == NULL && (name == NULL || strcmp(name, "weave") != 0))
+		return cni_fail(error, CNI_CONFIG, NULL,
+		    "only subnets keep networks apart, so each but \"weave\" needs its own, the same on all hosts; "
+		    "add --subnet with an unused part of the range that weavectl status shows, outside its DefaultSubnet "
+		    "(in compose: ipam: {config: [{subnet: ...}]})");
 	json_object_set_new(network, "dns_enabled", json_false());
 	json_object_set_new(
 	    network, "ipam_options", json_pack("{ss}", "driver", "none"));

@@ -42,7 +42,8 @@ TEST(setup_and_teardown_work)
 	host_option(host, "dns", "10.77.0.1:53");
 	host_start(host);
 	ATF_CHECK(plugin(host, "info", ns, "", "api_version:1.0.0.*status=0"));
-	ATF_CHECK(plugin(host, "create", ns, "{\"dns_enabled\":true}",
+	ATF_CHECK(plugin(host, "create", ns,
+	    "{\"name\":\"weave\",\"dns_enabled\":true}",
 	    "dns_enabled:false.*driver:none.*status=0"));
 	ATF_CHECK(plugin(host, "create", ns, "{\"options\":{\"mtu\":\"1\"}}",
 	    "error:.*status=1"));
@@ -67,6 +68,8 @@ TEST(no_option_is_silently_ignored)
 	    {"{\"subnets\":[{\"lease_range\":{}}]}", "ip-range.*status=1"},
 	    {"{\"subnets\":[{\"gateway\":\"10.32.0.1\"}]}",
 		"gateway.*status=1"},
+	    {"{\"name\":\"shop\"}", "add--subnet.*status=1"},
+	    {"{\"name\":\"shop\",\"subnets\":[{}]}", "status=0"},
 	    {"{\"network_interface\":\"br0\"}", "interface-name.*status=1"},
 	    {"{\"ipam_options\":{\"driver\":\"dhcp\"}}",
 		"ipam-driver.*status=1"},
