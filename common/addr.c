@@ -439,6 +439,12 @@ subnet_is_within(struct subnet inner, struct subnet outer)
 }
 
 bool
+subnet_overlaps(struct subnet a, struct subnet b)
+{
+	return subnet_is_within(a, b) || subnet_is_within(b, a);
+}
+
+bool
 subnet_has_host(struct subnet subnet, uint32_t addr)
 {
 	return subnet_contains(subnet, addr) &&

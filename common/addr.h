@@ -162,6 +162,7 @@ bool subnet_parse(const char *text, struct subnet *subnet);
 const char *subnet_format(struct subnet subnet, char buf[SUBNET_STRLEN]);
 bool subnet_contains(struct subnet subnet, uint32_t addr);
 bool subnet_is_within(struct subnet inner, struct subnet outer);
+bool subnet_overlaps(struct subnet a, struct subnet b);
 /*
  * Returns true if a host in the subnet can have the address. The first and the
  * last address are reserved, unless the subnet has no others (RFC 3021).

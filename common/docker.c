@@ -23,13 +23,23 @@ docker_is_owner(const char *id)
 const char *
 docker_owner_name(const char *id)
 {
-	return docker_is_owner(id) ? strchr(id, DOCKER_NAME_MARK) : NULL;
+	return docker_is_owner(id) ? strchr(id, DOCKER_NAME_FORMAT[0]) : NULL;
 }
 
 bool
-docker_is_nameless_owner(const char *id)
+docker_owner_is_alone(const char *id)
 {
-	return docker_is_owner(id) && docker_owner_name(id) == NULL;
+	const char *name = docker_owner_name(id);
+
+	return name != NULL && strcmp(name, DOCKER_NAME_ALONE) == 0;
+}
+
+bool
+docker_owner_has_multicast(const char *id)
+{
+	return strncmp(id, DOCKER_OWNER_PREFIX, strlen(DOCKER_OWNER_PREFIX)) ==
+	    0 &&
+	    strstr(id, DOCKER_MULTICAST_MARK) != NULL;
 }
 
 bool
@@ -37,7 +47,7 @@ docker_endpoint_ok(const struct ctl_endpoint *endpoint)
 {
 	if (!ctl_valid(CTL_ENDPOINT, endpoint, sizeof(*endpoint)))
 		return false;
-	/* With a tag: remove that pair (addr is 0), or make it for an owner. */
+	/* With a tag: find or remove that pair (addr is 0), or make it. */
 	if (docker_is_id(endpoint->tag, DOCKER_TAG_DIGITS))
 		return endpoint->addr == 0 || docker_is_owner(endpoint->owner);
 	if (endpoint->tag[0] != '\0')

@@ -6,8 +6,9 @@
 #   check.sh BUILD PACKAGE [STEP...]
 #
 # Each step needs the hosts as the steps before it leave them; "readme", "reinstall",
-# "first_host", "docker", "truth" and "move" start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
-# Net's router in WEAVER. DOCKER names a folder with another dockerd and docker-proxy.
+# "first_host", "docker", "truth", "changes", "random", "random_bookworm" and "move" start new ones.
+# "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave Net's router in WEAVER.
+# DOCKER names a folder with another dockerd and docker-proxy.
 # With KEEP=yes the hosts stay at the end.
 set -euo pipefail
 
@@ -120,7 +121,7 @@ has_addresses() { [ "$(on "$1" weavectl report | grep -c '"docker/ethwe/')" = "$
 check_addresses() {
 	local run=(docker run -d --init --net=weave) create=(docker network create -d weave --ipam-driver weave)
 
-	refused 1 'set mtu' "${create[@]}" -o com.docker.network.driver.mtu=9000 other
+	refused 1 'set mtu' "${create[@]}" --subnet 10.33.7.0/24 -o com.docker.network.driver.mtu=9000 other
 	refused 1 broadcast docker run --rm --net=weave --ip 10.32.255.255 busybox true
 	on 1 "${run[@]}" --name fixed --hostname node7 --ip 10.32.7.0 busybox httpd -f
 	eventually reaches 2 app-web-1 node7
@@ -156,14 +157,24 @@ check_networks() {
 	block 'More networks' | sed 's/, config: .*/}/' | on 1 sh -c 'mkdir /bare && cat >/bare/compose.yaml'
 	refused 1 'config: \[{subnet' env -C /bare docker compose up -d api
 	on 1 env -C /bare docker compose down
+	refused 1 'shop_front has that subnet' docker network create -d weave --ipam-driver weave --subnet 10.33.1.0/24 twin
+	on 1 docker network create -d weave --ipam-driver weave --subnet 10.33.1.128/25 inner
+	refused 1 conflicts docker network connect inner shop-api-1
+	on 1 docker network rm inner
+	on 1 env -C /shop docker compose up -d store
+	# shellcheck disable=SC2016
+	eventually on 1 sh -c 'test "$(docker exec shop-store-1 nslookup -type=a tasks.store | grep -c "^Address: 10.33.2.")" = 2'
+	on 1 env -C /shop docker compose rm -fs store
 	echo "ok: compose with two networks"
 }
 
 check_podman() {
-	local create=(podman network create -d weave -o dns=10.0.1.13)
+	local create dns n
 
 	hosts podman 3
 	on 2 weavectl peer token | on 3 sh -ec "$(commands containers podman)"
+	dns=$(on 3 sed -n 's/^dns: \(.*\):53/\1/p' /etc/weaved/weaved.conf)
+	create=(podman network create -d weave -o "dns=$dns")
 	eventually reaches 1 app-db-1 cache
 	engine=podman eventually reaches 3 cache db
 	on 3 podman run -d --name site --hostname node8 --network podman --network weave:ip=10.32.9.9 \
@@ -174,6 +185,16 @@ check_podman() {
 	refused 3 'not supported' "${create[@]}" --subnet 10.33.3.0/24 --ip-range 10.33.3.0/25 other
 	refused 3 'not supported' "${create[@]}" --subnet 10.33.3.0/24 --gateway 10.33.3.1 other
 
+	refused 3 'add --subnet' "${create[@]}" other
+
+	# podman lists the two name servers in a random order.
+	on 3 podman network create project
+	on 3 podman run -d --name own --network project busybox httpd -f
+	for n in 1 2 3 4 5 6; do
+		on 3 podman run --rm --network project --network weave --dns "$dns" busybox \
+		    sh -ec 'nc own 80 </dev/null; nc db 80 </dev/null' || fail "start $n lacks a name"
+	done
+
 	on 3 "${create[@]}" --subnet 10.33.1.0/24 front
 	on 3 "${create[@]}" --subnet 10.33.2.0/24 back
 	on 3 podman run -d --name both --network front --network back busybox httpd -f
@@ -182,7 +203,7 @@ check_podman() {
 	eventually is_told 2 shop-store-1 both 10.33.2.
 	on 3 podman run -d --name one --network front busybox httpd -f
 	engine=podman eventually is_told 3 one api 10.33.1.
-	on 3 podman rm -f -t 0 cache site both one
+	on 3 podman rm -f -t 0 cache site both one own
 	eventually unknown 1 'cache\|site\|both'
 	echo "ok: podman without Docker"
 }
@@ -555,10 +576,14 @@ step_move() {
 
 # shellcheck source=regress/engines/docker.sh
 . regress/engines/docker.sh
+# shellcheck source=regress/engines/addresses.sh
+. regress/engines/addresses.sh
+# shellcheck source=regress/engines/changes.sh
+. regress/engines/changes.sh
 # shellcheck source=regress/engines/truth.sh
 . regress/engines/truth.sh
 
-[ $# -gt 0 ] || set -- docker nginx restarts networks readme hosts libvirt lxc containers nomad attach remove reinstall first_host truth ${WEAVER:+move}
+[ $# -gt 0 ] || set -- docker nginx restarts networks readme hosts libvirt lxc containers nomad attach remove reinstall first_host truth changes random random_bookworm ${WEAVER:+move}
 [[ " $* " != *' nomad '* ]] || regress/cluster/tools.sh "$tools" nomad:nomad
 [ -n "${WEAVER:-}" ] || echo "WEAVER is not set, so the move from Weave Net is not tested"
 [ "${KEEP:-}" = yes ] || trap 'hosts down' EXIT

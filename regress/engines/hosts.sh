@@ -83,7 +83,7 @@ root() {
 	packages+=,iproute2,libbpf1,libbsd0,libjansson4,libnl-3-200,libseccomp2,libyaml-0-2
 	packages+=,libmnl0,libnftnl11,libsodium23,nftables,passwd,procps
 	case $release in
-	bookworm) packages+=,libevent-2.1-7,ipset,libpcap0.8 ;; # the last two for Weave Net
+	bookworm) packages+=,libevent-2.1-7,docker-compose,ipset,libpcap0.8 ;; # the last two for Weave Net
 	*)
 		packages+=,libevent-2.1-7t64,docker-cli,docker-compose,podman,netavark,aardvark-dns
 		packages+=,containernetworking-plugins,lxc,libvirt-daemon-system,libvirt-clients

@@ -1,7 +1,8 @@
 /*
  * What Docker sends to the docker process. An input that begins with "/" is a
  * call to the driver on each line: the path, a space, and the body. Any other
- * input has the answers to the watcher's three questions, divided by "|".
+ * input has Docker's events, a list and a description, divided by "|". That
+ * list is then also the answer to the questions of two calls.
  *
  * Each call gets one answer, which is JSON. The process makes no request that
  * would make the control process or the parent distrust it.
@@ -19,7 +20,9 @@
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/control/permissions.h"
+#include "weaved/docker/dockerd.h"
 #include "weaved/docker/driver.h"
+#include "weaved/docker/holders.h"
 #include "weaved/docker/orphans.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"
@@ -27,6 +30,9 @@
 
 #define INPUT_MAX 65536 /* fits into a socket's buffer */
 #define TURNS (INPUT_MAX / 4096 + 4) /* of the event loop, to read an input */
+#define ASKED_MAX 32
+#define ANSWERS_MAX \
+	64 /* for one input; failed questions are repeated for ever */
 #define RANGE 0x0a200000
 #define OWNER DOCKER_OWNER_PREFIX "1"
 
@@ -35,8 +41,11 @@ static struct {
 	const struct dispatch_entry *from_control;
 	uint32_t request; /* the type of the one that waits, or 0 */
 	uint32_t id; /* of that request */
-	bool asked[DOCKER_QUESTIONS];
+	uint32_t asked[ASKED_MAX]; /* the kinds of unanswered questions */
+	size_t nasked;
+	int events; /* Docker's end of their socket */
 	bool stopped; /* a question would make systemd start Docker again */
+	bool calling;
 	unsigned replies;
 } fake;
 
@@ -52,11 +61,12 @@ __wrap_proc_now(void)
 	return 1;
 }
 
-/* No pause takes time. */
+/* No pause takes time, but a search for the asker waits for its answers. */
 int
 __wrap_event_after(struct event *event, uint64_t ms)
 {
-	return event_add(event, &(struct timeval){0});
+	return event_add(
+	    event, &(struct timeval){.tv_sec = fake.calling ? 60 : 0});
 }
 
 void
@@ -64,10 +74,21 @@ __wrap_child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 {
 	const struct imsg_docker_ask *ask = data;
 
-	if (id == DOCKER_INSPECT &&
-	    (fake.stopped || !docker_is_id(ask->container, DOCKER_ID_DIGITS)))
+	if (type != IMSG_DOCKER_ASK)
+		return;
+	if (fake.stopped || fake.nasked == ASKED_MAX ||
+	    (ask->question == DOCKER_INSPECT &&
+		!docker_is_id(ask->container, DOCKER_ID_DIGITS)))
 		abort();
-	fake.asked[id] = true;
+	fake.asked[fake.nasked++] = ask->question;
+}
+
+const struct settings *
+__wrap_child_settings(void)
+{
+	static const struct settings settings = {.dns.port = 53};
+
+	return &settings;
 }
 
 void
@@ -155,68 +176,80 @@ grant(void)
 	return any;
 }
 
+/* Gives the text as the answer to the oldest question. */
 static void
-call(char *line)
+answer(const char *text)
 {
+	const uint32_t kind = fake.asked[0];
+	int pair[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == -1 ||
+	    (text != NULL && write(pair[0], text, strlen(text)) == -1))
+		abort();
+	memmove(fake.asked, fake.asked + 1, --fake.nasked * sizeof(kind));
+	dockerd_handle_answer(NULL, &(struct imsg){.fd = pair[1]});
+	if (kind == DOCKER_EVENTS && text != NULL)
+		fake.events = pair[0];
+	else
+		close(pair[0]);
+}
+
+/*
+ * Runs the process until it has nothing to do, or for this many answers. The
+ * texts are the answers by the kind of question.
+ */
+static void
+run(const char *const texts[DOCKER_QUESTIONS], size_t answers)
+{
+	for (int idle = 0; idle < TURNS; idle++) {
+		event_base_loop(fake.base, EVLOOP_NONBLOCK);
+		if (fake.nasked > 0 && answers > 0) {
+			answer(texts[fake.asked[0]]);
+			answers--;
+		} else if (!grant())
+			continue;
+		idle = 0;
+	}
+}
+
+static void
+call(char *line, const char *list)
+{
+	const char *const texts[DOCKER_QUESTIONS] = {[DOCKER_LIST_ALL] = list,
+	    [DOCKER_NETWORKS] = list,
+	    [DOCKER_INSPECT] = list};
 	struct evhttp_request *http = evhttp_request_new(NULL, NULL);
 
 	if ((http->uri_elems = evhttp_uri_parse(strsep(&line, " "))) != NULL) {
 		evbuffer_add_printf(
 		    http->input_buffer, "%s", line == NULL ? "" : line);
 		fake.replies = 0;
+		fake.calling = true;
 		driver_call(http, NULL);
-		grant();
+		run(texts, SIZE_MAX);
+		fake.calling = false;
 		if (fake.replies != 1)
 			abort();
 	}
 	evhttp_request_free(http);
 }
 
-/* Sends the text as Docker's answer. Returns Docker's end of the socket. */
-static int
-answer(enum docker_question question, const char *text)
-{
-	struct imsg imsg = {.hdr.id = question};
-	int pair[2];
-
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == -1 ||
-	    (text != NULL && write(pair[0], text, strlen(text)) == -1))
-		abort();
-	fake.asked[question] = false;
-	imsg.fd = pair[1];
-	watcher_handle_answer(NULL, &imsg);
-	return pair[0];
-}
-
+/* After the events have ended, the watcher must ask nothing more. */
 static void
-stop(int events)
+watch(const char *events, const char *list, const char *description)
 {
-	shutdown(events, SHUT_RDWR);
-	for (int i = 0; i < TURNS; i++)
-		event_base_loop(fake.base, EVLOOP_NONBLOCK);
+	const char *const texts[DOCKER_QUESTIONS] = {[DOCKER_EVENTS] = events,
+	    [DOCKER_LIST] = list,
+	    [DOCKER_LIST_ALL] = list,
+	    [DOCKER_INSPECT] = description};
+
+	watcher_start(true);
+	run(texts, ANSWERS_MAX);
+	close(fake.events);
+	run(texts, 0);
 	fake.stopped = true;
-}
-
-/*
- * Runs the watcher until it has nothing to do. Only the first container has the
- * description. Before the second one is described, the events end.
- */
-static void
-answer_requests(int events, const char *list, const char *description)
-{
-	for (int idle = 0; idle < TURNS; idle++) {
-		event_base_loop(fake.base, EVLOOP_NONBLOCK);
-		if (fake.asked[DOCKER_LIST])
-			close(answer(DOCKER_LIST, list));
-		else if (fake.asked[DOCKER_INSPECT]) {
-			if (description == NULL)
-				stop(events);
-			close(answer(DOCKER_INSPECT, description));
-			description = NULL;
-		} else if (!grant())
-			continue;
-		idle = 0;
-	}
+	run(texts, SIZE_MAX);
+	fake.stopped = false;
 }
 
 static void
@@ -229,13 +262,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char *text =
 	    strndup((const char *)data, size < INPUT_MAX ? size : INPUT_MAX);
-	char *rest = text, *list;
-	int events;
+	char *rest = text;
 
 	if (fake.base == NULL) {
 		fake.base = event_base_new();
 		log_init(quiet, NULL);
 		queue_init();
+		holders_init();
 		watcher_init();
 		orphans_remove();
 		ctlpipe_connect(-1);
@@ -245,15 +278,18 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	if (*text == '/')
 		while (rest != NULL)
-			call(strsep(&rest, "\n"));
+			call(strsep(&rest, "\n"), NULL);
 	else {
-		fake.stopped = false;
-		watcher_start();
-		events = answer(DOCKER_EVENTS, strsep(&rest, "|"));
-		list = strsep(&rest, "|");
-		answer_requests(events, list, rest);
-		stop(events);
-		close(events);
+		char pool[] = "/IpamDriver.RequestPool {}";
+		char address[] =
+		    "/IpamDriver.RequestAddress "
+		    "{\"PoolID\":\"weave-10.32.0.0/24-10.32.0.0/24\"}";
+		const char *events = strsep(&rest, "|");
+		const char *list = strsep(&rest, "|");
+
+		watch(events, list, rest);
+		call(pool, list);
+		call(address, list);
 	}
 	free(text);
 	return 0;

@@ -103,6 +103,8 @@ static const struct {
 	"a malformed id gets an error, and any address is valid"},
     {PROC_ENGINE, IMSG_IP_RELEASE,
 	"a malformed id or unknown address gets an error"},
+    {PROC_ENGINE, IMSG_HOLDER, "any address and hash are valid"},
+    {PROC_ENGINE, IMSG_ALONE, "any addresses are valid"},
     {PROC_ENGINE, IMSG_RMPEER, "the handler ends the name, and looks it up"},
     {PROC_ENGINE, IMSG_REMOVAL, "any peer ID and address are valid"},
     {PROC_ENGINE, IMSG_REMOVAL_DONE, "it has only numbers to pass on"},

@@ -12,6 +12,7 @@
 
 #include "common/log.h"
 #include "weaved/privsep/child.h"
+#include "weaved/docker/dockerd.h"
 #include "weaved/docker/dns_register.h"
 
 #define NAMES_MAX 256 /* of one container, on all its networks together */
@@ -208,8 +209,7 @@ void
 dns_register_container(
     const char *id, const json_t *description, void (*done)(const char *))
 {
-	json_t *networks = json_object_get(
-	    json_object_get(description, "NetworkSettings"), "Networks");
+	json_t *networks = dockerd_networks(description);
 	const json_t *state = json_object_get(description, "State"), *network;
 	const char *key;
 

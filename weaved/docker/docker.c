@@ -10,7 +10,9 @@
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/privsep/ctlpipe.h"
+#include "weaved/docker/dockerd.h"
 #include "weaved/docker/driver.h"
+#include "weaved/docker/holders.h"
 #include "weaved/docker/orphans.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"
@@ -27,9 +29,9 @@ static const struct dispatch_entry table[] = {
     DISPATCH_WITH_FD(IMSG_PIPE, struct imsg_pipe, handle_pipe),
     DISPATCH_FD(IMSG_DOCKER_LISTEN, handle_listen),
     DISPATCH_EMPTY(IMSG_DOCKER_RUNS, handle_docker_runs),
-    DISPATCH_FD(IMSG_DOCKER_ANSWER, watcher_handle_answer),
+    DISPATCH_FD(IMSG_DOCKER_ANSWER, dockerd_handle_answer),
     DISPATCH(
-	IMSG_DOCKER_FAILED, struct imsg_docker_failed, watcher_handle_failed),
+	IMSG_DOCKER_FAILED, struct imsg_docker_failed, dockerd_handle_failed),
 };
 
 static void
@@ -52,7 +54,7 @@ handle_listen(void *arg, struct imsg *imsg)
 static void
 handle_docker_runs(void *arg, struct imsg *imsg)
 {
-	watcher_start();
+	watcher_start(false);
 }
 
 /* tzset(3) and json_object_seed() read files, which the sandbox forbids. */
@@ -69,6 +71,7 @@ docker_main(void)
 	evhttp_set_allowed_methods(server, EVHTTP_REQ_POST);
 	evhttp_set_gencb(server, driver_call, NULL);
 	queue_init();
+	holders_init();
 	watcher_init();
 	orphans_remove();
 	child_run();

@@ -18,7 +18,6 @@ static struct {
 	struct ctl_port *list; /* the pairs that are yet to be removed */
 	size_t n, size;
 	size_t released;
-	bool done;
 } orphans;
 
 static request_done list_done, release_done;
@@ -78,11 +77,4 @@ release_next(void)
 		    "released the addresses of %zu containers that ended while the driver was stopped",
 		    orphans.released);
 	free(orphans.list);
-	orphans.done = true;
-}
-
-bool
-orphans_are_removed(void)
-{
-	return orphans.done;
 }

@@ -6,10 +6,7 @@
 #ifndef DOCKER_ORPHANS_H
 #define DOCKER_ORPHANS_H
 
-#include <stdbool.h>
-
 /* Begins to remove these pairs and to release their addresses. */
 void orphans_remove(void);
-bool orphans_are_removed(void);
 
 #endif

@@ -12,6 +12,7 @@
  */
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/privsep/ctlpipe.h"
@@ -115,6 +116,7 @@ store_row(struct request *request, uint32_t type, const void *row)
 	const struct ctl_ip_answer *answer = row;
 	const struct ctl_address *address = row;
 	const struct ctl_cause *cause = row;
+	const struct ctl_port *port = row;
 
 	if (type == CTL_CAUSE && cause->of == CTL_END)
 		request->cause = (enum cause)cause->cause;
@@ -122,6 +124,8 @@ store_row(struct request *request, uint32_t type, const void *row)
 		memcpy(&request->ipam, row, sizeof(request->ipam));
 	else if (type == CTL_IP_ANSWER)
 		request->address.addr = answer->addr;
+	else if (type == CTL_PORT)
+		memcpy(request->address.id, port->id, sizeof(port->id));
 	else if (type == CTL_ADDRESS &&
 	    address->addr == request->address.addr &&
 	    docker_is_owner(address->id))

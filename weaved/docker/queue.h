@@ -25,6 +25,8 @@ struct request {
 		struct ctl_ip ip;
 		struct ctl_endpoint endpoint;
 		struct ctl_name name;
+		struct ctl_holder holder;
+		struct ctl_alone alone;
 	} data;
 	size_t len;
 	/* The request fails if it has not been sent by this time, ms. */
@@ -39,7 +41,8 @@ struct request {
 	struct ctl_ipam ipam;
 	/*
 	 * The result of queue_lookup(): "id" is empty unless a container of
-	 * Docker has the address. A granted address is in "addr".
+	 * Docker has the address. A granted address is in "addr", and the owner
+	 * of a pair that was asked for in "id".
 	 */
 	struct ctl_address address;
 };

@@ -23,15 +23,21 @@
 static const char *const drivers[] = {"weave", "weavemesh"};
 #define DRIVERS (sizeof(drivers) / sizeof(drivers[0]))
 
+/* {"event":["start","connect","rename","update","kill","die","destroy"]} */
+#define EVENTS                                                         \
+	"/events?filters=%7B%22event%22:%5B%22start%22,%22connect%22," \
+	"%22rename%22,%22update%22,%22kill%22,%22die%22,%22destroy%22%5D%7D"
+
 static const char *const paths[DOCKER_QUESTIONS] = {
-    /* {"event":["start","connect","rename"]} */
-    [DOCKER_EVENTS] = ("/events?filters=%7B%22event%22:%5B%22start%22,"
-		       "%22connect%22,%22rename%22%5D%7D"),
+    [DOCKER_EVENTS] = EVENTS,
     [DOCKER_LIST] = "/containers/json",
+    [DOCKER_LIST_ALL] = "/containers/json?all=1",
+    [DOCKER_NETWORKS] = "/networks",
     [DOCKER_INSPECT] = "/containers/",
 };
 
 static int sockets[DRIVERS];
+static struct finding_slot nameless;
 
 bool
 docker_open(char error[CONF_ERROR_MAX])
@@ -67,6 +73,7 @@ docker_send_sockets(struct spawn *docker)
 {
 	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
 
+	finding_set(&nameless, REASON(NONE));
 	for (size_t i = 0; i < DRIVERS; i++)
 		spawn_send(
 		    docker, IMSG_DOCKER_LISTEN, 0, dup(sockets[i]), NULL, 0);
@@ -120,7 +127,7 @@ parent_handle_docker_request(void *arg, struct imsg *imsg)
 {
 	const struct imsg_docker_ask *message = imsg->data;
 	struct pipe *pipe = spawn_pipe(arg);
-	struct imsg_docker_failed failed = {.error = 0};
+	struct imsg_docker_failed failed;
 	int fd;
 
 	if (pipe == NULL || pipe_pending(pipe) > PENDING_MAX ||
@@ -128,16 +135,20 @@ parent_handle_docker_request(void *arg, struct imsg *imsg)
 		spawn_protocol_error(arg);
 		return;
 	}
-	/* If DNS names are off, the child needs no data from Docker. */
-	if (parent.conf->set.dns.port != 0) {
-		fd = send_request(message);
-		if (fd != -1) {
-			spawn_send(
-			    arg, IMSG_DOCKER_ANSWER, imsg->hdr.id, fd, NULL, 0);
-			return;
-		}
-		failed.error = (uint32_t)errno;
+	if ((fd = send_request(message)) != -1) {
+		spawn_send(arg, IMSG_DOCKER_ANSWER, imsg->hdr.id, fd, NULL, 0);
+		return;
 	}
+	failed.error = (uint32_t)errno;
 	spawn_send(
 	    arg, IMSG_DOCKER_FAILED, imsg->hdr.id, -1, &failed, sizeof(failed));
+}
+
+void
+parent_handle_docker_nameless(void *arg, struct imsg *imsg)
+{
+	finding_set(&nameless,
+	    imsg->hdr.id != 0 && parent.conf->set.dns.port != 0
+		? REASON(DOCKER_NAMELESS, parent.conf->docker_directory)
+		: REASON(NONE));
 }

@@ -115,6 +115,58 @@ send_list(const struct host *host, int fd)
 	dprintf(fd, "]");
 }
 
+/* Lists each container as Docker does with "all=1". */
+static void
+send_all(const struct host *host, int fd)
+{
+	json_t *list = json_array();
+	char pattern[256], id[80];
+	glob_t found;
+
+	snprintf(pattern, sizeof(pattern), "%s/container.*", host->directory);
+	glob(pattern, 0, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		json_t *root = json_load_file(found.gl_pathv[i], 0, NULL);
+		const bool runs = json_is_true(
+		    json_object_get(json_object_get(root, "State"), "Running"));
+
+		snprintf(id, sizeof(id), "%s%055d",
+		    strrchr(found.gl_pathv[i], '.') + 1, 0);
+		json_array_append_new(list,
+		    json_pack("{sss[O]sssO}", "Id", id, "Names",
+			json_object_get(root, "Name"), "State",
+			runs ? "running" : "exited", "NetworkSettings",
+			json_object_get(root, "NetworkSettings")));
+		json_decref(root);
+	}
+	globfree(&found);
+	dprintf(fd, OK);
+	json_dumpfd(list, fd, 0);
+	json_decref(list);
+}
+
+/* Docker locks a container while it joins a network. */
+static struct sockaddr_un
+lock_file(const struct host *host, int number)
+{
+	char name[32];
+
+	snprintf(name, sizeof(name), "lock.%d", number);
+	return docker_socket(host, name);
+}
+
+static bool
+is_locked(const struct host *host, const char *id)
+{
+	char digits[10];
+	int number;
+
+	strlcpy(digits, id, sizeof(digits));
+	number = (int)strtol(digits, NULL, 10);
+	return number == DOCKER_LOCKED ||
+	    access(lock_file(host, number).sun_path, F_OK) == 0;
+}
+
 static void
 send_description(const struct host *host, int fd, const char *id)
 {
@@ -156,10 +208,14 @@ serve(const struct host *host, int listener, int events)
 		} else if (strstr(text, "GET /containers/json ") != NULL) {
 			send_list(host, fd);
 			close(fd);
+		} else if (strstr(text, "GET /containers/json?all=1 ") !=
+		    NULL) {
+			send_all(host, fd);
+			close(fd);
 		} else if (strstr(text, "GET /networks ") != NULL) {
 			dprintf(fd, OK NETWORKS);
 			close(fd);
-		} else if (strstr(text, "/000999999") == NULL) {
+		} else if (!is_locked(host, text + strlen(inspect))) {
 			send_description(host, fd, text + strlen(inspect));
 			close(fd);
 		}
@@ -190,6 +246,12 @@ docker_start(struct host *host)
 	apis[host->number].events = events[1];
 	net_write_file(docker_socket(host, "docker.pid").sun_path, "1\n");
 	docker_call(host, "Plugin.Activate", "%s", "");
+}
+
+void
+docker_freeze(const struct host *host, bool on)
+{
+	ATF_REQUIRE(kill(apis[host->number].pid, on ? SIGSTOP : SIGCONT) == 0);
 }
 
 void
@@ -231,13 +293,17 @@ notify(const struct container *container, const char *action)
 	for (size_t i = 0; i < CONTAINER_NETWORKS; i++)
 		if (container->in[i].subnet[0] != '\0')
 			json_object_set_new(networks, container->in[i].subnet,
-			    json_pack("{sss[s]}", "IPAddress",
-				container->in[i].address, "Aliases",
-				container->alias));
-	root = json_pack("{ss+s{sb}s{ssss}s{so}}", "Name", "/", container->name,
-	    "State", "Running", container->running, "Config", "Hostname",
-	    container->hostname, "Domainname", "", "NetworkSettings",
-	    "Networks", networks);
+			    json_pack("{sssis[s]}", "IPAddress",
+				container->in[i].address, "IPPrefixLen",
+				(int)strtol(
+				    strchr(container->in[i].subnet, '/') + 1,
+				    NULL, 10),
+				"Aliases", container->alias));
+	root = json_pack("{ss+s{sb}s{ssss}s{so}s{s{ss}}}", "Name", "/",
+	    container->name, "State", "Running", container->running, "Config",
+	    "Hostname", container->hostname, "Domainname", "",
+	    "NetworkSettings", "Networks", networks, "HostConfig",
+	    "RestartPolicy", "Name", container->restarts ? "always" : "no");
 	docker_describe(
 	    container->host, container->number, text = json_dumps(root, 0));
 	free(text);
@@ -289,11 +355,16 @@ container_connect(struct container *container, size_t i)
 	struct joined *in = &container->in[i];
 	const char *len = strchr(in->subnet, '/');
 	struct host *host = container->host;
+	const struct sockaddr_un lock = lock_file(host, container->number);
 	char why[sizeof(docker_answer)];
 
-	if (!succeeded(docker_call(host, "IpamDriver.RequestAddress",
-		"{'PoolID':'weave-%s-%s','Address':'%s','Options':null}",
-		in->subnet, in->subnet, in->wanted)))
+	notify(container, NULL);
+	net_write_file(lock.sun_path, "");
+	docker_call(host, "IpamDriver.RequestAddress",
+	    "{'PoolID':'weave-%s-%s','Address':'%s','Options':null}",
+	    in->subnet, in->subnet, in->wanted);
+	unlink(lock.sun_path);
+	if (!succeeded(docker_answer))
 		return false;
 	ATF_REQUIRE(sscanf(strchr(docker_answer, '{'),
 			"{\"Address\":\"%15[0-9.]", in->address) == 1);

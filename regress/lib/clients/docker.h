@@ -32,6 +32,7 @@ struct container {
 	char hostname[32]; /* may be empty */
 	char alias[32]; /* may be empty */
 	bool running;
+	bool restarts; /* --restart always */
 	struct joined in[CONTAINER_NETWORKS];
 };
 
@@ -59,6 +60,8 @@ const char *docker_finish(int fd);
 
 /* Starts Docker's API on this host. If it runs, restarts it (live-restore). */
 void docker_start(struct host *host);
+/* Makes the API answer nothing, as while Docker starts, or answer again. */
+void docker_freeze(const struct host *host, bool on);
 /* Sets what the API says about a container; NULL if the container is gone. */
 void docker_describe(const struct host *host, int number, const char *json);
 /* Makes the list of containers 65 MiB long from now on. */

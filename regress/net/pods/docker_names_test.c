@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "regress/lib/clients/dig.h"
 #include "regress/lib/clients/docker.h"
@@ -247,6 +248,43 @@ TEST(long_answer_of_docker_is_survived)
 	NET_WAIT(host_log_has(host, "Docker's answer is too long"));
 	container_rename(&web, "shop");
 	NET_WAIT(exits_saying(host, "dns-lookup shop", 0, "10.32.0."));
+}
+
+TEST(container_has_its_name_although_that_cannot_be_saved)
+{
+	struct host *host = named_host();
+	struct container db;
+
+	net_run(host->ns, "mkdir %s/state/dns-names.new", host->directory);
+	start(&db, host, "db", ALL, "10.32.0.7");
+	NET_WAIT(exits_saying(host, "dns lookup db", 0, "10.32.0.7"));
+	NET_WAIT(exits_saying(host, "status", 0, "cannot save the DNS names"));
+
+	/* An operator's name is refused, and takes no other one with it. */
+	ATF_CHECK(
+	    exits_saying(host, "dns add manual 10.32.0.9", 1, "unchanged"));
+	ATF_CHECK(!exits_saying(host, "dns list", 0, "manual"));
+	ATF_CHECK(exits_saying(host, "dns lookup db", 0, "10.32.0.7"));
+
+	net_run(host->ns, "rmdir %s/state/dns-names.new", host->directory);
+	NET_WAIT(!exits_saying(host, "status", 0, "cannot save the DNS names"));
+	net_run(
+	    host->ns, "grep -q db.weave %s/state/dns-names", host->directory);
+}
+
+TEST(status_warns_while_docker_cannot_be_asked_for_names)
+{
+	static const char warning[] = "lack their DNS names";
+	struct host *host = unstarted_host();
+	struct container db;
+
+	ATF_REQUIRE(unlink(docker_socket(host, "docker.sock").sun_path) == 0);
+	host_start(host);
+	start(&db, host, "db", ALL, "10.32.0.7");
+	NET_WAIT(exits_saying(host, "status", 0, warning));
+	docker_start(host);
+	NET_WAIT(exits_saying(host, "dns lookup db", 0, "10.32.0.7"));
+	NET_WAIT(!exits_saying(host, "status", 0, warning));
 }
 
 /* All hosts give the container's own name, also after a restart of its host. */

@@ -78,8 +78,7 @@ TEST(containers_on_two_hosts_reach_each_other)
 	    docker_call(a, "IpamDriver.RequestPool", "{'Pool':'10.32.0.0/24'}"),
 	    DOCKER_POOL);
 	DOCKER_HAS(docker_call(a, "IpamDriver.RequestPool", "{'Pool':''}"),
-	    DOCKER_POOL);
-	DOCKER_HAS(docker_answer, "\"Pool\":\"0.0.0.0/0\"");
+	    "--subnet 10.32.0.");
 	DOCKER_HAS(docker_call(a, "NetworkDriver.CreateNetwork",
 		       "{'IPv4Data':[{'AddressSpace':'weavelocal'}]}"),
 	    " {}");
@@ -217,11 +216,11 @@ TEST(invalid_requests_are_refused)
 		"{'RequestAddressType':'com.docker.network.gateway'}}",
 		"no gateway"},
 	    {"NetworkDriver.CreateNetwork",
-		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'0.0.0.0/0'}],"
+		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'10.32.0.0/24'}],"
 		"'Options':{'com.docker.network.generic':{'com.docker.network.driver.mtu':'9000'}}}",
 		"set mtu"},
 	    {"NetworkDriver.CreateNetwork",
-		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'0.0.0.0/0'}],"
+		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'10.32.0.0/24'}],"
 		"'Options':{'com.docker.network.generic':{'encrypted':''}}}",
 		"option encrypted"},
 	    {"NetworkDriver.CreateNetwork",
@@ -233,7 +232,7 @@ TEST(invalid_requests_are_refused)
 		"'Options':{'com.docker.network.generic':{'works.weave.multicast':'true'}}}",
 		"cannot obey"},
 	    {"NetworkDriver.CreateNetwork",
-		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'0.0.0.0/0'}],"
+		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'10.32.0.0/24'}],"
 		"'Options':{'com.docker.network.generic':{'works.weave.multicast':'false'}}}",
 		"cannot obey"},
 	    {"NetworkDriver.CreateNetwork",
@@ -375,9 +374,11 @@ TEST(copy_starts_although_another_container_has_its_old_address)
 	struct container web, worker;
 
 	host_start(host);
-	ATF_REQUIRE(start(&web, host, ALL, ""));
+	ATF_REQUIRE(start(&web, host, "10.32.0.0/30", ""));
+	ATF_REQUIRE(start(&worker, host, "10.32.0.0/30", ""));
 	container_stop(&web);
-	ATF_REQUIRE(start(&worker, host, ALL, ""));
+	container_stop(&worker);
+	ATF_REQUIRE(container_start(&worker));
 	ATF_REQUIRE_STREQ("10.32.0.1", worker.in[0].address);
 	strlcpy(web.in[0].mac, "02:77:0a:20:00:01", sizeof(web.in[0].mac));
 	ATF_REQUIRE_MSG(container_start(&web), "%s", docker_answer);
@@ -461,22 +462,36 @@ TEST(only_orphans_are_removed)
 	net_run(host->ns, "test $(ip -o link | grep -c ': vethwl') = 2");
 }
 
-/* As with two networks of compose that have no subnets. */
-TEST(overlapping_networks_are_refused)
+#define FIRST_ID \
+	"1000000000000000000000000000000000000000000000000000000000000000"
+
+TEST(driver_may_restart_between_any_two_calls)
 {
+	static const char *const calls[][3] = {
+	    {"IpamDriver.RequestAddress", "{'PoolID':'" DOCKER_POOL "'}",
+		"10.32.0.1/24"},
+	    {"NetworkDriver.CreateEndpoint",
+		"{'EndpointID':'" FIRST_ID
+		"','Interface':{'Address':'10.32.0.1/24'}}",
+		"02:77:0a:20:00:01"},
+	    {"NetworkDriver.Join", "{'EndpointID':'" FIRST_ID "'}",
+		"224.0.0.0/4"},
+	    {"NetworkDriver.DeleteEndpoint", "{'EndpointID':'" FIRST_ID "'}",
+		" {}"},
+	    {"IpamDriver.ReleaseAddress",
+		"{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.1'}", " {}"},
+	};
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
-	struct container both;
 
 	host_start(host);
-	ATF_REQUIRE(start(&both, host, "10.32.0.0/25", ""));
-	strlcpy(both.in[1].subnet, ALL, sizeof(both.in[1].subnet));
-	ATF_CHECK(!container_connect(&both, 1));
-	DOCKER_HAS(docker_answer, "config: [{subnet:");
-	strlcpy(both.in[1].subnet, "10.32.0.128/25", sizeof(both.in[1].subnet));
-	ATF_CHECK(container_connect(&both, 1));
-	ATF_CHECK(strstr(docker_answer, "224.0.0.0") == NULL);
-	container_stop(&both);
-	ATF_CHECK(container_start(&both));
+	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
+		DOCKER_HAS(docker_call(host, calls[i][0], "%s", calls[i][1]),
+		    calls[i][2]);
+		host_kill(host, SIGKILL);
+		host_start(host);
+	}
+	ATF_CHECK(!exits_saying(host, "report", 0, "docker/ethwe/"));
+	ATF_CHECK(net_try(host->ns, "ip link | grep -q vethwl") != 0);
 }
 
 /* Alone, the first of two hosts has no addresses, so all requests wait. */
@@ -550,32 +565,26 @@ release(struct host *host, int last)
 	    " {}");
 }
 
-TEST(restarted_container_keeps_its_address)
+/* Docker tells no name here, and weaved has no setting dns. */
+TEST(address_waits_for_its_container)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
-	int first, second;
+	struct container web, db;
 
 	host_start(host);
-	ATF_REQUIRE(exits_saying(host, "ip allocate stays", 0, ""));
-	ATF_REQUIRE(exits_saying(host, "ip allocate test", 0, ""));
-	ATF_REQUIRE(exits_saying(host, "ip release test", 0, ""));
-	first = allocate(host, "");
-	release(host, first);
+	docker_start(host);
+	container_init(&web, host, "web", ALL);
+	container_init(&db, host, "db", ALL);
+	ATF_REQUIRE(container_start(&web));
+	container_stop(&web);
+	ATF_REQUIRE(container_start(&db));
+	ATF_CHECK_STREQ("10.32.0.2", db.in[0].address);
+	container_stop(&db);
 	host_stop(host);
 	host_start(host);
-	ATF_CHECK_EQ(first, allocate(host, ""));
-
-	ATF_REQUIRE(exits_saying(host, "ip release stays", 0, ""));
-	release(host, first);
-	ATF_CHECK_EQ(first, allocate(host, ""));
-
-	/* With names, the order of their starts does not matter. */
-	first = allocate(host, "web");
-	second = allocate(host, "db");
-	release(host, first);
-	release(host, second);
-	ATF_CHECK_EQ(second, allocate(host, "db"));
-	ATF_CHECK_EQ(first, allocate(host, "web"));
+	ATF_REQUIRE(container_start(&db) && container_start(&web));
+	ATF_CHECK_STREQ("10.32.0.1", web.in[0].address);
+	ATF_CHECK_STREQ("10.32.0.2", db.in[0].address);
 }
 
 TEST(neighbours_learn_the_new_mac_address_of_a_restarted_container)
@@ -660,53 +669,49 @@ TEST(address_follows_only_a_name_through_a_power_cut)
 	ATF_CHECK_EQ(web, allocate(host, "web"));
 }
 
+/* Starts the container as Docker does before its API answers. */
+static void
+start_at_boot(struct container *container)
+{
+	host_stop(container->host);
+	docker_freeze(container->host, true);
+	host_start(container->host);
+	ATF_REQUIRE(container_start(container));
+	docker_freeze(container->host, false);
+}
+
+/* The name is registered after the container has been reported to IPAM. */
+static void
+await_name(const struct container *container)
+{
+	char command[64];
+
+	snprintf(command, sizeof(command), "dns lookup %s", container->name);
+	NET_WAIT(exits_saying(
+	    container->host, command, 0, container->in[0].address));
+}
+
 TEST(only_container_keeps_its_address_when_docker_starts)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
-	int only;
+	struct container web, db;
 
+	host_option(host, "dns", "127.0.0.1:53");
 	host_start(host);
-	only = allocate(host, "");
-	release(host, only);
 	docker_start(host);
-	ATF_REQUIRE_EQ(only, allocate(host, ""));
+	container_init(&web, host, "web", ALL);
+	container_init(&db, host, "db", ALL);
+	web.restarts = db.restarts = true;
+	ATF_REQUIRE(container_start(&web));
+	await_name(&web);
+	container_stop(&web);
+	start_at_boot(&web);
+	ATF_CHECK_STREQ("10.32.0.1", web.in[0].address);
 
-	/* A shutdown stops the container, and a power cut does not. */
-	release(host, only);
-	cut_power(host);
-	ATF_REQUIRE_EQ(only, allocate(host, ""));
-	cut_power(host);
-	release(host, only);
-	ATF_CHECK_EQ(only, allocate(host, ""));
-}
-
-TEST(start_of_docker_ends_the_guessing)
-{
-	struct host *host = docker_host(net_new(NET_PLAIN), 1);
-	int first, second;
-
-	host_start(host);
-	first = allocate(host, "");
-	second = allocate(host, "");
-	/* After a crash, Docker releases the addresses at its next start. */
-	for (int crashed = 0; crashed < 2; crashed++) {
-		if (crashed)
-			docker_start(host);
-		release(host, first);
-		release(host, second);
-		if (!crashed)
-			docker_start(host);
-		ATF_CHECK((first = allocate(host, "")) > second);
-		ATF_CHECK((second = allocate(host, "")) > first);
-
-		/* "compose down" and "up" keep the new addresses. */
-		release(host, second);
-		release(host, first);
-		ATF_CHECK_EQ(first, allocate(host, ""));
-		ATF_CHECK_EQ(second, allocate(host, ""));
-	}
-	/* With live-restore, both have run on, and one is restarted. */
-	docker_start(host);
-	release(host, second);
-	ATF_CHECK_EQ(second, allocate(host, ""));
+	ATF_REQUIRE(container_start(&db));
+	await_name(&db);
+	container_stop(&web);
+	container_stop(&db);
+	start_at_boot(&db);
+	ATF_CHECK_STREQ("10.32.0.3", db.in[0].address);
 }

@@ -902,8 +902,10 @@ static const enum cause exempt[] = {
     CAUSE_GUARD_BROADCASTS, CAUSE_GUARD_MULTICAST,
     /* net/mesh/remember_test and net/firewall/firewall_test have these. */
     CAUSE_IPAM_RESTORED, CAUSE_DNS_DROPS,
-    /* net/pods/docker_names_test has this. */
-    CAUSE_DNS_BYPASSED,
+    /* net/pods/docker_names_test has these. */
+    CAUSE_DNS_BYPASSED, CAUSE_DOCKER_NAMELESS, CAUSE_NAMES_DISK,
+    /* unit/engine/engine_test has these. */
+    CAUSE_NAMES_DROPPED, CAUSE_NAMES_CLOCK,
     /* setup/setup_test has these. */
     CAUSE_LEAK_DROPPED, CAUSE_RANGE_ROUTED, CAUSE_ENTRY_REFUSED,
     CAUSE_GUARD_REFUSES,

@@ -1,9 +1,5 @@
 /* The driver's answers to Docker's calls. The test plays the daemon. */
-#include <event2/http.h>
-#include <event2/http_struct.h>
-
 #include "regress/unit/docker/docker_fixture.h"
-#include "weaved/docker/driver.h"
 
 #define POOL "'PoolID':'weave-10.32.0.0/12-10.32.0.0/12'"
 #define ZEROS "000000000000000000000000000000000000000000000000000000000000000"
@@ -15,35 +11,13 @@
 	"{" ENDPOINT(digit) ",'Interface':{'Address':'" address \
 			    "','MacAddress':'" mac "'}}"
 
-static char answer[1024];
+static const char *networks = "[]";
 
-FAKE(void, evhttp_send_reply, struct evhttp_request *http, int status,
-    const char *reason, struct evbuffer *unused)
+static void
+list_networks(struct question *question)
 {
-	const int len = snprintf(answer, sizeof(answer), "%d ", status);
-
-	evbuffer_remove(evhttp_request_get_output_buffer(http), answer + len,
-	    sizeof(answer) - (size_t)len - 1);
-}
-
-/* Makes a call, whose JSON has ' for ", and returns the status and the body. */
-static const char *
-ask(const char *path, const char *json)
-{
-	struct evhttp_request *http = evhttp_request_new(NULL, NULL);
-
-	http->uri_elems = evhttp_uri_new();
-	evhttp_uri_set_path(http->uri_elems, path);
-	for (const char *c = json; *c != '\0'; c++)
-		evbuffer_add(http->input_buffer, *c == '\'' ? "\"" : c, 1);
-	if (control.buf == NULL)
-		start_docker();
-	memset(answer, 0, sizeof(answer));
-	transcript();
-	driver_call(http, NULL);
-	advance(0);
-	evhttp_request_free(http);
-	return answer;
+	if (question->ask.question == DOCKER_NETWORKS)
+		docker_answers(question, networks);
 }
 
 static void
@@ -65,18 +39,59 @@ TEST(call_needs_a_known_path_and_mostly_an_object)
 TEST(pool_must_lie_within_the_range)
 {
 	static const char *const cases[][2] = {
-	    {"{}", "weave-10.32.0.0/16-10.32.0.0/16"},
 	    {"{'Pool':'10.33.0.0/16','SubPool':'10.33.1.0/24'}",
 		"weave-10.33.0.0/16-10.33.1.0/24"},
 	    {"{'Pool':'junk'}", "must be within 10.32.0.0/12"},
-	    {"{'SubPool':'junk'}", "must be within"},
-	    {"{'SubPool':'10.33.0.0/24'}", "must be within"},
+	    {"{'Pool':'10.33.0.0/16','SubPool':'junk'}", "must be within"},
+	    {"{'Pool':'10.32.0.0/16','SubPool':'10.33.0.0/24'}",
+		"must be within"},
 	    {"{'Pool':'10.0.0.0/24'}", "must be within"},
 	};
 
+	on_question = list_networks;
 	check_answers("/IpamDriver.RequestPool", cases, NROWS(cases));
 	refused_type = CTL_SHOW;
 	CHECK_HAS(ask("/IpamDriver.RequestPool", "{}"), "the daemon refuses");
+}
+
+#define LISTED(name, driver, pool)                                          \
+	"{'Name':'" name "','IPAM':{'Driver':'" driver "','Config':[{" pool \
+	"}]}}"
+
+TEST(network_needs_a_subnet_of_its_own)
+{
+	static const char *const cases[][2] = {
+	    {"{}", "has no subnet"},
+	    {"{'Pool':'0.0.0.0/0','SubPool':'10.33.0.0/24'}", "has no subnet"},
+	    {"{'Pool':'10.33.1.0/24'}", "network prod has that subnet"},
+	    {"{'Pool':'10.33.1.0/24','SubPool':'10.33.1.0/25'}", "PoolID"},
+	    {"{'Pool':'10.33.2.0/24'}", "PoolID"},
+	    {"{'Pool':'10.32.0.0/16'}", "PoolID"},
+	};
+
+	networks =
+	    "[" LISTED("prod", "weave", "'Subnet':'10.33.1.0/24'") "," LISTED(
+		"lan", "default", "'Subnet':'10.33.2.0/24'") "," LISTED("old",
+		"weavemesh", "'Subnet':'0.0.0.0/0'") "]";
+	on_question = list_networks;
+	check_answers("/IpamDriver.RequestPool", cases, NROWS(cases));
+
+	/* Docker's silence stops no network that has a subnet. */
+	on_question = NULL;
+	ask("/IpamDriver.RequestPool", cases[2][0]);
+	advance(2000);
+	CHECK_HAS(answer, "PoolID");
+}
+
+/* The range is 10.32.0.0/12, and its first /16 the default subnet. */
+TEST(refusal_shows_an_unused_subnet)
+{
+	networks = "[" LISTED("a", "weave", "'Subnet':'10.40.0.0/13'") "]";
+	on_question = list_networks;
+	for (int i = 0; i < 50; i++)
+		ATF_CHECK_MATCH(
+		    "--subnet 10.3[3-9].[0-9]+.0/24 .*subnet: 10.3[3-9].[0-9]+.0/24",
+		    ask("/IpamDriver.RequestPool", "{}"));
 }
 
 TEST(wanted_address_is_taken_only_from_an_earlier_process)
@@ -149,15 +164,17 @@ TEST(mac_derived_from_another_address_claims_that_address)
 	    "the daemon refuses");
 }
 
-TEST(only_a_known_container_has_overlapping_networks)
+/* The process that joins has seen no CreateEndpoint. */
+TEST(only_the_default_subnet_gets_multicast)
 {
-	static const char *const joins[][2] = {
-	    {"{" ENDPOINT("1") "}", "vethwg100000000"},
-	    {"{" ENDPOINT("1") ",'SandboxKey':'a'}", "vethwg100000000"},
-	    {"{" ENDPOINT("2") ",'SandboxKey':'a'}", "overlap"},
-	};
+	static const char request[] = "/IpamDriver.RequestAddress";
+	static const char join[] = "/NetworkDriver.Join";
 
-	ask("/NetworkDriver.CreateEndpoint", CREATE("1", "10.32.0.7/12", ""));
-	ask("/NetworkDriver.CreateEndpoint", CREATE("2", "10.32.0.8/24", ""));
-	check_answers("/NetworkDriver.Join", joins, NROWS(joins));
+	ask(request,
+	    "{'PoolID':'weave-10.32.0.0/16-10.32.1.0/24','Address':'10.32.0.7'}");
+	CHECK_HAS(ask(join, "{" ENDPOINT("1") "}"), "224.0.0.0/4");
+	ask(request,
+	    "{'PoolID':'weave-10.32.0.0/24-10.32.0.0/24','Address':'10.32.0.7'}");
+	CHECK_HAS(ask(join, "{" ENDPOINT("2") "}"), "vethwg200000000");
+	ATF_CHECK(strstr(answer, "224.0.0.0/4") == NULL);
 }

@@ -50,11 +50,8 @@ ask(uint32_t question, const char *container)
 	return take(&sent[IMSG_DOCKER_ANSWER]) > 0;
 }
 
-TEST(only_valid_requests_reach_docker_and_only_for_names)
+TEST(only_valid_requests_reach_docker)
 {
-	ATF_CHECK(!ask(DOCKER_LIST, ""));
-	ATF_CHECK_EQ(1, take(&sent[IMSG_DOCKER_FAILED]));
-	conf.set.dns.port = 53;
 	ATF_CHECK(!ask(DOCKER_INSPECT, "../images"));
 	ATF_CHECK(!ask(DOCKER_QUESTIONS, ""));
 	ATF_CHECK_EQ(2, take(&killed));
@@ -71,7 +68,6 @@ TEST(child_learns_why_a_request_has_failed)
 	} cases[] = {
 	    {"socket", EMFILE}, {"connect", ECONNREFUSED}, {"write", EPIPE}};
 
-	conf.set.dns.port = 53;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		refused_call = cases[i].call;
 		ATF_CHECK(!ask(DOCKER_LIST, ""));

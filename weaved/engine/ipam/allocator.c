@@ -111,7 +111,6 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 		ipam->conf.init = IPAM_INIT_OBSERVER;
 	ipam->owning = ring_owners(&ipam->ring, &ipam->nowning);
 	ports_start(ipam, now);
-	ipam->space.released.last_stop = now;
 	set_nickname(ipam, conf->name, conf->nickname);
 	ipam->synced = conf->host_ranges;
 	if (!ipam_publish_first(ipam) ||
@@ -285,19 +284,24 @@ ipam_forget(struct ipam *ipam, struct owner *owner)
 }
 
 void
-ipam_forget_stopped(struct ipam *ipam, struct owner *owner, uint64_t now)
+ipam_set_holder(
+    struct ipam *ipam, const struct ctl_holder *holder, uint64_t now)
 {
-	struct released *released = &ipam->space.released;
-	const uint32_t addr = owner->addr;
-	/* Both are 0 in a record from before a power cut. */
-	const bool has_run =
-	    owner->assigned_scan != 0 || owner->attached_scan != 0;
-	const bool may_return = docker_is_nameless_owner(owner->id) &&
-	    (has_run || released->docker_is_starting);
+	const struct owner *owner =
+	    owners_find_addr(&ipam->owners, holder->addr);
 
-	ipam_forget(ipam, owner);
-	if (may_return)
-		released_container_stopped(released, addr, now);
+	if (owner != NULL && docker_is_owner(owner->id) &&
+	    released_set_holder(&ipam->space.released, holder))
+		ipam_changed(ipam);
+	ipam_commit(ipam, now);
+}
+
+void
+ipam_set_alone(struct ipam *ipam, const struct ctl_alone *alone, uint64_t now)
+{
+	if (released_set_alone(&ipam->space.released, alone))
+		ipam_changed(ipam);
+	ipam_commit(ipam, now);
 }
 
 /*
@@ -325,8 +329,6 @@ adopt_store(struct ipam *ipam, struct store *store)
 	owners_init(&store->owners);
 	ipam->space.fixed = store->space.fixed;
 	ipam->space.released = store->space.released;
-	if (ipam->conf.rebooted)
-		released_docker_started(&ipam->space.released);
 	space_init(&store->space);
 	if (has_ring) {
 		ring_free(&ipam->ring);

@@ -312,6 +312,11 @@ void ipam_claim(struct ipam *ipam, uint32_t request, enum ipam_asker asker,
  */
 void ipam_release(struct ipam *ipam, uint32_t request, enum ipam_asker asker,
     const char *id, uint32_t addr, uint64_t now);
+/* These two take what the driver knows of Docker's containers (docker.h). */
+void ipam_set_holder(
+    struct ipam *ipam, const struct ctl_holder *holder, uint64_t now);
+void ipam_set_alone(
+    struct ipam *ipam, const struct ctl_alone *alone, uint64_t now);
 /*
  * Takes over the ranges of a peer that is gone. "peer" is the name or nickname
  * of that peer.

@@ -80,6 +80,8 @@ struct request {
 	 */
 	uint32_t scan;
 	uint64_t scan_until;
+	/* when it stops waiting for a peer's unreserved address, or 0 */
+	uint64_t reserved_at;
 	uint64_t peer; /* for a transfer: the peer that loses its ranges */
 
 	/* The fields below are set when the request is decided. */
@@ -298,8 +300,6 @@ bool ipam_awaits_ring(const struct ipam *ipam, uint64_t now);
 enum cause ipam_wait_cause(const struct ipam *ipam, uint64_t now);
 /* Removes the record, and frees its address unless that has another owner. */
 void ipam_forget(struct ipam *ipam, struct owner *owner);
-/* The same, for a container that may start again; see released.h. */
-void ipam_forget_stopped(struct ipam *ipam, struct owner *owner, uint64_t now);
 /*
  * Copies our ranges from ipam->ring to ipam->space. Returns false if out of
  * memory.

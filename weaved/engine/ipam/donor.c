@@ -84,6 +84,16 @@ take_donation(struct ipam *ipam, struct ip_range range, struct ip_range *given)
 	return space_donate(&ipam->space, range, given);
 }
 
+/*
+ * A peer that still has reserved addresses (space.h) gains nothing by ours. It
+ * says so by leaving out the subnet's first address, which is always even.
+ */
+static bool
+wants_unreserved(struct ip_range range)
+{
+	return range.end - range.start > 1 && range.start % 2 == 1;
+}
+
 /* Gives a peer free addresses of the range. Returns false if we cannot. */
 static bool
 donate(struct ipam *ipam, uint64_t to, struct ip_range range)
@@ -92,6 +102,9 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 	struct ip_range given;
 	const char *error;
 
+	if (wants_unreserved(range) &&
+	    !space_has_unreserved(&ipam->space, range))
+		return false;
 	if (!take_donation(ipam, range, &given))
 		return false;
 	if ((error = ring_grant(&ipam->ring, given, to)) != NULL) {

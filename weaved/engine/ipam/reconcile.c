@@ -353,16 +353,21 @@ is_exhausted(const struct ipam *ipam)
 		   &ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
 }
 
-/* Returns true if a container of Docker has the same name as the record's. */
+/* Returns true if the record is of an earlier run of the asking container. */
 static bool
-is_namesake(const struct request *request, const struct owner *owner)
+is_namesake(const struct ipam *ipam, const struct request *request,
+    const struct owner *owner)
 {
-	const char *name = docker_owner_name(request->owner);
-	const char *recorded = docker_owner_name(owner->id);
+	const struct released_address *entry;
 
-	return request->kind == REQUEST_ALLOCATE && name != NULL &&
-	    recorded != NULL && strcmp(name, recorded) == 0 &&
-	    subnet_contains(request->subnet, owner->addr);
+	if (request->kind != REQUEST_ALLOCATE ||
+	    docker_owner_name(request->owner) == NULL ||
+	    !subnet_contains(request->subnet, owner->addr))
+		return false;
+	entry = released_find(&ipam->space.released, owner->addr);
+	if (entry != NULL && entry->held)
+		return released_is_for(entry, request->owner);
+	return released_hash(owner->id) == released_hash(request->owner);
 }
 
 bool
@@ -372,7 +377,7 @@ ports_have_namesake(const struct ipam *ipam, const struct request *request)
 		return false;
 	for (struct owner *owner = owners_first(&ipam->owners, NULL);
 	    owner != NULL; owner = owners_next(owner, NULL))
-		if (is_namesake(request, owner))
+		if (is_namesake(ipam, request, owner))
 			return true;
 	return false;
 }
@@ -387,7 +392,7 @@ is_wanted(const struct ipam *ipam, const struct owner *owner)
 	const struct request *request;
 
 	TAILQ_FOREACH(request, &ipam->waiting, entry)
-		if (is_namesake(request, owner) ||
+		if (is_namesake(ipam, request, owner) ||
 		    (request->kind == REQUEST_CLAIM &&
 			request->addr == owner->addr))
 			return true;
@@ -414,7 +419,7 @@ free_gone(struct ipam *ipam, uint64_t now)
 		} else if (owner->assigned_scan < scan &&
 		    ports_may_free(
 			owner, exhausted || is_wanted(ipam, owner), now)) {
-			ipam_forget_stopped(ipam, owner, now);
+			ipam_forget(ipam, owner);
 			count++;
 		}
 	}

@@ -10,7 +10,6 @@
  */
 #include <string.h>
 
-#include "common/docker.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
 void
@@ -25,11 +24,6 @@ ipam_release(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 		return;
 	request->asker = asker;
 	request->addr = addr;
-	if (strcmp(name, DOCKER_STARTED_ID) == 0) {
-		released_docker_started(&ipam->space.released);
-		ipam_changed(ipam);
-		request_answer(ipam, request, &(struct ipam_answer){0});
-	}
 	requests_try(ipam, now);
 	ipam_commit(ipam, now);
 }
@@ -84,7 +78,7 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 			copy = owners_find(&request->released, id, owner->addr);
 			copy_lifetime(copy, owner);
 		}
-		ipam_forget_stopped(ipam, owner, now);
+		ipam_forget(ipam, owner);
 		ipam->ports.released = ipam->ports.asked;
 		request->count++;
 	}

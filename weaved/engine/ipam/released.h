@@ -3,11 +3,10 @@
  * keep an address that they have looked up. So its owner should get it back,
  * and nobody else while there are other addresses.
  *
- * A container of Docker has a new id at each start. From Docker 29 on, that id
- * has the container's name. Without a name we can only guess, as Docker's own
- * bridge does, that a starting container is the one that has stopped. When
- * Docker itself starts, it starts the containers that have stopped with it in
- * any order. So it gets a guess only where a subnet had just one of them.
+ * A container of Docker has a new id at each start, and is recognised by its
+ * name. The id has that name if the driver knew who was asking. In any case the
+ * driver reports the name once the container runs (CTL_HOLDER), which makes the
+ * entry before the release.
  */
 #ifndef ENGINE_IPAM_RELEASED_H
 #define ENGINE_IPAM_RELEASED_H
@@ -16,26 +15,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/docker.h"
+
 #define RELEASED_PODS_MAX 64
 #define RELEASED_DOCKER_MAX 1024 /* a bridge has no more ports */
-
-/* A shutdown stops all containers this close together; systemd allows 90 s. */
-#define RELEASED_TOGETHER_MS 120000
-
-/* Whether any container without a name may have an address. These are saved. */
-enum guess {
-	GUESS_NEVER,
-	GUESS_UNTIL_START, /* yes, until Docker starts again */
-	GUESS_LATEST, /* yes, and its container was among the last to stop */
-	GUESS_IF_ALONE, /* it was GUESS_LATEST when Docker started */
-	GUESSES
-};
 
 struct released_address {
 	uint64_t owner; /* see released_hash() */
 	uint32_t addr;
 	bool by_docker; /* only such entries are saved */
-	enum guess guess;
+	bool held; /* "owner" has the address now */
+	bool alone; /* see struct ctl_alone */
 };
 
 /* An entry stays while its address is in use again. */
@@ -43,8 +33,6 @@ struct released {
 	/* the oldest first */
 	struct released_address list[RELEASED_PODS_MAX + RELEASED_DOCKER_MAX];
 	size_t n;
-	uint64_t last_stop; /* of a nameless container, or else our start, ms */
-	bool docker_is_starting; /* it has not asked for an address yet */
 };
 
 /* Is the same for all ids of a container with a name. The state file has it. */
@@ -54,12 +42,18 @@ void released_add(struct released *released, struct released_address entry);
 /* Returns NULL if the address has no entry. */
 const struct released_address *released_find(
     const struct released *released, uint32_t addr);
+/* Returns true if this id is known to be the entry's owner. */
+bool released_is_for(const struct released_address *entry, const char *id);
 
-/* Call this after the release of a container without a name. */
-void released_container_stopped(
-    struct released *released, uint32_t addr, uint64_t now);
-void released_docker_started(struct released *released);
-/* Call this for each allocation. Returns true if the id may get a guess. */
-bool released_begin_guess(struct released *released, const char *id);
+/* Records that "id" has got addr from the addresses "start" to "end" - 1. */
+void released_taken(struct released *released, uint32_t addr, const char *id,
+    uint32_t start, uint32_t end);
+/* Records that addr is free. "id" is NULL if nobody has used it. */
+void released_freed(struct released *released, uint32_t addr, const char *id);
+/* These two return true if an entry has changed. */
+bool released_set_holder(
+    struct released *released, const struct ctl_holder *holder);
+bool released_set_alone(
+    struct released *released, const struct ctl_alone *alone);
 
 #endif

@@ -18,10 +18,12 @@
  * 2. If the id has an address in the subnet, return that again.
  * 3. Wait for the first ring, and for conf.hold_time to pass.
  * 4. Take a free address of ours. Scan the ports first if any is foreign.
- * 5. Otherwise scan the ports, which frees addresses of dead containers.
- * 6. Otherwise ask a peer (donor.c), chosen at random and weighted by its free
+ * 5. If ours are reserved for stopped containers (space.h), ask the peers for
+ *    unreserved ones. If none come, take the oldest reserved one.
+ * 6. Otherwise scan the ports, which frees addresses of dead containers.
+ * 7. Otherwise ask a peer (donor.c), chosen at random and weighted by its free
  *    addresses. A donation changes the ring; after a denial we ask the next.
- * 7. If no peer has any, take the fixed address of a stopped container.
+ * 8. If no peer has any, take the fixed address of a stopped container.
  *
  * Invariant: no client and no peer learns of a change that a crash could undo.
  * If the save fails or misses the deadline, a decided request is undone and
@@ -62,6 +64,8 @@ struct asked {
  * than the kubelet's pause between two attempts.
  */
 #define UNANSWERED_MS 45000
+/* how long a request that could take a reserved address waits for peers, ms */
+#define UNRESERVED_MS 2000
 
 /* State of one pass over the waiting requests. */
 struct round {
@@ -72,7 +76,8 @@ struct round {
 
 static void try_allocate(struct ipam *, struct request *, struct round *);
 static void ask_once_per_round(struct ipam *, struct request *, struct round *);
-static void ask_peers(struct ipam *, struct subnet, struct reason *);
+static void ask_peers(
+    struct ipam *, struct subnet, struct ip_range, struct reason *);
 static void record_failure(
     struct ipam *, const struct request *, const struct reason *);
 static uint64_t count_offered(const struct ipam *);
@@ -448,6 +453,8 @@ needs_retry(const struct request *request)
 	case CAUSE_IPAM_RESTORED:
 	case CAUSE_IPAM_LISTENING:
 		return true;
+	case CAUSE_IPAM_ASKED:
+		return request->reserved_at != 0;
 	default:
 		return false;
 	}
@@ -563,6 +570,22 @@ owned_in(const struct ipam *ipam, const char *id, struct ip_range range)
 }
 
 /*
+ * Asks a peer for unreserved addresses; donor.c tells that from the range.
+ * Returns false if no peer is left to ask, or if the time is up.
+ */
+static bool
+await_unreserved(struct ipam *ipam, struct request *request, uint64_t now)
+{
+	if (request->reserved_at == 0)
+		request->reserved_at = now + UNRESERVED_MS;
+	if (now >= request->reserved_at)
+		return false;
+	ask_peers(ipam, request->subnet, ipam_host_addresses(request->subnet),
+	    &request->reason);
+	return request->reason.cause == CAUSE_IPAM_ASKED;
+}
+
+/*
  * Marks an address as used, or returns false if the request must wait. Takes
  * the fixed address of a stopped container only if no peer has a free address.
  */
@@ -582,6 +605,10 @@ take_address(struct ipam *ipam, struct request *request, struct round *round,
 		return false;
 	if (space_allocate(&ipam->space, range, request->owner, addr))
 		return true;
+	if (space_has_reserved(&ipam->space, range))
+		return !await_unreserved(ipam, request, round->now) &&
+		    space_allocate_reserved(
+			&ipam->space, range, request->owner, addr);
 	if (ipam->owners.n > 0 && ports_await(ipam, request, round->now))
 		return false;
 	ask_once_per_round(ipam, request, round);
@@ -656,7 +683,8 @@ ask_once_per_round(
 	if (asked == NULL) {
 		asked = &round->asked[round->n++];
 		asked->subnet = request->subnet;
-		ask_peers(ipam, request->subnet, &asked->reason);
+		ask_peers(ipam, request->subnet, subnet_range(request->subnet),
+		    &asked->reason);
 	}
 	request->reason = asked->reason;
 }
@@ -823,11 +851,12 @@ list_candidates(
 }
 
 /*
- * Asks for addresses of the subnet, from the first peer that can be reached.
- * Writes to *reason what the clients' requests wait for.
+ * Asks the first peer that can be reached for addresses in this range of the
+ * subnet. Writes to *reason what the clients' requests wait for.
  */
 static void
-ask_peers(struct ipam *ipam, struct subnet subnet, struct reason *reason)
+ask_peers(struct ipam *ipam, struct subnet subnet, struct ip_range range,
+    struct reason *reason)
 {
 	char text[SUBNET_STRLEN], peer[IPAM_PEER_TEXT];
 	struct candidate *list;
@@ -844,7 +873,7 @@ ask_peers(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 		reason_set(reason, CAUSE_NO_MEMORY);
 		return;
 	}
-	n = list_candidates(ipam, subnet_range(subnet), list);
+	n = list_candidates(ipam, range, list);
 	if (n == 0)
 		reason_set(reason, CAUSE_IPAM_FULL, text);
 	else
@@ -853,8 +882,7 @@ ask_peers(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 	for (size_t i = 0; i < n; i++) {
 		if (i > 0 && list[i].peer == list[i - 1].peer)
 			continue;
-		if (!ipam_request_space(
-			ipam, list[i].peer, subnet_range(subnet)))
+		if (!ipam_request_space(ipam, list[i].peer, range))
 			continue;
 		reason_set(reason, CAUSE_IPAM_ASKED, text,
 		    ipam_peer_text(ipam, list[i].peer, peer, sizeof(peer)));

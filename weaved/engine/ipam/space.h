@@ -63,14 +63,21 @@ bool space_set_owned(
 
 /*
  * Marks the lowest free address in range as used. Returns false if there is
- * none. An address that another owner has released lately is chosen only if no
- * other is free, because packets for that owner may still be on their way. A
+ * none. An address that another pod has released lately is chosen only if no
+ * other is free, because packets for that pod may still be on their way. A
  * fixed address is never chosen.
  *
- * A container of Docker gets its own address back, or a guess; see released.h.
+ * An address that a container of Docker has released is "reserved": only that
+ * container gets it, and gets it first. See released.h.
  */
 bool space_allocate(struct space *space, struct ip_range range,
     const char *owner, uint32_t *addr);
+/* The same for the address that has been reserved for the longest time. */
+bool space_allocate_reserved(struct space *space, struct ip_range range,
+    const char *owner, uint32_t *addr);
+/* These two look at the free addresses that are not fixed. */
+bool space_has_reserved(const struct space *space, struct ip_range range);
+bool space_has_unreserved(const struct space *space, struct ip_range range);
 /* The same for a fixed address, which is an ordinary one from then on. */
 bool space_allocate_fixed(
     struct space *space, struct ip_range range, uint32_t *addr);
@@ -112,8 +119,8 @@ size_t space_list_owned(
 /*
  * Chooses free addresses in "range" for a peer that asks for space
  * (protocol-weave.md 10.6), and removes them from our own addresses.
- * Chooses a fixed address only if no other is free. Returns false if no address
- * in "range" is free or memory is short.
+ * Chooses a reserved or fixed address only if no other is free. Returns false
+ * if no address in "range" is free or memory is short.
  */
 bool space_donate(
     struct space *space, struct ip_range range, struct ip_range *given);

@@ -18,6 +18,9 @@
 #define RELEASED_END "released"
 #define RELEASED_END_LEN (sizeof(RELEASED_END) - 1)
 #define RELEASED_LEN 13 /* bytes of one entry */
+/* An entry's flags. The lowest two bits are not read; see store.h. */
+#define RELEASED_HELD 0x04
+#define RELEASED_ALONE 0x08
 
 static void
 put_address(
@@ -61,7 +64,8 @@ put_released(struct gob_encoder *enc, const struct released *released)
 		bytes_put_uint(enc, entry->addr, 4);
 		bytes_put_uint(enc, entry->owner, 8);
 		bytes_put_uint(enc,
-		    released->docker_is_starting ? GUESS_NEVER : entry->guess,
+		    (entry->held ? RELEASED_HELD : 0) |
+			(entry->alone ? RELEASED_ALONE : 0),
 		    1);
 		n++;
 	}
@@ -153,10 +157,13 @@ read_released(struct released *released, const uint8_t *state, size_t len)
 		return;
 	for (in.p = state + len - n * RELEASED_LEN; n > 0; n--) {
 		struct released_address entry = {.by_docker = true};
+		uint64_t flags;
 
 		entry.addr = (uint32_t)bytes_take_uint(&in, 4);
 		entry.owner = bytes_take_uint(&in, 8);
-		entry.guess = (enum guess)(bytes_take_uint(&in, 1) % GUESSES);
+		flags = bytes_take_uint(&in, 1);
+		entry.held = (flags & RELEASED_HELD) != 0;
+		entry.alone = (flags & RELEASED_ALONE) != 0;
 		released_add(released, entry);
 	}
 }

@@ -7,7 +7,7 @@
  * 	name 8   start 4   end 4   uid 8
  * 	length of the next four lines 4
  * 	state as it is gossiped (messages.h)
- * 	for each address that Docker released: address 4, owner 8, guess 1
+ * 	for each address that Docker released: address 4, owner 8, flags 1
  * 	if there are any: their number 4; then "released"
  * 	for each address that has an owner: enum owner_port 1; then "ports"
  * 	number of addresses 4
@@ -18,7 +18,8 @@
  * "weave/fixed/address".
  *
  * Formats 1 to 4 have nothing after the gossiped state, and formats 5 to 10 no
- * released addresses.
+ * released addresses. Format 11 may have a number from 0 to 3 as their flags,
+ * which is ignored.
  */
 #ifndef ENGINE_IPAM_STORE_H
 #define ENGINE_IPAM_STORE_H

@@ -1,109 +1,179 @@
-/* Which address a container without a name gets when Docker has started. */
+/* Who gets the address that a container of Docker has released. */
 #include <stdio.h>
 
-#include "common/docker.h"
+#include "regress/lib/fakes/ipams.h"
 #include "regress/lib/test.h"
-#include "weaved/engine/ipam/space.h"
 
-static const struct ip_range front = {100, 150}, back = {150, 200};
-static struct space space;
-static uint64_t now;
+#define A(n) (0x0a200000u + (n))
+#define WEB 1 /* hashes of names */
+#define DB 2
 
-static void
-own_subnets(void)
+static struct ipams net;
+static char id[64]; /* of the container that has started last */
+
+/* A container has a new id at each start. "name" is the id's last part. */
+static uint32_t
+start_on(size_t node, const char *name)
 {
-	space_init(&space);
-	ATF_REQUIRE(space_set_owned(
-	    &space, &(struct ip_range){front.start, back.end}, 1));
-}
+	static unsigned serial;
 
-/* A container has a new id at each start. */
-static const char *
-new_id(void)
-{
-	static char id[64];
-	static unsigned n;
-
-	snprintf(id, sizeof(id), DOCKER_OWNER_PREFIX "%012x", n++);
-	return id;
+	snprintf(id, sizeof(id), DOCKER_OWNER_PREFIX "%x%s", serial++, name);
+	return ipams_allocate(&net, node, id);
 }
 
 static uint32_t
-start_in(struct ip_range subnet)
+start_as(uint32_t hash)
 {
-	uint32_t addr = 0;
+	char name[16];
 
-	ATF_REQUIRE(space_allocate(&space, subnet, new_id(), &addr));
+	snprintf(name, sizeof(name), DOCKER_NAME_FORMAT, hash);
+	return start_on(0, name);
+}
+
+static void
+stop_last(void)
+{
+	ATF_REQUIRE(ipams_release(&net, 0, id));
+}
+
+static void
+report_holder(uint32_t addr, uint32_t hash)
+{
+	ipam_set_holder(
+	    net.nodes[0].ipam, &(struct ctl_holder){addr, hash}, net.now);
+	ipams_converge(&net);
+}
+
+/* Starts a container that becomes known only afterwards, and is alone. */
+static uint32_t
+start_alone(void)
+{
+	const uint32_t addr = start_on(0, "");
+
+	report_holder(addr, WEB);
+	ipam_set_alone(net.nodes[0].ipam, &(struct ctl_alone){{addr}}, net.now);
+	ipams_converge(&net);
 	return addr;
 }
 
 static void
-stop_after(uint64_t ms, uint32_t addr)
+cut_power(void)
 {
-	now += ms;
-	ATF_REQUIRE(space_release(&space, addr, new_id()));
-	released_container_stopped(&space.released, addr, now);
+	ipams_kill(&net, 0);
+	net.nodes[0].conf.rebooted = true;
+	ipams_start(&net, 0);
 }
 
-TEST(each_subnet_has_a_guess_of_its_own)
+TEST(unknown_container_gets_no_old_address)
 {
-	uint32_t proxy, db, cache;
-
-	own_subnets();
-	proxy = start_in(front);
-	db = start_in(back);
-	cache = start_in(back);
-	stop_after(0, proxy);
-	stop_after(0, db);
-	stop_after(0, cache);
-	released_docker_started(&space.released);
-	ATF_CHECK(start_in(back) > cache);
-	ATF_CHECK_EQ(proxy, start_in(front));
-	ATF_CHECK(start_in(back) > cache);
-	space_free(&space);
+	ipams_start_seeded(&net, 1);
+	ATF_CHECK_EQ(A(1), start_on(0, ""));
+	stop_last();
+	ATF_CHECK_EQ(A(2), start_on(0, ""));
+	stop_last();
+	ATF_CHECK_EQ(A(3), start_on(0, DOCKER_NAME_ALONE));
+	stop_last();
+	ATF_CHECK_EQ(A(4), start_on(0, DOCKER_NAME_ALONE));
+	ipams_free(&net);
 }
 
-TEST(job_that_ended_earlier_costs_no_server_its_address)
+TEST(address_follows_the_name_that_was_reported_last)
 {
-	uint32_t job, server;
+	ipams_start_seeded(&net, 1);
+	report_holder(start_as(DB), WEB);
+	cut_power();
+	stop_last();
+	ATF_CHECK_EQ(A(2), start_as(DB));
+	ATF_CHECK_EQ(A(1), start_as(WEB));
 
-	own_subnets();
-	job = start_in(front);
-	server = start_in(front);
-	stop_after(0, job);
-	stop_after(RELEASED_TOGETHER_MS + 1, server);
-	released_docker_started(&space.released);
-	ATF_CHECK_EQ(server, start_in(front));
-	ATF_CHECK(start_in(front) > server);
-	space_free(&space);
+	/* Only the driver's own addresses have a holder. */
+	report_holder(ipams_allocate(&net, 0, "pod"), 3);
+	ATF_REQUIRE(ipams_release(&net, 0, "pod"));
+	report_holder(A(9), 3);
+	ATF_CHECK_EQ(A(4), start_as(3));
+	ipams_free(&net);
 }
 
-TEST(container_that_is_slow_to_stop_is_not_alone)
+TEST(container_that_is_alone_keeps_its_address_through_power_cuts)
 {
-	uint32_t web, db;
-
-	own_subnets();
-	web = start_in(front);
-	db = start_in(front);
-	stop_after(RELEASED_TOGETHER_MS, web);
-	stop_after(RELEASED_TOGETHER_MS, db);
-	released_docker_started(&space.released);
-	ATF_CHECK(start_in(front) > db);
-	space_free(&space);
+	ipams_start_seeded(&net, 1);
+	start_as(DB);
+	stop_last();
+	ATF_REQUIRE_EQ(A(2), start_alone());
+	/* Docker may release the address first, or not. */
+	for (int releases = 0; releases < 2; releases++) {
+		cut_power();
+		if (releases)
+			stop_last();
+		ATF_CHECK_EQ(A(2), start_on(0, DOCKER_NAME_ALONE));
+	}
+	stop_last();
+	ATF_CHECK_EQ(A(2), start_as(WEB));
+	ipams_free(&net);
 }
 
-TEST(container_with_a_fixed_address_does_not_count)
+TEST(second_container_ends_being_alone_before_it_is_reported)
 {
-	const uint32_t db = front.end - 1;
-	uint32_t web;
+	ipams_start_seeded(&net, 1);
+	start_alone();
+	stop_last();
+	start_as(DB);
+	cut_power();
+	ATF_CHECK_EQ(A(3), start_on(0, DOCKER_NAME_ALONE));
+	ipams_free(&net);
+}
 
-	own_subnets();
-	web = start_in(front);
-	ATF_REQUIRE(space_claim(&space, db));
-	space_mark_fixed(&space, db);
-	stop_after(0, web);
-	stop_after(0, db);
-	released_docker_started(&space.released);
-	ATF_CHECK_EQ(web, start_in(front));
-	space_free(&space);
+TEST(running_container_is_remembered_however_many_others_end)
+{
+	static struct released released;
+
+	released_set_holder(&released, &(struct ctl_holder){A(1), WEB});
+	for (uint32_t i = 0; i < 2 * RELEASED_DOCKER_MAX; i++)
+		released_freed(&released, A(2 + i), DOCKER_OWNER_PREFIX "1");
+	ATF_CHECK(released_find(&released, A(1)) != NULL);
+	ATF_CHECK_EQ(RELEASED_DOCKER_MAX, released.n);
+}
+
+/* Each host begins with half of the 254 addresses. */
+TEST(no_address_is_used_again_while_any_host_has_a_new_one)
+{
+	bool used[256] = {0};
+	uint32_t addr, theirs;
+
+	ipams_start_seeded(&net, 2);
+	theirs = start_on(1, "-0");
+	ATF_REQUIRE(ipams_release(&net, 1, id));
+	used[theirs - A(0)] = true;
+	for (int i = 1; i < 254; i++) {
+		ATF_REQUIRE((addr = start_on(0, "")) != 0);
+		ATF_REQUIRE_MSG(!used[addr - A(0)], "after %d starts", i);
+		used[addr - A(0)] = true;
+		stop_last();
+	}
+	/* Then a host takes its own oldest one, and none of another host. */
+	ATF_CHECK_EQ(A(1), start_on(0, ""));
+	ATF_CHECK_EQ(theirs, start_on(1, "-0"));
+	ipams_free(&net);
+}
+
+static bool
+drop_all(const struct ipams_message *message)
+{
+	return true;
+}
+
+TEST(silent_peer_keeps_no_container_from_an_old_address)
+{
+	uint64_t began;
+
+	ipams_start_seeded(&net, 2);
+	for (int i = 1; i < 128; i++) {
+		start_on(0, "");
+		stop_last();
+	}
+	net.drop = drop_all;
+	began = net.now;
+	ATF_CHECK_EQ(A(1), start_on(0, ""));
+	ATF_CHECK(net.now - began <= 4000);
+	ipams_free(&net);
 }
