@@ -106,7 +106,12 @@ struct ctl_selecting {
 	char policy[CTL_OBJECT_MAX];
 };
 
-/* Connections that network policies refused in the last ten minutes. */
+/* The answer to CTL_DENIED has each refusal of this time before it. */
+struct ctl_denied_period {
+	uint32_t seconds;
+};
+
+/* A connection that network policies have refused. */
 struct ctl_denial {
 	uint64_t packets;
 	uint32_t client_addr;
@@ -169,6 +174,17 @@ struct ctl_refused {
 	char namespace[64];
 };
 
+/* Namespaces without default deny. Each direction has at least one row. */
+struct ctl_open_namespaces {
+	uint32_t ingress; /* 0 for egress */
+	char names[4092]; /* each is followed by a blank */
+};
+
+/* Sent only if weaved has to enforce policies. */
+struct ctl_trail {
+	uint32_t on; /* the setting flow-trail */
+};
+
 /* How many ClusterNetworkPolicies there are. Sent only if that is known. */
 struct ctl_tiers {
 	uint32_t admin;
@@ -204,6 +220,12 @@ struct ctl_pod {
 	char namespace[64];
 	char name[256];
 };
+
+/*
+ * Returns true for a namespace of "kubectl weave test". Its pods forge an
+ * address on purpose, and their flows say nothing about the cluster.
+ */
+bool ctl_is_test_namespace(const char *namespace);
 
 /* With the value "no" on a namespace, exempts its pods from the guard. */
 #define CTL_GUARD_ANNOTATION "weaved/guard"

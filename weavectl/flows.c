@@ -10,6 +10,7 @@
  *
  * and for "try":
  *
+ *   Opens           flows that are refused now, and would pass
  *   Selects         for each policy, the workloads that it selects
  *   Passing         number of flows that pass now
  *   Namespaces      the same, for each policy's namespace
@@ -165,18 +166,21 @@ concerns_namespace(const json_t *flow, const char *namespace)
 }
 
 /*
- * Removes what concerns only other namespaces from a list of the answer.
- * Subtracts removed losses from the total "Lost".
+ * Removes from a list of the answer what is older than "seconds", or concerns
+ * only other namespaces, unless "namespace" is NULL. Subtracts removed losses
+ * from the total "Lost".
  */
 static void
-keep_namespace(json_t *answer, const char *key, const char *namespace)
+filter_list(
+    json_t *answer, const char *key, const char *namespace, uint64_t seconds)
 {
 	json_t *kept = json_array(), *item;
 	json_int_t lost = member_int(answer, "Lost");
 	size_t i;
 
 	json_array_foreach(json_object_get(answer, key), i, item)
-		if (concerns_namespace(item, namespace))
+		if ((uint64_t)member_int(item, "SecondsAgo") <= seconds &&
+		    (namespace == NULL || concerns_namespace(item, namespace)))
 			json_array_append(kept, item);
 		else
 			lost -= member_int(item, "Lost");
@@ -318,15 +322,16 @@ flows_show(struct call *call)
 	const struct ctl_flows request = {CTL_FLOWS_LIST};
 	const char *namespace = call->options[OPTION_NAMESPACE];
 	char age[TEXT_AGE_MAX];
+	uint64_t seconds = UINT64_MAX;
 	json_t *answer;
 
+	if (!policy_read_since(call, &seconds))
+		return EXIT_USAGE;
 	if ((answer = query_flows(call, &request)) == NULL)
 		return EXIT_FAILED;
-	if (namespace != NULL) {
-		keep_namespace(answer, "Flows", namespace);
-		keep_namespace(answer, "FromOwnNode", namespace);
-		keep_namespace(answer, "Losses", namespace);
-	}
+	filter_list(answer, "Flows", namespace, seconds);
+	filter_list(answer, "FromOwnNode", namespace, seconds);
+	filter_list(answer, "Losses", namespace, seconds);
 	json_object_del(answer, "Namespaces");
 	json_object_del(answer, "Passing");
 	json_object_del(answer, "Uncertain");
@@ -519,17 +524,27 @@ int
 flows_print_trial(json_t *answer)
 {
 	const json_t *flows = json_object_get(answer, "Flows"), *flow;
+	const json_t *opened = json_object_get(answer, "Opens");
 	char age[TEXT_AGE_MAX];
 	int status;
 	size_t i;
 
 	json_array_foreach(flows, i, flow)
 		print_refusal(flow);
+	json_array_foreach(opened, i, flow) {
+		printf("would allow   ");
+		print_flow(flow, stdout);
+		printf(", refused now, last seen %s ago\n",
+		    text_age((uint64_t)member_int(flow, "SecondsAgo"), age));
+	}
 	status = conclude(answer, stdout);
 	if (status == EXIT_UNCERTAIN)
 		printf("Cannot tell whether flows would be refused.");
 	else
 		printf("%zu flows would be refused.", json_array_size(flows));
+	if (json_array_size(opened) > 0)
+		printf(
+		    " %zu refused flows would pass.", json_array_size(opened));
 	printf(" Recorded for %s. Nothing was changed.\n",
 	    text_age((uint64_t)member_int(answer, "RecordedSeconds"), age));
 	return status;

@@ -573,10 +573,22 @@ refusing_side_text(const struct ctl_denial *row)
 	return "policies that have changed since";
 }
 
+/* Returns since when the list of refusals is complete, or NULL if unknown. */
+static const char *
+complete_since(const struct report *report, char buf[TEXT_TIME_MAX])
+{
+	const struct ctl_denied_period *row =
+	    report->rows[CTL_DENIED_PERIOD].data;
+
+	return row != NULL ? text_time_utc(report->now - row->seconds, buf)
+			   : NULL;
+}
+
 void
 output_denials_text(const struct report *report, FILE *out)
 {
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
+	char since[TEXT_TIME_MAX];
 	const struct ctl_decider *decider;
 	const struct ctl_denial *row;
 	uint32_t at_client = 0; /* position of the client */
@@ -611,6 +623,8 @@ output_denials_text(const struct report *report, FILE *out)
 		print_notes(report, at_client, CTL_NOTE_DNS, "", out);
 		at_client += ENDS;
 	}
+	if (complete_since(report, since) != NULL)
+		fprintf(out, "The list is complete since %s.\n", since);
 }
 
 json_t *
@@ -654,6 +668,15 @@ output_denials_json(const struct report *report)
 		at_client += ENDS;
 	}
 	return rows;
+}
+
+json_t *
+output_denials_period_json(const struct report *report)
+{
+	char since[TEXT_TIME_MAX];
+
+	return json_pack("{s:s?, s:o}", "Since", complete_since(report, since),
+	    "Refusals", output_denials_json(report));
 }
 
 void

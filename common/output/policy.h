@@ -35,6 +35,8 @@ struct json_t *output_verdicts_json(const struct report *report);
 /* Show the answer to CTL_DENIED: connections that were refused lately. */
 void output_denials_text(const struct report *report, FILE *out);
 struct json_t *output_denials_json(const struct report *report);
+/* Returns that list as "Refusals", and as "Since" the time that it covers. */
+struct json_t *output_denials_period_json(const struct report *report);
 /* Show the answer to CTL_ANSWERS: the addresses that pods got from DNS. */
 void output_answers_text(const struct report *report, FILE *out);
 struct json_t *output_answers_json(const struct report *report);

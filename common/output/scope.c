@@ -36,37 +36,6 @@ output_scope_line(const struct report *report, int width, FILE *out)
 	fputc('\n', out);
 }
 
-void
-output_scope_limits(const struct report *report, int indent, FILE *out)
-{
-	static const char *const clear[SCOPES] = {
-	    "all traffic to the nodes' own addresses: hostNetwork, hostPort, NodePort",
-	    "traffic from a node or hostNetwork pod to another node's own address",
-	    "traffic with machines outside the cluster"};
-	const struct ctl_scope *row = find_row(report);
-
-	if (row == NULL || row->in_force >= SCOPES)
-		return;
-	fprintf(
-	    out, "%*sNOT ENCRYPTED: %s\n", indent, "", clear[row->in_force]);
-	if (row->in_force == SCOPE_POD_TO_POD)
-		return;
-	if (!row->ipv6 && report_ip6map(report)->prefix.family != 0)
-		fprintf(out,
-		    "%*sNOT ENCRYPTED: IPv6 traffic to the nodes' own addresses\n",
-		    indent, "");
-	if (row->covered < row->nodes)
-		fprintf(out,
-		    "%*sNOT IN FORCE: with %u of the other nodes; see weavectl status\n",
-		    indent, "", row->nodes - row->covered);
-	fprintf(out, "%*sNOT ENCRYPTED: traffic to further addresses of nodes",
-	    indent, "");
-	for (size_t i = 0; i < MIN(row->exempt.n, CTL_EXEMPT_PORTS_MAX); i++)
-		fprintf(out, "%s%u", i == 0 ? ", and to the ports " : ", ",
-		    row->exempt.list[i]);
-	fputc('\n', out);
-}
-
 json_t *
 output_scope_json(const struct report *report)
 {

@@ -9,8 +9,6 @@
 
 /* Prints nothing outside Kubernetes. "width" is that of the labels. */
 void output_scope_line(const struct report *report, int width, FILE *out);
-/* Adds what is not encrypted, for auditors. */
-void output_scope_limits(const struct report *report, int indent, FILE *out);
 /* Returns NULL outside Kubernetes. */
 json_t *output_scope_json(const struct report *report);
 

@@ -12,7 +12,7 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	/* Earlier inputs stay in the table, so each has a later time. */
-	static struct answers_time moment = {1000, 1000000};
+	static struct moment moment = {1000, 1000000};
 	char *text = NULL;
 	FILE *out;
 

@@ -201,7 +201,7 @@ pass_time(const struct step *step)
 	step_fill(step, &seconds, sizeof(seconds));
 	it.now += UINT64_C(1000) * seconds;
 	refusals_tick(it.cluster, it.now);
-	refusals_list(it.now, on_row, NULL);
+	refusals_list(it.now, SIZE_MAX, on_row, NULL);
 }
 
 static void

@@ -37,11 +37,11 @@ check_links() {		# page
 }
 
 # Files in backquotes that begin with a folder of the source tree. Words in
-# capitals stand for any name, and two names in "weaved/" are annotations.
+# capitals stand for any name, and three names in "weaved/" are annotations or labels.
 check_files() {		# page
 	tr -s '\n' ' ' <"$1" | tr '`' '\n' | sed 's/ .*//' |
 	    grep -E '^(common|docs|etc|man|regress|weave-net|weavectl|weaved)/' |
-	    grep -v '[A-Z][A-Z]\|^weaved/bridge-address\|^weaved/outside-peers' |
+	    grep -v '[A-Z][A-Z]\|^weaved/bridge-address\|^weaved/outside-peers\|^weaved/workload' |
 	    sort -u | while read -r name; do
 		# shellcheck disable=SC2086 # it may be a pattern
 		ls -d $name >/dev/null 2>&1 || echo "$1: there is no $name"

@@ -31,6 +31,8 @@ main(void)
 	ADD(CTL_NETPOL, ctl_netpol, .state = CTL_NETPOL_ENFORCED);
 	ADD(CTL_REFUSED, ctl_refused, .namespace = "shop");
 	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);
+	ADD(CTL_SCOPE, ctl_scope, .nodes = 1);
+	ADD(CTL_PASSWORD, ctl_password, .written = 1);
 	ADD(CTL_PROCESS, ctl_process, .name = "engine");
 	ADD(CTL_LANE, ctl_lane, .number = 0);
 	ADD(CTL_CONNECTION, ctl_connection, .has_peer = 1, .peer = 2);

@@ -14,14 +14,6 @@ struct search {
 	struct ipnet gateway; /* the bridge of the node that has the address */
 };
 
-/* See NODES_ONLY_PORTS in weaved/netcfg/scope/table.c. */
-static bool
-is_exempt_only_for_nodes(uint16_t port)
-{
-	return port == 22 || port == 2379 || port == 2380 || port == 7946 ||
-	    port == 10250;
-}
-
 static bool
 is_exempt(const struct ctl_scope *scope, uint16_t port)
 {
@@ -126,7 +118,7 @@ examine(struct trace *trace, uint32_t needed, const char *whose,
 		    "nodes, and not of those that weavectl status names");
 	else if (is_exempt(scope, trace->at.port) &&
 	    (needed == SCOPE_NODE_TO_NODE ||
-		!is_exempt_only_for_nodes(trace->at.port)))
+		!ctl_is_exempt_only_for_nodes(trace->at.port)))
 		doctor_advise(check, "the port is in encryption-exempt-ports");
 	else if (is_trusted(trace))
 		doctor_advise(check, "both nodes are in trusted-subnets");

@@ -81,6 +81,8 @@ static const struct request_kind kinds[] = {
 	"report pods"},
     {CTL_DENIED, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_DENIED, NULL,
 	"list refused connections"},
+    {CTL_NAMESPACES, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_NAMESPACES, NULL,
+	"list the namespaces without default deny"},
     {CTL_ANSWERS, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_ANSWERS, NULL,
 	"list the DNS answers of pods"},
     {CTL_FLOWS, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_FLOWS, NULL,

@@ -80,7 +80,8 @@ static const struct counter_family counter_families[] = {
 	"Gossip channels that this host does not use, but relays for other "
 	"peers."},
     {"mesh.handshake.failed.", "weaved_handshake_failures_total", "counter",
-	"cause", "Handshakes that failed, by cause."},
+	"cause",
+	"Handshakes that failed, by cause. A wrong password counts unless its address proves the right one within 10 s."},
     {"mesh.ended.", "weaved_connections_ended_total", "counter", "cause",
 	"Established connections that ended, by cause."},
     {"mesh.rekeys", "weaved_rekeys_total", "counter", NULL,
@@ -347,13 +348,46 @@ print_guard(const struct report *report, FILE *out)
 	    "Ports of the bridge that are exempt from the guard or not pods.",
 	    row->unguarded);
 	prom_family(out, refused, "counter",
-	    "Frames of this host's pods that the guard refused.");
+	    "Frames of this host's pods that the guard refused, except those of "
+	    "kubectl weave test.");
 	for (size_t i = 0; i < CTL_REFUSALS; i++) {
 		fputs(refused, out);
 		prom_label(out, '{', "reason", ctl_refusals[i].word);
 		fputc('}', out);
 		prom_value(out, (double)row->refused[i]);
 	}
+}
+
+static void
+print_encryption(const struct report *report, FILE *out)
+{
+	static const char changed[] = "weaved_password_timestamp_seconds";
+	const struct ctl_scope *scope = report->rows[CTL_SCOPE].data;
+	const struct ctl_password *password;
+
+	prom_single(out, "weaved_encryption_enabled", "gauge",
+	    "Whether this host has a password.", report->status.encryption);
+	prom_family(out, changed, "gauge",
+	    "When the password's file was written, or else when this host "
+	    "first used the password.");
+	REPORT_FOREACH(password, report, CTL_PASSWORD) {
+		if (password->written == 0)
+			continue;
+		fputs(changed, out);
+		prom_label(out, '{', "password",
+		    password->hardened ? "hardened" : "common");
+		fputc('}', out);
+		prom_value(out, (double)password->written);
+	}
+	if (scope == NULL)
+		return;
+	prom_family(out, "weaved_encryption_scope_info", "gauge",
+	    "The encryption scope that is in force, or none.");
+	fputs("weaved_encryption_scope_info", out);
+	prom_label(out, '{', "scope",
+	    report->status.encryption ? ctl_scope_name(scope->in_force)
+				      : "none");
+	fputs("} 1\n", out);
 }
 
 static bool
@@ -496,6 +530,7 @@ metrics_print(const struct report *report, FILE *out)
 	print_weave_ipam(report, out);
 	print_build(report, out);
 	print_node(report, out);
+	print_encryption(report, out);
 	print_policies(report, out);
 	print_guard(report, out);
 	print_processes(report, out);

@@ -39,8 +39,9 @@ static int print_readyz(const struct report *, FILE *);
 const struct view views[VIEWS] = {
     {"/", MAP_PARTS, CACHE_MS, false, HTML, .print = page_print,
 	.refresh = "10"},
-    {"/metrics", READY_PARTS | FINDINGS_PARTS | CTL_SHOW_COUNTERS, CACHE_MS,
-	true, "text/plain; version=0.0.4; charset=utf-8",
+    {"/metrics",
+	READY_PARTS | FINDINGS_PARTS | CTL_SHOW_COUNTERS | CTL_SHOW_SECURITY,
+	CACHE_MS, true, "text/plain; version=0.0.4; charset=utf-8",
 	.print = print_metrics},
     {"/healthz", CTL_SHOW_STATUS, CACHE_MS, true, TEXT, .print = print_healthz},
     {"/readyz", READY_PARTS, CACHE_MS, true, TEXT, .print = print_readyz},

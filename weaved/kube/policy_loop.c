@@ -15,6 +15,8 @@
  * in "asked". A client that comes during a round is in "waiting" until the next
  * one, so that its answer is not older than its request.
  */
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <string.h>
 
@@ -26,12 +28,14 @@
 #include "weaved/kube/flows/recorder.h"
 #include "weaved/kube/name_servers.h"
 #include "weaved/kube/policy/compile/enforce.h"
+#include "weaved/kube/policy/default_deny.h"
 #include "weaved/kube/policy/dns/aliases.h"
 #include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/refusals.h"
 #include "weaved/kube/policy_loop.h"
-#include "weaved/kube/saved_answers.h"
+#include "weaved/kube/saved/saved_answers.h"
+#include "weaved/kube/saved/saved_refusals.h"
 #include "weaved/kube/tier_definition.h"
 #include "weaved/privsep/child.h"
 
@@ -88,8 +92,8 @@ static struct {
 } policies;
 
 static dispatch_handler handle_status, handle_explain, handle_pod,
-    handle_denied, handle_answers, handle_learned, handle_alias,
-    handle_over_budget, handle_pod_address;
+    handle_denied, handle_namespaces, handle_answers, handle_learned,
+    handle_alias, handle_over_budget, handle_pod_address;
 
 static void policies_reconcile(void);
 static void policies_refresh(void);
@@ -125,6 +129,7 @@ static const struct dispatch_entry service_table[] = {
     DISPATCH(IMSG_EXPLAIN, struct ctl_explain, handle_explain),
     DISPATCH(IMSG_POD, struct ctl_pod, handle_pod),
     DISPATCH_EMPTY(IMSG_DENIED, handle_denied),
+    DISPATCH_EMPTY(IMSG_NAMESPACES, handle_namespaces),
     DISPATCH(IMSG_ANSWERS, struct ctl_answers, handle_answers),
     DISPATCH(IMSG_FLOWS, struct ctl_flows, recorder_handle_request),
     DISPATCH(IMSG_FLOWS_COPY, struct imsg_flows_copy, recorder_handle_copy),
@@ -152,6 +157,7 @@ policies_init(void (*warn)(struct reason *, struct reason *))
 	netcfgpipe_init(&netcfgpipe_ops);
 	recorder_init(&policies.service, policies_reconcile);
 	saved_answers_init();
+	saved_refusals_init();
 }
 
 void
@@ -355,18 +361,21 @@ service_row(void *arg, uint32_t type, const void *row, size_t len)
 	pipe_row(policies.service, *id, type, row, len);
 }
 
-static bool
-service_has_room(void)
+/* Returns how many more rows of a list the pipe takes. */
+static size_t
+service_room(void)
 {
-	return policies.service != NULL &&
-	    pipe_pending(policies.service) < SERVICE_PENDING_MAX;
+	if (policies.service == NULL)
+		return 0;
+	return SERVICE_PENDING_MAX -
+	    MIN(pipe_pending(policies.service), SERVICE_PENDING_MAX);
 }
 
 /* Like service_row(), but cuts a list that would overflow the pipe. */
 static void
 service_row_if_room(void *arg, uint32_t type, const void *row, size_t len)
 {
-	if (service_has_room())
+	if (service_room() > 0)
 		service_row(arg, type, row, len);
 }
 
@@ -421,6 +430,20 @@ handle_explain(void *arg, struct imsg *imsg)
 }
 
 static void
+handle_namespaces(void *arg, struct imsg *imsg)
+{
+	if (policies.enforcer == NULL)
+		service_end(imsg->hdr.id, REASON(NO_KUBE));
+	else if (!enforcer_synced(policies.enforcer))
+		service_end(imsg->hdr.id, REASON(POLICIES_READING));
+	else if (!default_deny_list(enforcer_cluster(policies.enforcer),
+		     service_row, &imsg->hdr.id))
+		service_end(imsg->hdr.id, REASON(NO_MEMORY));
+	else
+		service_end(imsg->hdr.id, REASON(NONE));
+}
+
+static void
 handle_pod(void *arg, struct imsg *imsg)
 {
 	if (!ctl_valid(CTL_POD, imsg->data, imsg->len)) {
@@ -444,7 +467,7 @@ pod_bind_done(void *arg, uint32_t id, bool done)
 static void
 pod_announce(void *arg, const struct pod_address *pod)
 {
-	if (service_has_room())
+	if (service_room() > 0)
 		pipe_send(policies.service, IMSG_POD_ADDRESS, 0, -1, pod,
 		    sizeof(*pod));
 }
@@ -478,6 +501,12 @@ handle_pod_address(void *arg, struct imsg *imsg)
 	}
 }
 
+static bool
+can_evaluate_refusals(void)
+{
+	return policies.connected && enforcer_synced(policies.enforcer);
+}
+
 static void
 handle_denied(void *arg, struct imsg *imsg)
 {
@@ -487,7 +516,7 @@ handle_denied(void *arg, struct imsg *imsg)
 		service_end(imsg->hdr.id, REASON(NO_KUBE));
 		return;
 	}
-	if (!policies.connected || waiting->n == REQUESTS_MAX) {
+	if (!can_evaluate_refusals() || waiting->n == REQUESTS_MAX) {
 		service_end(imsg->hdr.id, REASON(POLICIES_READING));
 		return;
 	}
@@ -502,7 +531,7 @@ handle_denied(void *arg, struct imsg *imsg)
 static void
 denied_ask(void)
 {
-	if (policies.polling || !policies.connected ||
+	if (policies.polling || !can_evaluate_refusals() ||
 	    (policies.waiting.n == 0 && proc_now() < policies.poll_at))
 		return;
 	policies.polling = true;
@@ -512,16 +541,15 @@ denied_ask(void)
 	netcfgpipe_send(POLICY_DENIED_ASK, NULL, 0);
 }
 
-/*
- * Ignores the entry until pods and policies are known; the kernel reports it
- * again.
- */
 static void
 denied_row(const struct policy_denied *denied)
 {
-	if (enforcer_synced(policies.enforcer))
-		refusals_take(
-		    enforcer_cluster(policies.enforcer), denied, proc_now());
+	struct policy_denied added = *denied;
+
+	if (enforcer_synced(policies.enforcer) &&
+	    (added.packets = refusals_take(
+		 enforcer_cluster(policies.enforcer), denied, proc_now())) > 0)
+		recorder_take_refusal(&added);
 	/*
 	 * Protocol 0 marks the sum of what did not fit in the kernel's table.
 	 */
@@ -538,12 +566,14 @@ denied_end(const struct reason *why)
 {
 	for (size_t i = 0; i < policies.asked.n; i++) {
 		if (why->cause == CAUSE_NONE && policies.service != NULL)
-			refusals_list(proc_now(), service_row_if_room,
+			refusals_list(proc_now(), service_room(), service_row,
 			    &policies.asked.ids[i]);
 		service_end(policies.asked.ids[i], why);
 	}
 	policies.asked.n = 0;
 	policies.polling = false;
+	saved_refusals_update();
+	recorder_flush();
 	if (policies.connected) {
 		denied_ask();
 		return;

@@ -65,6 +65,7 @@ static struct save saves[STATE_FILES] = {
     SAVE(STATE_FILE_RANGES, DISK_CHANGES, begin_ranges),
     SAVE(STATE_FILE_ADDRBOOK, DISK_RECORDS, begin_save),
     SAVE(STATE_FILE_ANSWERS, DISK_RECORDS, begin_save),
+    SAVE(STATE_FILE_REFUSALS, DISK_RECORDS, begin_save),
 };
 
 static bool ipam_damage_reported; /* by the current engine */
@@ -338,7 +339,7 @@ file_of_message(const struct spawn *child, const struct imsg *imsg)
 	    files[which].complete)
 		return NULL;
 	if (imsg->hdr.type == IMSG_FILE_APPEND && which != STATE_FILE_FLOWS &&
-	    which != STATE_FILE_ANSWERS)
+	    which != STATE_FILE_ANSWERS && which != STATE_FILE_REFUSALS)
 		return NULL;
 	return &files[which];
 }

@@ -30,7 +30,7 @@ struct line {
 	struct writer_job job;
 	unsigned to;
 	enum log_level level;
-	char date[32];
+	char date[32]; /* empty for a line without date and level */
 	char text[LOG_LINE_MAX];
 };
 
@@ -70,8 +70,11 @@ write_line(struct writer_job *job)
 	char text[sizeof(line->date) + sizeof(line->text) + 16];
 
 	if (line->to & TO_STDERR) {
-		snprintf(text, sizeof(text), "%s %s %s\n", line->date,
-		    log_level_name(line->level), line->text);
+		if (line->date[0] == '\0')
+			snprintf(text, sizeof(text), "%s\n", line->text);
+		else
+			snprintf(text, sizeof(text), "%s %s %s\n", line->date,
+			    log_level_name(line->level), line->text);
 		write_stderr(text);
 	}
 	if (line->to & TO_JOURNAL) {
@@ -109,7 +112,7 @@ await_room(void)
 }
 
 static void
-put_line(enum log_level level, const char *text)
+put_line(enum log_level level, const char *text, bool bare)
 {
 	struct line line = {{write_line, free_line}, logging.to, level}, *copy;
 	struct timespec now;
@@ -121,6 +124,8 @@ put_line(enum log_level level, const char *text)
 	len = strftime(line.date, sizeof(line.date), "%Y-%m-%dT%H:%M:%S", &tm);
 	snprintf(line.date + len, sizeof(line.date) - len, ".%03ldZ",
 	    now.tv_nsec / 1000000);
+	if (bare)
+		line.date[0] = '\0';
 	strlcpy(line.text, text, sizeof(line.text));
 	if (logging.writer == NULL) {
 		write_line(&line.job);
@@ -144,22 +149,34 @@ report_dropped(void)
 	    "parent: dropped %llu log lines, because nothing read them",
 	    logging.dropped);
 	logging.dropped = 0;
-	put_line(LOGLEVEL_WARNING, text);
+	put_line(LOGLEVEL_WARNING, text, false);
 }
 
 static void
-take_line(void *arg, enum log_level level, const char *text)
+put_or_drop(enum log_level level, const char *text, bool bare)
 {
 	const int error = errno;
 
 	pthread_mutex_lock(&lock);
 	if (await_room()) {
 		report_dropped();
-		put_line(level, text);
+		put_line(level, text, bare);
 	} else
 		logging.dropped++;
 	pthread_mutex_unlock(&lock);
 	errno = error;
+}
+
+static void
+take_line(void *arg, enum log_level level, const char *text)
+{
+	put_or_drop(level, text, false);
+}
+
+void
+logging_write_bare(const char *text)
+{
+	put_or_drop(LOGLEVEL_INFO, text, true);
 }
 
 void

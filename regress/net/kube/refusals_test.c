@@ -2,6 +2,7 @@
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -22,7 +23,10 @@ begin(void)
 	struct net *net = net_new(NET_ENCRYPTED);
 
 	api = kubeapi_new(net_host(net));
-	host_start(node = tenants_node(api, net));
+	node = tenants_node(api, net);
+	host_option(node, "flows", "yes");
+	host_option(node, "flow-trail", "yes");
+	host_start(node);
 	tenants_pod(api, scanner = net_pod(node, 1376), "evil", "scanner");
 	tenants_pod(api, target = net_pod(node, 1376), "bank", "target");
 	tenants_pod(api, web = net_pod(node, 1376), "shop", "web");
@@ -69,6 +73,7 @@ TEST(scan_hides_no_other_client_and_is_counted_whole)
 	ATF_CHECK(says(node, "status", cause_words(CAUSE_REFUSALS_FULL)));
 	ATF_CHECK(!says(node, "policy denied", ":: to"));
 	NET_WAIT(host_log_has(node, "more packets, of too many different"));
+	NET_WAIT(host_log_has(node, "\"Workload\":\"bank/target\""));
 }
 
 /* The server of the second scan is isolated too. */
@@ -109,4 +114,41 @@ TEST(deleted_namespace_leaves_the_metric)
 	objects_delete(objects, "namespaces", NULL, "bank");
 	NET_WAIT(counted("bank", "ingress") == -1);
 	ATF_CHECK_EQ(1, counted("shop", "ingress"));
+}
+
+/* The daemon cannot read the second refusal before it ends. */
+TEST(refusals_and_trail_lose_nothing_in_a_restart)
+{
+	begin();
+	send_to(scanner, target, 1, 0);
+	NET_WAIT(net_try(node->ns, "grep -sq bank/target %s/state/refusals",
+		     node->directory) == 0);
+	kill(host_process(node, "kube"), SIGSTOP);
+	send_to(web, db, 1, 0);
+	send_to(web, scanner, 1, 0);
+	host_kill(node, SIGKILL);
+	host_start(node);
+	NET_WAIT(says(
+	    node, "policy denied", "shop/web to shop/db:1/udp: 1 packet,"));
+	ATF_CHECK(says(node, "policy denied --since 1h",
+	    "evil/scanner to bank/target:1/udp: 1 packet,"));
+	ATF_CHECK(says(node, "policy denied", "The list is complete since 2"));
+	NET_WAIT(host_log_has(
+	    node, "\"Verdict\":\"refused\",\"Client\":\"shop/web\""));
+	NET_WAIT(host_log_has(
+	    node, "\"Verdict\":\"allowed\",\"Client\":\"shop/web\""));
+	NET_WAIT(!says(node, "policy denied --since 1s", "refused by") &&
+	    !says(node, "policy flows --since 1s", "shop/web"));
+	ATF_CHECK(says(node, "policy flows --since 1h", "shop/web"));
+}
+
+TEST(compliance_lists_the_namespaces_without_default_deny)
+{
+	begin();
+	tenants_put(api, "networkpolicies",
+	    "{'metadata':{'namespace':'bank','name':'all'},'spec':{'podSelector':{}}}");
+	NET_WAIT(
+	    says(node, "config compliance", "for ingress:\n  evil\n  shop\n"));
+	ATF_CHECK(
+	    says(node, "config compliance", "for egress:\n  bank\n  evil\n"));
 }

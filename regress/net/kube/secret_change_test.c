@@ -111,6 +111,38 @@ warns(struct host *host, enum cause cause)
 	return strstr(out, cause_words(cause)) != NULL;
 }
 
+/* Returns the member of the host's password in its report for an audit. */
+static json_int_t
+password_is(struct host *host, const char *key)
+{
+	json_t *root = host_show(host, "config compliance");
+	const json_t *value = json_object_get(
+	    json_array_get(json_object_get(root, "Passwords"), 0), key);
+	const json_int_t number =
+	    json_is_true(value) ? 1 : json_integer_value(value);
+
+	ATF_REQUIRE(value != NULL);
+	json_decref(root);
+	return number;
+}
+
+TEST(password_from_a_variable_keeps_its_date)
+{
+	struct host *host = node(net_new(NET_ENCRYPTED));
+	json_int_t age;
+
+	host_start(host);
+	NET_WAIT(password_is(host, "Age") >= 3);
+	ATF_CHECK(password_is(host, "MayBeOlder"));
+	restart(host, NEW);
+	ATF_CHECK(!password_is(host, "MayBeOlder"));
+	age = password_is(host, "Age");
+	/* The old password comes back, as after a rollback. */
+	restart(host, OLD);
+	ATF_CHECK(password_is(host, "Age") >= age + 2);
+	ATF_CHECK(password_is(host, "MayBeOlder"));
+}
+
 TEST(rolling_restart_changes_password)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
@@ -132,7 +164,9 @@ TEST(rolling_restart_changes_password)
 		 * accept that password, too.
 		 */
 		if (i < 2)
-			ATF_CHECK(is_at(&net->hosts[0], "committed"));
+			ATF_CHECK(is_at(&net->hosts[0], "committed") &&
+			    warns(&net->hosts[0], CAUSE_ROTATION_UNDER_WAY));
+		ATF_CHECK(!warns(&net->hosts[0], CAUSE_REAUTH_REFUSED));
 	}
 	for (size_t i = 0; i < 3; i++) {
 		NET_WAIT(is_at(&net->hosts[i], "before"));

@@ -602,3 +602,20 @@ TEST(refused_label_fails_attachment)
 	    !exits_saying(host, "status", 0, "vethwepl0123456: File exists"));
 	ATF_CHECK(!guarded_poses(old, OTHER, db));
 }
+
+TEST(forgery_of_the_plugins_test_is_refused_but_raises_no_alert)
+{
+	struct pod *tester;
+
+	begin("metrics", "127.0.0.1:6782");
+	tester = guarded_pod(host, "weave-test-01abef", "client", "");
+	ATF_CHECK(!guarded_poses(tester, OTHER, db));
+	NET_WAIT(host_log_has(host, "frames of pod weave-test-01abef/client"));
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	NET_WAIT(
+	    web_metric(web_get(host, "127.0.0.1:6782", "/metrics"),
+		"weaved_guard_refused_frames_total{reason=\"address\"}") > 0);
+	ATF_CHECK_EQ(1,
+	    web_metric(web_get(host, "127.0.0.1:6782", "/metrics"),
+		"weaved_guard_refused_frames_total{reason=\"address\"}"));
+}

@@ -224,7 +224,7 @@ TEST(version_3_caller_gets_only_refusal)
 	    NEW_INTRO + FRAME(1 + KX3_SHARE_LEN + KX3_TAG_LEN) +
 		FRAME(REJECT_LEN));
 	ATF_CHECK_EQ(0, host_connections(stage.daemon, "established", NULL));
-	ATF_CHECK(host_counter(stage.daemon, "mesh.handshake.failed.password") >
+	NET_WAIT(host_counter(stage.daemon, "mesh.handshake.failed.password") >
 	    TRIES / 2);
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_PASSWORD));
 }
@@ -348,7 +348,7 @@ TEST(version_3_listener_gets_only_refusal)
 	 */
 	serve_all(&stage, TRIES, serve_new,
 	    NEW_INTRO + FRAME(KX3_SHARE_LEN) + FRAME(REJECT_LEN));
-	ATF_CHECK(host_counter(stage.daemon, "mesh.handshake.failed.password") >
+	NET_WAIT(host_counter(stage.daemon, "mesh.handshake.failed.password") >
 	    TRIES / 2);
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_PASSWORD));
 }

@@ -834,6 +834,8 @@ static const struct fault faults[] = {
     {"password_stale", CAUSE_PASSWORD_STALE, ALONE,
 	.shell = {"cp password good && echo Zr4-kq8T/w1x >password",
 	    "cp good password"}},
+    {"rotation_under_way", CAUSE_ROTATION_UNDER_WAY, ALONE,
+	.shell = {"ctl password stage --generate", "ctl password abort"}, .note = true},
     {"password_missing", CAUSE_CONF_BROKEN, ALONE,
 	.shell = {"mv password good", "mv good password"}},
     {"identity_stale", CAUSE_IDENTITY_STALE, ALONE,
@@ -915,6 +917,8 @@ static const enum cause exempt[] = {
     CAUSE_PEER_FLAPS, CAUSE_HEALTH_PORT, CAUSE_DNS_UPSTREAM,
     CAUSE_HEALTH_TARGET_UNUSED, CAUSE_INPUT_DROPS, CAUSE_RANGE_DIVERTED,
     CAUSE_UPLINK_NO_FORWARDING, CAUSE_ANSWERS_DIVERTED,
+    /* This takes five minutes, so only rotation_watch_test has it. */
+    CAUSE_ROTATION_STALLED,
     /* http_test.c has this. */
     CAUSE_HTTP_ADDRESS,
     /* stall_test.c has these. */

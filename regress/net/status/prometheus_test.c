@@ -263,8 +263,8 @@ expr_set(char *expr, const char *variable, const char *value)
 static void
 expr_check(struct host *host, const char *text, time_t since)
 {
-	const bool compares =
-	    strstr(text, " > ") != NULL || strstr(text, " == ") != NULL;
+	const bool compares = strstr(text, " > ") != NULL ||
+	    strstr(text, " >= ") != NULL || strstr(text, " == ") != NULL;
 	char expr[EXPR_MAX];
 	json_t *result;
 

@@ -95,6 +95,9 @@ TEST(requests_for_refusals_are_capped_and_end_with_netcfg)
 	start_kube(true);
 	ATF_CHECK_EQ(CAUSE_POLICIES_READING, ask(IMSG_DENIED, NULL, 0));
 	netcfg_is_ready();
+	ATF_CHECK_EQ(CAUSE_POLICIES_READING, ask(IMSG_DENIED, NULL, 0));
+	list_cluster("");
+	netcfg_is_ready(); /* begins a poll, behind which the requests wait */
 	for (int i = 0; i < REQUESTS_MAX; i++)
 		ATF_REQUIRE_EQ(UNANSWERED, ask(IMSG_DENIED, NULL, 0));
 	ATF_CHECK_EQ(CAUSE_POLICIES_READING, ask(IMSG_DENIED, NULL, 0));

@@ -3,7 +3,7 @@
 
 #include "regress/unit/kube/kube_fixture.h"
 #include "weaved/kube/policy/dns/answers.h"
-#include "weaved/kube/saved_answers.h"
+#include "weaved/kube/saved/saved_answers.h"
 
 #define CLIENT 0x0a200002
 #define SAVE_MS 5000

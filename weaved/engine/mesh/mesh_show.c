@@ -507,7 +507,10 @@ show_causes(const struct show *show)
 	for (unsigned i = CAUSE_PASSWORD; i < CAUSE_HANDSHAKE_END; i++) {
 		snprintf(name, sizeof(name), "mesh.handshake.failed.%s",
 		    cause_word((enum cause)i));
-		show_counter(show, name, mesh->failed_by[i]);
+		show_counter(show, name,
+		    i == CAUSE_PASSWORD
+			? mismatches_count(&mesh->mismatches, show->now)
+			: mesh->failed_by[i]);
 	}
 	for (unsigned i = CAUSE_UP_BEGIN; i < CAUSE_KINDS_END; i++) {
 		snprintf(name, sizeof(name), "mesh.ended.%s",
@@ -674,9 +677,12 @@ has_other_password(const struct mesh *mesh, const struct connection *conn,
 	bool revoked = conn->reauth.revoked > 0 &&
 	    (slot_of(mesh, conn) == CTL_SLOT_PRIMARY ||
 		conn->reauth.result != KX3_DONE);
+	/* During a rotation, both hosts still accept our secondary password. */
+	bool refused = conn->reauth.result == KX3_PASSWORD &&
+	    slot_of(mesh, conn) != CTL_SLOT_SECONDARY;
 	char nickname[64];
 
-	if (!conn->added || (conn->reauth.result != KX3_PASSWORD && !revoked) ||
+	if (!conn->added || (!refused && !revoked) ||
 	    slot_of(mesh, conn) == CTL_SLOT_PREVIOUS)
 		return false;
 	connection_escape(nickname, sizeof(nickname), conn->features.nickname);

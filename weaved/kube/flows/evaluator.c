@@ -37,6 +37,7 @@
 
 #include "common/array.h"
 #include "common/sort.h"
+#include "weaved/kube/flows/deciders.h"
 #include "weaved/kube/flows/evaluator.h"
 #include "weaved/kube/flows/rule_diff.h"
 #include "weaved/kube/flows/workload.h"
@@ -48,7 +49,6 @@
 #include "weaved/kube/policy/tiers.h"
 
 #define MARKS_MAX (1u << 21) /* elements in each array of struct evaluator */
-#define REASONS_MAX 8 /* most isolating policies named for one side */
 #define SAMPLES_MAX 16384 /* most connections evaluated for one flow */
 
 /* The policies to evaluate; also the index into stand_in->namespaces. */
@@ -73,10 +73,11 @@ enum sample_verdict {
 
 /*
  * Counts the samples of a flow. Of those that are "passing" now, the dry run
- * makes the "broken" ones REFUSED, and the "by_name" ones BY_NAME.
+ * makes the "broken" ones REFUSED, and the "by_name" ones BY_NAME. It lets the
+ * "opened" ones pass, which are REFUSED now.
  */
 struct tally {
-	size_t evaluated, passing, broken, by_name;
+	size_t evaluated, passing, broken, by_name, opened;
 	json_t *reasons; /* why the first broken sample is refused */
 };
 
@@ -441,77 +442,6 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	return stand_in;
 }
 
-/* Names the cluster policy's rule that decided, or returns NULL if none did. */
-static json_t *
-name_decider(const struct side *side)
-{
-	const struct decider *last = verdict_decider(side);
-
-	if (last == NULL)
-		return NULL;
-	return json_sprintf("rule %u of ClusterNetworkPolicy %s",
-	    tier_rule(last->rule)->number, last->policy->name);
-}
-
-/*
- * Adds the deciding rules of cluster policies: of the sides that refuse if the
- * connection is refused, otherwise of the sides that allow it.
- */
-static void
-add_deciders(
-    const struct connection *connection, bool refused, json_t *deciders)
-{
-	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct side side = verdict_side(connection, i);
-		json_t *name;
-
-		if (verdict_refuses(side.verdict) != refused)
-			continue;
-		if ((name = name_decider(&side)) != NULL)
-			json_object_set_new(deciders,
-			    i == INGRESS ? "Ingress" : "Egress", name);
-	}
-}
-
-/* Appends the names of the policies that isolate the pod, up to a limit. */
-static void
-add_isolating(const struct pod *pod, enum direction direction, json_t *names)
-{
-	struct policy *policy;
-
-	RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
-		if (json_array_size(names) < REASONS_MAX &&
-		    policy_isolates(policy, pod, direction))
-			json_array_append_new(names,
-			    json_sprintf("%s/%s",
-				intern_string(pod->namespace->name),
-				policy->name));
-}
-
-/*
- * Adds the sides that refuse, each with the denying rule or with the policies
- * that isolate its pod.
- */
-static void
-add_reasons(const struct connection *connection, json_t *reasons)
-{
-	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct pod *pod = verdict_conn_end(connection, i)->pod;
-		const struct side side = verdict_side(connection, i);
-		json_t *names;
-
-		if (pod == NULL || !verdict_refuses(side.verdict))
-			continue;
-		names = json_array();
-		if (side.verdict == VERDICT_DENIED)
-			json_array_append_new(names, name_decider(&side));
-		else
-			add_isolating(pod, i, names);
-		json_object_set_new(
-		    reasons, i == INGRESS ? "Ingress" : "Egress", names);
-	}
-}
-
 /*
  * Returns one end of the sample's connection. The result may point to *pod,
  * which gets a copy of the sample's pod, placed as the flow has recorded it.
@@ -578,15 +508,13 @@ evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
 	if (domain_rule.rule != NULL) {
 		if (version == CURRENT && reasons != NULL)
 			json_object_set_new(reasons, "Egress",
-			    json_sprintf(
-				"domainNames of ClusterNetworkPolicy %s",
-				domain_rule.policy->name));
+			    deciders_name_domains(&domain_rule));
 		return BY_NAME;
 	}
 	if (version == CURRENT && reasons != NULL)
-		add_deciders(&connection, !passes, reasons);
+		deciders_add_rules(&connection, !passes, reasons);
 	else if (!passes && reasons != NULL)
-		add_reasons(&connection, reasons);
+		deciders_add_refusers(&connection, reasons);
 	return passes ? PASSES : REFUSED;
 }
 
@@ -613,8 +541,11 @@ try_sample(const struct evaluator *evaluator, const struct sample *sample,
 	enum sample_verdict after;
 
 	tally->evaluated++;
-	if (before == REFUSED)
+	if (before == REFUSED) {
+		if (evaluate_sample(evaluator, sample, DRY_RUN, NULL) == PASSES)
+			tally->opened++;
 		return;
+	}
 	tally->passing++;
 	after = evaluate_sample(evaluator, sample, DRY_RUN,
 	    json_object_size(tally->reasons) == 0 ? tally->reasons : NULL);
@@ -796,6 +727,17 @@ evaluate_dry_run(
 	}
 	return worst == OUTCOME_BREAKS && any_passes ? OUTCOME_BREAKS_SOME
 						     : worst;
+}
+
+bool
+evaluate_opens(const struct evaluator *evaluator, const struct flow *flow)
+{
+	struct sample sample = last_sample(flow);
+	struct tally tally = {0};
+
+	for (size_t i = 0; tally.opened == 0 && choose_pods(&sample, i); i++)
+		try_pods(evaluator, sample, &tally);
+	return tally.opened > 0;
 }
 
 /* Evaluates the ingress of the sample's server, as a pod of "namespace". */

@@ -75,6 +75,8 @@ enum outcome evaluate_present(const struct evaluator *evaluator,
     const struct flow *flow, json_t *deciders);
 enum outcome evaluate_dry_run(const struct evaluator *evaluator,
     const struct flow *flow, json_t *reasons);
+/* Returns true if the dry run allows a part of the flow that is refused now. */
+bool evaluate_opens(const struct evaluator *evaluator, const struct flow *flow);
 /*
  * Returns true if the flow goes to a group, and a running pod's ingress rules
  * refuse it. In a dry run, only a refusal that the file adds counts.

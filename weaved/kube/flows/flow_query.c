@@ -8,15 +8,16 @@
  *
  *    list     query->dry_run is NULL. list_flow() prints every flow.
  *    dry run  try_flow() prints only the flows that the file would break. The
- *             summary also names the workloads that each policy selects.
+ *             summary names the refused flows that it would open, and the
+ *             workloads that each policy selects.
  */
 #include <sys/param.h>
 
-#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/clock.h"
+#include "common/ctl_policy.h"
 #include "weaved/kube/flows/evaluator.h"
 #include "weaved/kube/flows/flow_query.h"
 #include "weaved/kube/flows/workload.h"
@@ -39,8 +40,8 @@ struct query {
 	json_int_t passing, uncertain, omitted; /* numbers of flows */
 	/* the file's namespaces, each with its number of flows that pass now */
 	json_t *namespaces;
-	json_t *uncertain_flows, *from_own_node;
-	size_t bytes; /* approximate length of from_own_node */
+	json_t *uncertain_flows, *from_own_node, *opened;
+	size_t bytes; /* approximate length of from_own_node and opened */
 };
 
 /*
@@ -146,14 +147,6 @@ show_end(const struct query *query, const struct flow *flow, int side)
 	return json_incref(stand_in->shown);
 }
 
-static const char *
-protocol_name(unsigned protocol)
-{
-	if (protocol == IPPROTO_TCP)
-		return "tcp";
-	return protocol == IPPROTO_UDP ? "udp" : "sctp";
-}
-
 static json_t *
 show_flow(const struct query *query, const struct flow *flow, bool allowed)
 {
@@ -166,7 +159,7 @@ show_flow(const struct query *query, const struct flow *flow, bool allowed)
 	    "EndPort",
 		flow->end_port != flow->port ? json_integer(flow->end_port)
 					     : NULL,
-	    "Protocol", protocol_name(flow->is.protocol),
+	    "Protocol", flow_protocol_name(flow),
 	    "IPv6", flow->is.ipv6,
 	    "FirstSecondsAgo", (json_int_t)MAX(query->now - flow->first, 0),
 	    "SecondsAgo", (json_int_t)MAX(query->now - flow->last, 0),
@@ -256,6 +249,23 @@ dry_run_outcome(
 	return outcome;
 }
 
+/* Notes a flow that is refused now, if the dry run would let it pass. */
+static void
+try_refused(struct query *query, const struct flow *flow)
+{
+	const struct end *client = flow->ends[EGRESS],
+			 *server = flow->ends[INGRESS];
+
+	if (!affects_namespace(query, client->namespace) &&
+	    !affects_namespace(query, server->namespace))
+		return;
+	if (!evaluate_opens(&query->evaluator, flow))
+		return;
+	json_array_append_new(query->opened, show_flow(query, flow, false));
+	query->bytes +=
+	    strlen(client->shown) + strlen(server->shown) + FLOW_OVERHEAD;
+}
+
 /*
  * Evaluates a flow with the dry run's policies, and prints it if they break it.
  */
@@ -272,7 +282,8 @@ try_flow(struct query *query, const struct flow *flow)
 		count_passing(query, server);
 		if (strcmp(client, server) != 0)
 			count_passing(query, client);
-	}
+	} else
+		try_refused(query, flow);
 	if (outcome == OUTCOME_UNCERTAIN &&
 	    query->uncertain++ < LIST_ENTRIES_MAX)
 		json_array_append_new(
@@ -453,9 +464,9 @@ dry_run_summary(struct query *query)
 		if (namespace != NULL && affects_namespace(query, namespace))
 			waiting++;
 	}
-	return json_pack("{s:o, s:O, s:I, s:I}", "Selects", selected, "Doubts",
-	    query->uncertain_flows, "Waiting", waiting, "LeftOut",
-	    (json_int_t)query->dry_run->left_out);
+	return json_pack("{s:O, s:o, s:O, s:I, s:I}", "Opens", query->opened,
+	    "Selects", selected, "Doubts", query->uncertain_flows, "Waiting",
+	    waiting, "LeftOut", (json_int_t)query->dry_run->left_out);
 }
 
 /* Returns the members of the summary that only a list of flows has. */
@@ -528,6 +539,9 @@ make_stand_ins(struct query *query, const struct flow *flow)
 static void
 visit_flow(struct query *query, const struct flow *flow)
 {
+	if (ctl_is_test_namespace(flow->ends[EGRESS]->namespace) ||
+	    ctl_is_test_namespace(flow->ends[INGRESS]->namespace))
+		return;
 	if (is_exhausted(query) || !make_stand_ins(query, flow)) {
 		query->omitted++;
 	} else if (flow->is.own_node && flow->ends[EGRESS]->kind == END_NODE) {
@@ -541,6 +555,8 @@ visit_flow(struct query *query, const struct flow *flow)
 		list_flow(query, flow);
 	else if (flow->is.passed)
 		try_flow(query, flow);
+	else
+		try_refused(query, flow);
 }
 
 static void
@@ -553,7 +569,8 @@ answer(struct flows *flows, struct dry_run *dry_run, int64_t now, FILE *out)
 	    .out = out,
 	    .namespaces = json_object(),
 	    .uncertain_flows = json_array(),
-	    .from_own_node = json_array()};
+	    .from_own_node = json_array(),
+	    .opened = json_array()};
 	struct flow *flow;
 
 	for (size_t i = 0; dry_run != NULL && i < dry_run->nnamespaces; i++)
@@ -570,6 +587,7 @@ answer(struct flows *flows, struct dry_run *dry_run, int64_t now, FILE *out)
 	json_decref(query.namespaces);
 	json_decref(query.uncertain_flows);
 	json_decref(query.from_own_node);
+	json_decref(query.opened);
 }
 
 void

@@ -12,6 +12,7 @@
 #include <sys/param.h>
 
 #include <limits.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -257,6 +258,14 @@ flow_outside(const struct flow *flow)
 	if (flow->ends[INGRESS]->kind == END_ADDRESSES)
 		return INGRESS;
 	return DIRECTIONS;
+}
+
+const char *
+flow_protocol_name(const struct flow *flow)
+{
+	if (flow->is.protocol == IPPROTO_TCP)
+		return "tcp";
+	return flow->is.protocol == IPPROTO_UDP ? "udp" : "sctp";
 }
 
 void

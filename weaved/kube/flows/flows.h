@@ -133,6 +133,7 @@ struct flows {
 	json_t *new_losses; /* those changed since flows_save() */
 	/* counts the changes, except those that only refresh timestamps */
 	uint64_t changes;
+	struct trail *trail; /* gets each connection, unless it is NULL */
 };
 
 /* "range" is that of the pods. Returns NULL if there is no memory. */
@@ -171,6 +172,7 @@ int64_t flows_shift_time(int64_t at, struct clock_step step);
 void flows_shift(struct flows *flows, struct clock_step step);
 /* Returns the side that has END_ADDRESSES, or DIRECTIONS. */
 enum direction flow_outside(const struct flow *flow);
+const char *flow_protocol_name(const struct flow *flow);
 
 /*
  * resolve.c: resolves the ends of a connection from the flow log, and records
@@ -180,9 +182,12 @@ void flows_resolve(struct flows *flows, const struct policy_denied *connection,
     bool passed, int64_t now);
 /* Returns true for a multicast or broadcast. Its listeners are not recorded. */
 bool flows_is_to_group(const struct flows *flows, const struct flow *flow);
-/* Counts the packets between two addresses that the kernel could not log. */
-void flows_count_lost(
-    struct flows *flows, const struct policy_denied *connection, int64_t now);
+/*
+ * Counts the packets between two addresses that the kernel could not log. Only
+ * the trail misses those that have not "passed".
+ */
+void flows_count_lost(struct flows *flows,
+    const struct policy_denied *connection, bool passed, int64_t now);
 /*
  * Records the waiting connections whose pods are known, or that have timed out.
  */

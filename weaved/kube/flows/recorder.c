@@ -29,6 +29,7 @@
 #include "weaved/kube/flows/flow_query.h"
 #include "weaved/kube/flows/recorder.h"
 #include "weaved/kube/flows/replicas.h"
+#include "weaved/kube/flows/trail.h"
 #include "weaved/kube/policy/pod_watch.h"
 #include "weaved/privsep/child.h"
 
@@ -59,6 +60,7 @@ static struct {
 	const struct nodes *nodes;
 	struct flows *flows; /* NULL while the setting is off */
 	struct replicas *replicas; /* NULL while "flows" is NULL */
+	struct trail *trail; /* NULL while the setting flow-trail is off */
 	/* the parent's file; NULL until it has come, and emptied after use */
 	struct evbuffer *loaded;
 	struct event *timer;
@@ -233,6 +235,30 @@ start_record(struct cluster *cluster)
 	replicas_load(recorder.replicas, text, len);
 }
 
+_Static_assert(TRAIL_SEND_MAX <= IMSG_DATA_MAX, "a message fits");
+
+static bool
+send_trail(const char *text, size_t len)
+{
+	if (child_is_congested())
+		return false;
+	child_send(IMSG_TRAIL, 0, text, len);
+	return true;
+}
+
+static void
+apply_trail_setting(struct cluster *cluster)
+{
+	if (!child_settings()->flow_trail) {
+		trail_free(recorder.trail);
+		recorder.trail = NULL;
+	} else if (recorder.trail == NULL &&
+	    (recorder.trail = trail_new(cluster, send_trail)) == NULL)
+		fatalx("no memory for the trail of flows");
+	if (recorder.flows != NULL)
+		recorder.flows->trail = recorder.trail;
+}
+
 /* Applies the setting "flows". Turning it off deletes the record. */
 static void
 apply_setting(void)
@@ -250,6 +276,7 @@ apply_setting(void)
 	}
 	if (on && recorder.flows == NULL)
 		start_record(cluster);
+	apply_trail_setting(cluster);
 	evbuffer_drain(recorder.loaded, len);
 	cluster->on_unclaim = recorder.flows != NULL ? pod_unclaimed : NULL;
 	cluster->on_node_gone = recorder.flows != NULL ? node_ends : NULL;
@@ -302,6 +329,8 @@ tick(evutil_socket_t fd, short what, void *arg)
 	event_after(recorder.timer,
 	    recorder.flows == NULL || knows_all_pods() ? READ_MS : STARTUP_MS);
 	poll_netcfg();
+	if (recorder.trail != NULL)
+		trail_tick(recorder.trail, now);
 	/* Drop an upload that its client has abandoned. */
 	if (recorder.upload_idle) {
 		free(recorder.upload.file);
@@ -332,10 +361,29 @@ take_log(const struct policy_flow_log *logged, int64_t now)
 		return;
 	for (size_t i = 0; i < logged->n; i++)
 		if (logged->kind == POLICY_FLOW_LOG_LOST)
-			flows_count_lost(recorder.flows, &logged->list[i], now);
+			flows_count_lost(
+			    recorder.flows, &logged->list[i], true, now);
 		else
 			flows_resolve(recorder.flows, &logged->list[i],
 			    logged->kind == POLICY_FLOW_LOG_PASSED, now);
+}
+
+void
+recorder_take_refusal(const struct policy_denied *denied)
+{
+	if (recorder.flows == NULL)
+		return;
+	if (denied->protocol == 0)
+		flows_count_lost(recorder.flows, denied, false, record_time());
+	else
+		flows_resolve(recorder.flows, denied, false, record_time());
+}
+
+void
+recorder_flush(void)
+{
+	if (recorder.trail != NULL)
+		trail_flush(recorder.trail);
 }
 
 /* Completes a poll, after netcfg has sent all connections. */
@@ -346,11 +394,14 @@ take_log_end(const struct policy_flow_log_end *end, int64_t now)
 	if (recorder.flows == NULL || !end->recording) {
 		if (recorder.flows != NULL)
 			flows_lose(recorder.flows, 1, "", "", "", now);
+		trail_lose(recorder.trail, 1, "");
 		answer_all("the kernel has no table for the record of flows");
 		return;
 	}
 	flows_lose(recorder.flows, MIN(end->lost, UINT32_MAX), "", "", "", now);
+	trail_lose(recorder.trail, end->lost, "");
 	flows_retry(recorder.flows, now);
+	recorder_flush();
 	replicas_adopt(recorder.replicas, now);
 	replicas_tick(recorder.replicas, now);
 	answer_polled();

@@ -22,6 +22,13 @@ void recorder_start(struct enforcer *enforcer, const struct nodes *nodes);
 void recorder_set_connected(bool connected);
 /* Handles netcfg's POLICY_FLOW_LOG and POLICY_FLOW_LOG_END. */
 void recorder_recv(uint32_t type, const void *data);
+/*
+ * Records a refusal that has just begun, or the new packets of a sum. The next
+ * poll would miss it if netcfg replaced the policies' table before. Call
+ * recorder_flush() after the last one.
+ */
+void recorder_take_refusal(const struct policy_denied *denied);
+void recorder_flush(void);
 dispatch_handler recorder_handle_request, recorder_handle_copy;
 
 #endif

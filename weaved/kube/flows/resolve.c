@@ -19,6 +19,7 @@
 
 #include "common/array.h"
 #include "weaved/kube/flows/flows.h"
+#include "weaved/kube/flows/trail.h"
 #include "weaved/kube/flows/workload.h"
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
@@ -247,12 +248,33 @@ flows_is_to_group(const struct flows *flows, const struct flow *flow)
 		(ipaddr_is_set(high) && zones_is_group(&flows->zones, high)));
 }
 
+/* Gives the flow to the record and the trail, or counts it as lost. */
+static void
+put_flow(struct flows *flows, const struct flow *flow,
+    const struct holder holders[DIRECTIONS], int64_t now)
+{
+	const struct pod *const pods[DIRECTIONS] = {
+	    holders[0].pod, holders[1].pod};
+
+	if (flow->ends[EGRESS] == NULL || flow->ends[INGRESS] == NULL) {
+		if (flow->is.passed)
+			flows_lose(flows, 1, namespace_of(&holders[EGRESS]),
+			    namespace_of(&holders[INGRESS]), "", flow->last);
+		trail_lose(flows->trail, 1, "");
+		return;
+	}
+	if (flows->trail != NULL)
+		trail_note(flows->trail, flow, pods, now);
+	flows_put(flows, flow, true);
+}
+
 /*
  * Records a connection. Returns false, and does nothing, if the connection must
  * wait for the API server to list a pod.
  */
 static bool
-try_record(struct flows *flows, const struct waiting *logged, bool may_wait)
+try_record(struct flows *flows, const struct waiting *logged, bool may_wait,
+    int64_t now)
 {
 	const struct policy_denied *connection = &logged->connection;
 	struct flow flow = {
@@ -277,11 +299,7 @@ try_record(struct flows *flows, const struct waiting *logged, bool may_wait)
 		return true;
 	for (enum direction i = 0; i < DIRECTIONS; i++)
 		flow_set_end(flows, &flow, i, &holders[i]);
-	if (flow.ends[EGRESS] != NULL && flow.ends[INGRESS] != NULL)
-		flows_put(flows, &flow, true);
-	else if (logged->passed)
-		flows_lose(flows, 1, namespace_of(&holders[EGRESS]),
-		    namespace_of(&holders[INGRESS]), "", flow.last);
+	put_flow(flows, &flow, holders, now);
 	flows_unref_end(flows, flow.ends[EGRESS]);
 	flows_unref_end(flows, flow.ends[INGRESS]);
 	return true;
@@ -296,19 +314,20 @@ flows_resolve(struct flows *flows, const struct policy_denied *connection,
 
 	if (ipaddr_equal(connection->client, connection->server))
 		return;
-	if (try_record(flows, &logged, connection->ago < FLOWS_WAIT_SECONDS))
+	if (try_record(
+		flows, &logged, connection->ago < FLOWS_WAIT_SECONDS, now))
 		return;
 	/* Refused connections may fill only half of the queue. */
 	if ((waiting = ARRAY_APPEND(flows->waiting, flows->nwaiting,
 		 passed ? WAITING_MAX : WAITING_MAX / 2)) != NULL)
 		*waiting = logged;
 	else
-		try_record(flows, &logged, false);
+		try_record(flows, &logged, false, now);
 }
 
 void
-flows_count_lost(
-    struct flows *flows, const struct policy_denied *connection, int64_t now)
+flows_count_lost(struct flows *flows, const struct policy_denied *connection,
+    bool passed, int64_t now)
 {
 	const int64_t at = now - connection->ago;
 	const struct holder client = find_holder(flows, connection->client, at);
@@ -316,17 +335,18 @@ flows_count_lost(
 	const struct holder *blamed =
 	    *namespace_of(&client) != '\0' ? &client : &server;
 	json_t *culprit = NULL;
+	const char *name = "";
 
 	if (blamed->pod != NULL)
 		culprit = workload_describe(blamed->pod);
 	else if (blamed->ended != NULL)
 		culprit = json_loads(blamed->ended->shown, 0, NULL);
-	flows_lose(flows, MAX(connection->packets, 1), namespace_of(&client),
-	    namespace_of(&server),
-	    culprit != NULL
-		? json_string_value(json_object_get(culprit, "Name"))
-		: "",
-	    at);
+	if (culprit != NULL)
+		name = json_string_value(json_object_get(culprit, "Name"));
+	if (passed)
+		flows_lose(flows, MAX(connection->packets, 1),
+		    namespace_of(&client), namespace_of(&server), name, at);
+	trail_lose(flows->trail, MAX(connection->packets, 1), name);
 	json_decref(culprit);
 }
 
@@ -337,7 +357,8 @@ flows_retry(struct flows *flows, int64_t now)
 
 	for (size_t i = 0; i < flows->nwaiting; i++)
 		if (!try_record(flows, &flows->waiting[i],
-			llabs(now - flows->waiting[i].at) < FLOWS_WAIT_SECONDS))
+			llabs(now - flows->waiting[i].at) < FLOWS_WAIT_SECONDS,
+			now))
 			flows->waiting[n++] = flows->waiting[i];
 	flows->nwaiting = n;
 	if (n == 0) {

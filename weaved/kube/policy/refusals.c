@@ -8,47 +8,28 @@
 
 #include "common/log.h"
 #include "common/sort.h"
-#include "weaved/kube/policy/refusals.h"
+#include "weaved/kube/policy/refusals_internal.h"
 
 #define RECORDS_MAX 4096
 /* If the table is full, a client with this many replaces one of its own. */
 #define CLIENT_QUOTA 256
-#define ROWS_MAX 16 /* rows stored with one connection */
-#define KEEP_MS 600000 /* a record is listed this long after its last packet */
+/* A record is listed this long after its last packet, like a flow. */
+#define KEEP_MS (INT64_C(8) * 86400000)
 /*
  * A connection that is idle for this long counts as a new one, because the
  * kernel's entry may have expired. Two seconds allow for rounded times.
  */
-#define PAUSE_MS (UINT64_C(1000) * (POLICY_DENIED_SECONDS - 2))
+#define PAUSE_MS (INT64_C(1000) * (POLICY_DENIED_SECONDS - 2))
 /* The rate limit of the log: lines in a period, and lines for one client. */
 #define PERIOD_MS 10000
 #define LINES_MAX 100
 #define CLIENT_LINES_MAX 20
 
-/* A row that follows a CTL_DENIAL. Each kind begins with its position. */
-struct row {
-	uint32_t type, len;
-	union {
-		uint32_t position;
-		struct ctl_policy_address address;
-		struct ctl_decider decider;
-		struct ctl_policy_note note;
-	};
-};
-
-/* What explain_denial() says about a connection. */
-struct evaluation {
-	struct ctl_denial denial;
-	size_t n;
-	struct row rows[ROWS_MAX]; /* allocated only up to "n" */
-};
-
-static struct record {
-	struct policy_denied denied; /* as last reported */
-	uint64_t last, logged; /* times of the last packet and log line */
-	struct evaluation *evaluation;
-} records[RECORDS_MAX];
+static struct refusal records[RECORDS_MAX];
 static size_t nrecords;
+/* Each refusal since then has a record, unless it has expired. */
+static int64_t complete_since;
+static bool changed; /* since refusals_clear_changed() */
 
 /* The current period of the log's rate limit. */
 static struct {
@@ -60,24 +41,6 @@ static struct {
 static struct ctl_refused counters[CTL_REFUSED_MAX];
 static uint64_t counter_updated[CTL_REFUSED_MAX]; /* 0 for an unused row */
 
-static explain_row keep_row;
-
-/* Stores a row of explain_denial() in a struct evaluation. */
-static void
-keep_row(void *arg, uint32_t type, const void *data, size_t len)
-{
-	struct evaluation *evaluation = arg;
-	struct row *row = &evaluation->rows[evaluation->n];
-
-	if (type == CTL_DENIAL)
-		memcpy(&evaluation->denial, data, len);
-	else if (evaluation->n < ROWS_MAX) {
-		*row = (struct row){type, (uint32_t)len};
-		memcpy((char *)row + offsetof(struct row, position), data, len);
-		evaluation->n++;
-	}
-}
-
 static bool
 is_same_connection(const struct policy_denied *a, const struct policy_denied *b)
 {
@@ -87,12 +50,12 @@ is_same_connection(const struct policy_denied *a, const struct policy_denied *b)
 }
 
 /* Returns the newest record of the connection, or NULL. */
-static struct record *
+static struct refusal *
 record_find(const struct policy_denied *denied)
 {
-	struct record *newest = NULL;
+	struct refusal *newest = NULL;
 
-	for (struct record *record = records; record < records + nrecords;
+	for (struct refusal *record = records; record < records + nrecords;
 	    record++)
 		if (is_same_connection(&record->denied, denied) &&
 		    (newest == NULL || record->last > newest->last))
@@ -101,11 +64,12 @@ record_find(const struct policy_denied *denied)
 }
 
 /* Empties a record for reuse, and returns it. */
-static struct record *
-record_reset(struct record *record)
+static struct refusal *
+record_reset(struct refusal *record)
 {
+	complete_since = MAX(complete_since, record->last);
 	free(record->evaluation);
-	*record = (struct record){0};
+	*record = (struct refusal){0};
 	return record;
 }
 
@@ -113,13 +77,13 @@ record_reset(struct record *record)
  * Returns an empty record. Reuses an expired one if there is any; in a full
  * table, the oldest one. See CLIENT_QUOTA.
  */
-static struct record *
-record_alloc(struct ipaddr client, uint64_t now)
+static struct refusal *
+record_alloc(struct ipaddr client, int64_t now)
 {
-	struct record *oldest = records, *client_oldest = records;
+	struct refusal *oldest = records, *client_oldest = records;
 	size_t nclient = 0;
 
-	for (struct record *record = records; record < records + nrecords;
+	for (struct refusal *record = records; record < records + nrecords;
 	    record++) {
 		if (record->last < oldest->last)
 			oldest = record;
@@ -179,7 +143,7 @@ append(char line[LOG_LINE_MAX], const char *format, ...)
 
 /* Appends the rule or policy that the row names as refusing, if any. */
 static void
-append_refuser(char by[LOG_LINE_MAX], const struct row *row)
+append_refuser(char by[LOG_LINE_MAX], const struct refusal_row *row)
 {
 	const char *lead = by[0] == '\0' ? " by" : " and";
 	const char *direction = row->position ? "ingress" : "egress";
@@ -204,7 +168,7 @@ protocol_name(unsigned protocol)
 }
 
 static void
-log_record(const struct record *record)
+log_record(const struct refusal *record)
 {
 	const struct evaluation *evaluation = record->evaluation;
 	const struct ctl_denial *denial = &evaluation->denial;
@@ -212,7 +176,7 @@ log_record(const struct record *record)
 	const char *server = denial->server, *cause = NULL;
 	char by[LOG_LINE_MAX] = "", addr[IPADDR_STRLEN];
 
-	for (const struct row *row = evaluation->rows;
+	for (const struct refusal_row *row = evaluation->rows;
 	    row < evaluation->rows + evaluation->n; row++) {
 		append_refuser(by, row);
 		if (row->type != CTL_POLICY_NOTE)
@@ -280,7 +244,7 @@ charge_log_line(struct ipaddr client, uint64_t now)
  * Returns false for the kernel's summary entries and for allowed connections.
  */
 static bool
-is_listed(const struct record *record)
+is_listed(const struct refusal *record)
 {
 	return record->denied.protocol != 0 &&
 	    record->evaluation->denial.refused_by != 0;
@@ -291,7 +255,7 @@ is_listed(const struct record *record)
  * netcfg replaces the table.
  */
 static uint64_t
-new_packets(const struct record *record, const struct policy_denied *denied)
+new_packets(const struct refusal *record, const struct policy_denied *denied)
 {
 	if (denied->table != record->denied.table ||
 	    denied->packets < record->denied.packets)
@@ -300,7 +264,7 @@ new_packets(const struct record *record, const struct policy_denied *denied)
 }
 
 static bool
-has_same_ends(const struct record *record, const struct ctl_denial *denial)
+has_same_ends(const struct refusal *record, const struct ctl_denial *denial)
 {
 	return strcmp(record->evaluation->denial.client, denial->client) == 0 &&
 	    strcmp(record->evaluation->denial.server, denial->server) == 0;
@@ -311,7 +275,7 @@ static struct evaluation *
 copy_evaluation(const struct evaluation *evaluation)
 {
 	const size_t size = offsetof(struct evaluation, rows) +
-	    evaluation->n * sizeof(struct row);
+	    evaluation->n * sizeof(struct refusal_row);
 	struct evaluation *copy = malloc(size);
 
 	return copy != NULL ? memcpy(copy, evaluation, size) : NULL;
@@ -321,7 +285,7 @@ copy_evaluation(const struct evaluation *evaluation)
  * Replaces the record's evaluation by "copy", but keeps its count of packets.
  */
 static void
-set_evaluation(struct record *record, struct evaluation *copy)
+set_evaluation(struct refusal *record, struct evaluation *copy)
 {
 	copy->denial.packets =
 	    record->evaluation != NULL ? record->evaluation->denial.packets : 0;
@@ -334,7 +298,7 @@ set_evaluation(struct record *record, struct evaluation *copy)
  * logs a new connection.
  */
 static void
-add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
+add_packets(struct refusal *record, uint64_t packets, bool is_new, uint64_t now)
 {
 	struct ctl_denial *denial = &record->evaluation->denial;
 
@@ -343,9 +307,10 @@ add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
 		count_namespace(denial->client, false, packets, now);
 	else
 		count_namespace(denial->server, true, packets, now);
-	if (record->denied.protocol == 0)
+	if (record->denied.protocol == 0) {
 		period.excess += packets;
-	else if (is_new && charge_log_line(record->denied.client, now)) {
+		complete_since = MAX(complete_since, record->last);
+	} else if (is_new && charge_log_line(record->denied.client, now)) {
 		record->logged = now;
 		log_record(record);
 	}
@@ -356,16 +321,17 @@ add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
  * record if it follows within PAUSE_MS; only its additional packets then count.
  *
  * The connection is evaluated again each time. But if it continues a refused
- * one and the policies now allow it, the earlier evaluation stands. If other
+ * one and the policies now allow it, the earlier evaluation stands. Nor does an
+ * allowed connection replace the record of an older refusal. If other
  * pods now have its addresses, it gets a second record. It is logged when it is
  * first refused, after a pause, and for other pods.
  */
-void
+uint64_t
 refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
     uint64_t now)
 {
-	const uint64_t at = now - MIN(now, UINT64_C(1000) * denied->ago);
-	struct record *const known = record_find(denied), *record = known;
+	const int64_t at = (int64_t)now - INT64_C(1000) * denied->ago;
+	struct refusal *const known = record_find(denied), *record = known;
 	const bool continues = known != NULL && at < known->last + PAUSE_MS;
 	const bool was_refused =
 	    continues && known->evaluation->denial.refused_by != 0;
@@ -375,60 +341,152 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
 	bool other_pods = false;
 
 	if (packets == 0)
-		return;
+		return 0;
 	evaluation.n = 0;
-	explain_denial(cluster, denied, now, keep_row, &evaluation);
+	explain_denial(cluster, denied, now, evaluation_add, &evaluation);
+	if (evaluation.denial.refused_by == 0 && !continues && known != NULL &&
+	    is_listed(known))
+		return 0;
 	if (!was_refused || evaluation.denial.refused_by != 0) {
 		if ((copy = copy_evaluation(&evaluation)) == NULL)
-			return;
+			return 0;
 		other_pods =
 		    known != NULL && !has_same_ends(known, &evaluation.denial);
 		/* record_find() must prefer the new record from now on. */
 		if (other_pods)
 			known->last = MIN(known->last, at - 1);
-		if (known == NULL || other_pods)
-			record = record_alloc(denied->client, now);
+		if (known == NULL || other_pods) {
+			record = record_alloc(denied->client, (int64_t)now);
+			record->last = at;
+		}
 		set_evaluation(record, copy);
 	}
 	record->denied = *denied;
 	record->last = MAX(record->last, at);
-	if (record->evaluation->denial.refused_by != 0)
-		add_packets(record, packets, !was_refused || other_pods, now);
+	record->changed_at = now;
+	if (record->evaluation->denial.refused_by == 0)
+		return 0;
+	changed = true;
+	add_packets(record, packets, !was_refused || other_pods, now);
+	return denied->protocol == 0 || !was_refused || other_pods ? packets
+								   : 0;
 }
 
 static int
 newest_first(const void *a, const void *b)
 {
-	const struct record *x = a, *y = b;
+	const struct refusal *x = a, *y = b;
 
 	return (x->last < y->last) - (x->last > y->last);
 }
 
-void
-refusals_list(uint64_t now, explain_row *send, void *arg)
+/* "position" is that of the client; the server has the next one. */
+static void
+send_record(const struct refusal *record, uint32_t position, int64_t now,
+    explain_row *send, void *arg)
 {
+	struct evaluation *evaluation = record->evaluation;
+
+	evaluation->denial.ago = (uint32_t)((now - record->last) / 1000);
+	send(arg, CTL_DENIAL, &evaluation->denial, sizeof(evaluation->denial));
+	for (size_t i = 0; i < evaluation->n; i++) {
+		struct refusal_row row = evaluation->rows[i];
+
+		row.position += position;
+		send(arg, row.type, &row.position, row.len);
+	}
+}
+
+void
+refusals_list(uint64_t now, size_t rows, explain_row *send, void *arg)
+{
+	const int64_t oldest = (int64_t)now - KEEP_MS;
+	int64_t since = MAX(complete_since, oldest);
+	struct ctl_denied_period covered;
 	uint32_t position = 0;
 
 	sort_array(records, nrecords, sizeof(*records), newest_first);
-	for (const struct record *record = records; record < records + nrecords;
-	    record++) {
-		struct evaluation *evaluation = record->evaluation;
-
-		if (record->last + KEEP_MS < now || !is_listed(record))
+	for (const struct refusal *record = records;
+	    record < records + nrecords && record->last >= oldest; record++) {
+		if (!is_listed(record))
 			continue;
-		evaluation->denial.ago =
-		    (uint32_t)((now - record->last) / 1000);
-		send(arg, CTL_DENIAL, &evaluation->denial,
-		    sizeof(evaluation->denial));
-		for (size_t i = 0; i < evaluation->n; i++) {
-			struct row row = evaluation->rows[i];
-
-			row.position += position;
-			send(arg, row.type, &row.position, row.len);
+		if (rows <= record->evaluation->n) {
+			since = MAX(since, record->last);
+			break;
 		}
-		/* Each connection has two positions: client and server. */
+		rows -= 1 + record->evaluation->n;
+		send_record(record, position, (int64_t)now, send, arg);
 		position += 2;
 	}
+	covered.seconds = (uint32_t)(((int64_t)now - since) / 1000);
+	send(arg, CTL_DENIED_PERIOD, &covered, sizeof(covered));
+}
+
+void
+refusals_print(uint64_t since, struct moment moment, FILE *out)
+{
+	refusals_file_print_since(complete_since, moment, out);
+	for (const struct refusal *record = records;
+	    record < records + nrecords; record++)
+		if (record->changed_at >= since && is_listed(record))
+			refusals_file_print(record, moment, out);
+}
+
+/* Stores a saved record, in the place of an earlier one with the same ends. */
+static void
+restore(const struct refusal *saved, int64_t now)
+{
+	struct refusal *record = record_find(&saved->denied);
+	struct evaluation *copy = copy_evaluation(saved->evaluation);
+
+	if (copy == NULL)
+		return;
+	/* The same pods can have an older record, with others in between. */
+	if (record == NULL || !has_same_ends(record, &copy->denial) ||
+	    record->last > saved->last + 1000)
+		record = record_alloc(saved->denied.client, now);
+	free(record->evaluation);
+	*record = *saved;
+	record->evaluation = copy;
+}
+
+void
+refusals_parse(const char *text, size_t len, struct moment moment)
+{
+	struct evaluation evaluation;
+	struct refusal saved = {.evaluation = &evaluation};
+	bool has_since = false;
+	const char *end;
+	int64_t since;
+
+	complete_since = INT64_MIN;
+	while (len > 0 && (end = memchr(text, '\n', len)) != NULL) {
+		json_t *line = json_loadb(text, (size_t)(end - text), 0, NULL);
+
+		if (refusals_file_parse_since(line, moment, &since)) {
+			complete_since = MAX(complete_since, since);
+			has_since = true;
+		} else if (refusals_file_parse(line, moment, &saved))
+			restore(&saved, (int64_t)moment.now);
+		else
+			complete_since = (int64_t)moment.now;
+		json_decref(line);
+		len -= (size_t)(end + 1 - text);
+		text = end + 1;
+	}
+	if (has_since)
+		return;
+	complete_since = (int64_t)moment.now;
+	changed = true;
+}
+
+bool
+refusals_clear_changed(void)
+{
+	const bool had_changed = changed;
+
+	changed = false;
+	return had_changed;
 }
 
 void

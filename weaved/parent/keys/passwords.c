@@ -24,6 +24,7 @@
 #include "common/files/history.h"
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
+#include "weaved/parent/state/password_dates.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/keys/stretch.h"
@@ -56,11 +57,10 @@ static struct {
 	/* the last change has not reached the key exchanges yet */
 	bool changing;
 	/*
-	 * When the file of each password in use was written, seconds since
-	 * 1970, or 0 if unknown. Saved here, because the file may have been
-	 * written again since we read it.
+	 * The date of each password in use. Saved here, because its file may
+	 * have been written again since we read it.
 	 */
-	uint64_t written[PASSWORD_KINDS];
+	struct state_password_date dates[PASSWORD_KINDS];
 	struct reason not_used; /* why the source's password is not in use */
 } passwords;
 
@@ -564,18 +564,24 @@ passwords_source(void)
 }
 
 /*
- * Returns when the password's file was written, or 0 if that is unknown. Also
- * returns 0 for a systemd credential, because systemd writes a new file at each
- * start of the service, whatever the password's age is.
+ * Returns when the password's file was written, or else when this host first
+ * used the password. The date of a file says nothing if systemd or a kubelet
+ * writes it anew at each start.
  */
-static uint64_t
-written_at(const struct password_source *source)
+static struct state_password_date
+date_of(enum password_kind kind)
 {
+	const struct keyring *keyring = keyrings[kind];
+	const struct password_source *source = keyring_source(keyring);
+	const struct password *password = keyring_slot(keyring, 0).password;
 	struct stat st;
 
-	if (source->origin != PASSWORD_FILE || stat(source->path, &st) != 0)
-		return 0;
-	return st.st_mtime > 0 ? (uint64_t)st.st_mtime : 0;
+	if (source->origin != PASSWORD_FILE || parent.conf->set.kubernetes)
+		return password_dates_get(parent.state,
+		    kind == PASSWORD_HARDENED, password->bytes, password->len);
+	if (stat(source->path, &st) != 0 || st.st_mtime < 0)
+		return (struct state_password_date){0};
+	return (struct state_password_date){(uint64_t)st.st_mtime};
 }
 
 void
@@ -584,7 +590,8 @@ passwords_describe(enum password_kind kind, struct ctl_password *row)
 	memset(row, 0, sizeof(*row));
 	if (keyrings[kind] == NULL)
 		return;
-	row->written = passwords.written[kind];
+	row->written = passwords.dates[kind].since;
+	row->may_be_older = passwords.dates[kind].first != 0;
 	row->hardened = kind == PASSWORD_HARDENED;
 	strlcpy(row->source, keyring_source(keyrings[kind])->path,
 	    sizeof(row->source));
@@ -607,9 +614,8 @@ apply(void)
 	    keyring_slot(keyrings_version3(), 1)};
 
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
-		passwords.written[i] = keyrings[i] == NULL
-		    ? 0
-		    : written_at(keyring_source(keyrings[i]));
+		if (keyrings[i] != NULL)
+			passwords.dates[i] = date_of(i);
 		/*
 		 * Replace the saved passwords, so that the next daemon does not
 		 * accept one that was revoked.

@@ -29,6 +29,7 @@
 #include "weaved/parent/keys/pins.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/password/rotation_watch.h"
 #include "weaved/parent/keys/session_send.h"
 #include "weaved/parent/keys/stolen.h"
 #include "weaved/privsep/child.h"
@@ -311,6 +312,7 @@ rotation_driver_start(void)
 	members_start();
 	eviction_start();
 	rotation_driver_configure();
+	rotation_driver_warn();
 	expire_old_passwords(-1, 0, NULL);
 }
 
@@ -400,24 +402,49 @@ give_up_old(enum password_kind kind)
 }
 
 /*
- * Returns true if all members have a session with the new password. Weave Net's
- * routers never have, because sessions exist only in version 3 of the protocol.
+ * Returns how many members have a session with the password that we dial with,
+ * and sets *members to the number of all. Weave Net's routers never have one,
+ * because sessions exist only in version 3 of the protocol.
  */
-static bool
-all_have_new(enum password_kind kind)
+static size_t
+count_with_new(enum password_kind kind, size_t *members)
 {
 	struct rotation_peer peers[ROTATION_PEERS_MAX];
 	uint32_t serial = keyring_slot(passwords_keyring(kind), 0).serial;
-	size_t n = members_list(peers);
+	size_t n = 0;
 
-	for (size_t i = 0; i < n; i++) {
+	*members = members_list(peers);
+	for (size_t i = 0; i < *members; i++) {
 		const struct session *session =
 		    sessions_of_peer(parent.sessions, peers[i].name);
 
-		if (session == NULL || session->keys.serial != serial)
-			return false;
+		if (session != NULL && session->keys.serial == serial)
+			n++;
 	}
-	return n > 0;
+	return n;
+}
+
+static bool
+all_have_new(enum password_kind kind)
+{
+	size_t members;
+	const size_t n = count_with_new(kind, &members);
+
+	return n > 0 && n == members;
+}
+
+void
+rotation_driver_warn(void)
+{
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
+		const struct keyring *keyring = passwords_keyring(i);
+		size_t members, peers = 0;
+
+		if (keyring_step(keyring) == CTL_ROTATION_COMMITTED)
+			peers = count_with_new(i, &members);
+		rotation_watch_update(
+		    i == PASSWORD_HARDENED, keyring, peers, proc_now());
+	}
 }
 
 /*
@@ -480,6 +507,7 @@ rotation_driver_handle_peers_end(void *arg, struct imsg *imsg)
 		    all_have_new(i))
 			give_up_old(i);
 	driver.awaits_peers = false;
+	rotation_driver_warn();
 	update_view();
 }
 
@@ -799,6 +827,7 @@ rotation_driver_waits(void)
 void
 rotation_driver_applied(void)
 {
+	rotation_driver_warn();
 	if (driver.local_request == 0)
 		return;
 	passwords_answer_row(driver.local_request, driver.local_kind);

@@ -46,6 +46,8 @@ void rotation_driver_finishing(enum password_kind kind);
 /* A client that has changed a password waits until the change is applied. */
 bool rotation_driver_waits(void);
 void rotation_driver_applied(void);
+/* Updates the findings about a rotation that is under way. */
+void rotation_driver_warn(void);
 
 /* For IMSG_ROTATE from control, and IMSG_PEERS_END from the engine. */
 dispatch_handler rotation_driver_handle, rotation_driver_handle_peers_end;

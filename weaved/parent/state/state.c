@@ -18,7 +18,7 @@
 #include "weaved/parent/state/state_internal.h"
 
 static const char *const child_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES,
-    STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK, STATE_ANSWERS};
+    STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK, STATE_ANSWERS, STATE_REFUSALS};
 
 /*
  * Makes the directory and, like mkdir -p, all missing ones above it. Of the new
@@ -356,7 +356,8 @@ state_erase(const struct state *state, const char *directory)
 	    STATE_IPAM, STATE_IPAM_DAMAGED, STATE_HAD_PEERS, STATE_LIST,
 	    STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS,
 	    STATE_ADDRBOOK, STATE_ANSWERS, STATE_RESTORED, STATE_SECRET,
-	    STATE_SUBNETS_ONLY, MEMBERSHIP_RANGE, STATE_LOCK};
+	    STATE_SUBNETS_ONLY, STATE_REFUSALS, STATE_PASSWORD_DATES,
+	    MEMBERSHIP_RANGE, STATE_LOCK};
 	char temporary[64];
 	int error = 0;
 

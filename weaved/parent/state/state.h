@@ -123,6 +123,24 @@ void state_load_rotation(
 int state_save_rotation(const struct state *state, bool hardened,
     const struct rotation_saved *record);
 
+/* When this host first used its last passwords (keys/password_dates.c). */
+#define STATE_PASSWORD_DATES_KEPT 4
+struct state_password_dates {
+	uint8_t salt[16];
+	/* for the common and for the hardened password, the newest first */
+	struct state_password_date {
+		uint64_t since; /* seconds since 1970; 0 in an unused entry */
+		uint32_t fingerprint;
+		uint32_t
+		    first; /* 1 if this host knows of no earlier password */
+	} lists[2][STATE_PASSWORD_DATES_KEPT];
+};
+/* Returns false, and zeros, if there is no complete file. */
+bool state_load_password_dates(
+    const struct state *state, struct state_password_dates *dates);
+int state_save_password_dates(
+    const struct state *state, const struct state_password_dates *dates);
+
 /*
  * A peer that was connected with protocol version 3, and the wall-clock time
  * when it was last connected.

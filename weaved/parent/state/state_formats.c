@@ -445,6 +445,29 @@ state_save_rotation(const struct state *state, bool hardened,
 	    state, state_rotation_file(hardened), text, strlen(text));
 }
 
+bool
+state_load_password_dates(
+    const struct state *state, struct state_password_dates *dates)
+{
+	FILE *file = state_fopen(state, STATE_PASSWORD_DATES);
+	const bool complete =
+	    file != NULL && fread(dates, sizeof(*dates), 1, file) == 1;
+
+	if (file != NULL)
+		fclose(file);
+	if (!complete)
+		memset(dates, 0, sizeof(*dates));
+	return complete;
+}
+
+int
+state_save_password_dates(
+    const struct state *state, const struct state_password_dates *dates)
+{
+	return state_replace(
+	    state, STATE_PASSWORD_DATES, dates, sizeof(*dates));
+}
+
 size_t
 state_load_members(const struct state *state, struct state_member *members)
 {

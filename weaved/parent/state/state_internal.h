@@ -24,6 +24,8 @@
 #define STATE_RANGES "ranges"
 #define STATE_ADDRBOOK "address-book"
 #define STATE_ANSWERS "dns-answers"
+#define STATE_REFUSALS "refusals"
+#define STATE_PASSWORD_DATES "password-dates"
 #define STATE_RESTORED "restored"
 #define STATE_SECRET "secret"
 #define STATE_HOST_KEY "host-key"

@@ -82,9 +82,12 @@ expect_cause(size_t index, enum cause cause, const char *count)
 {
 	ATF_CHECK_MSG(
 	    node_has_cause(&net, index, cause), "%zu: %d", index, cause);
+	/* A wrong password counts only after this time. */
+	net.now += MISMATCH_GRACE;
 	ATF_CHECK_MSG(node_counter(&net, index, count) >= 1 &&
 		node_counter(&net, index, count) != UINT64_MAX,
 	    "%zu: %s", index, count);
+	net.now -= MISMATCH_GRACE;
 	ATF_CHECK_EQ(0, node_rows(&net, index, CTL_ESTABLISHED));
 }
 
@@ -166,6 +169,19 @@ TEST(either_password_slot_connects)
 	go();
 	expect_cause(0, CAUSE_PASSWORD, "mesh.handshake.failed.password");
 	meshes_free(&net);
+}
+
+TEST(first_try_of_a_rotation_is_no_failed_handshake)
+{
+	start("hardened", "hardened");
+	net.nodes[0].password = "newer";
+	net.nodes[0].second = "s3cr3t";
+	go();
+	meshes_run(&net, 2 * MISMATCH_GRACE);
+	for (size_t i = 0; i < 2; i++)
+		ATF_CHECK_EQ(
+		    0, node_counter(&net, i, "mesh.handshake.failed.password"));
+	expect_version(3);
 }
 
 /*

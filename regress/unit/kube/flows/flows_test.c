@@ -188,7 +188,7 @@ TEST(loss_names_pod_that_has_ended_since)
 	flows_count_lost(flows,
 	    &(struct policy_denied){
 		IPADDR4(ADDR(1)), IPADDR4(ADDR(2)), .ago = 1},
-	    NOW);
+	    true, NOW);
 	ATF_CHECK_EQ(1, count(NULL, "'By':'x/web"));
 	end();
 }
@@ -895,5 +895,40 @@ TEST(dry_run_waits_only_for_passed_connections_of_likely_pods)
 	flows_retry(flows, NOW + FLOWS_WAIT_SECONDS);
 	remember(ADDR(1), ADDR(8), 81, true, NOW);
 	ATF_CHECK_EQ(1, count(DENY, "'Waiting':0"));
+	end();
+}
+
+TEST(trial_names_the_refusals_that_the_file_opens)
+{
+	static const char from_web[] =
+	    FROM("{'podSelector': {'matchLabels': {'app': 'web'}}}");
+
+	begin();
+	put_pod("x", "job-1", "job", 3);
+	put_pod("x", "old-1", "old", 4);
+	remember(ADDR(4), ADDR(2), 80, true, NOW);
+	put(&policies_watch, parsed(DENY));
+	remember(ADDR(1), ADDR(2), 80, false, NOW);
+	remember(ADDR(3), ADDR(2), 80, false, NOW);
+	ATF_CHECK_EQ(1, count(DENY, "'Opens':[]"));
+	ATF_CHECK_EQ(1,
+	    count(from_web,
+		"'Opens':[{'Client':{'Kind':'None','Labels':{'app':'web'}"));
+	ATF_CHECK_EQ(0, count(from_web, "{'app':'job'}"));
+	/* This flow had passed before the policy came. */
+	ATF_CHECK_EQ(1, count(FROM("{'podSelector': {}}"), "{'app':'old'}"));
+	end();
+}
+
+TEST(flows_of_the_plugins_test_spoil_no_verdict)
+{
+	begin();
+	put_pod("weave-test-01abef", "client-0", "client", 3);
+	put_pod("weave-test-shop", "client-0", "client", 4);
+	remember(ADDR(3), ADDR(2), 80, true, NOW);
+	ATF_CHECK_EQ(0, count(NULL, "weave-test"));
+	ATF_CHECK_STREQ("harmless", verdict(DENY));
+	remember(ADDR(4), ADDR(2), 80, true, NOW);
+	ATF_CHECK_STREQ("refused", verdict(DENY));
 	end();
 }

@@ -1,7 +1,11 @@
+#include <sys/wait.h>
+
 #include <netinet/in.h>
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/log.h"
 #include "regress/lib/test.h"
@@ -12,6 +16,7 @@
 static struct cluster *cluster;
 static uint64_t now = 1000000;
 static unsigned lines, listed;
+static uint32_t covered; /* seconds */
 
 static void
 count_line(void *arg, enum log_level level, const char *line)
@@ -23,6 +28,8 @@ static void
 count_row(void *arg, uint32_t type, const void *row, size_t len)
 {
 	listed += type == CTL_DENIAL;
+	if (type == CTL_DENIED_PERIOD)
+		covered = ((const struct ctl_denied_period *)row)->seconds;
 }
 
 static void
@@ -79,11 +86,11 @@ TEST(refusal_that_the_policies_allow_is_not_reported)
 	cluster = cluster_new("here");
 	put_pod(1);
 	refuse(1, 5);
-	refusals_list(now, count_row, NULL);
+	refusals_list(now, SIZE_MAX, count_row, NULL);
 	ATF_CHECK(lines == 0 && listed == 0 && counted("n1") == 0);
 	isolate(1);
 	refuse(1, 7);
-	refusals_list(now, count_row, NULL);
+	refusals_list(now, SIZE_MAX, count_row, NULL);
 	ATF_CHECK(lines == 1 && listed == 1 && counted("n1") == 2);
 }
 
@@ -125,7 +132,7 @@ static unsigned
 count_listed(void)
 {
 	listed = 0;
-	refusals_list(now, count_row, NULL);
+	refusals_list(now, SIZE_MAX, count_row, NULL);
 	return listed;
 }
 
@@ -145,11 +152,11 @@ TEST(counter_that_restarts_adds_all_its_packets)
 	ATF_CHECK_EQ(10, counted("n1"));
 }
 
-TEST(connection_is_listed_for_ten_minutes)
+TEST(connection_is_listed_for_eight_days)
 {
 	begin();
 	refuse(1, 1);
-	now += 600000;
+	now += 8 * 86400000;
 	ATF_CHECK_EQ(1, count_listed());
 	now++;
 	ATF_CHECK_EQ(0, count_listed());
@@ -203,7 +210,7 @@ static bool
 lists_port(uint16_t port)
 {
 	listed = 0;
-	refusals_list(now, find_port, &port);
+	refusals_list(now, SIZE_MAX, find_port, &port);
 	return listed > 0;
 }
 
@@ -225,4 +232,70 @@ TEST(scanner_replaces_its_own_idle_records_in_a_full_table)
 	/* A client with few records replaces the oldest of all. */
 	refuse_packet(4, 5, IPPROTO_TCP);
 	ATF_CHECK(!lists_port(3) && lists_port(4));
+}
+
+TEST(period_begins_after_what_the_list_lacks)
+{
+	begin();
+	refusals_parse("", 0, (struct moment){now, 1});
+	now += 100000;
+	refuse_packet(9, 1, IPPROTO_TCP);
+	now += 50000;
+	refuse_packet(9, 2, IPPROTO_TCP);
+	ATF_CHECK(count_listed() == 2 && covered == 150);
+	/* The answer has room for one connection and its policy. */
+	refusals_list(now, 2, count_row, NULL);
+	ATF_CHECK(listed == 3 && covered == 50);
+	/* The kernel has only summed a packet up. */
+	refuse_packet(9, 0, 0);
+	now += 7000;
+	ATF_CHECK(count_listed() == 2 && covered == 7);
+}
+
+static void
+print_row(void *out, uint32_t type, const void *row, size_t len)
+{
+	fwrite(row, len, 1, out);
+}
+
+/* Writes the answer to CTL_DENIED to this file. */
+static void
+list_into(const char *path)
+{
+	FILE *out = fopen(path, "w");
+
+	refusals_list(now, SIZE_MAX, print_row, out);
+	fclose(out);
+}
+
+/* The second daemon runs after a reboot, so its clock begins anew. */
+TEST(saved_record_gives_the_same_answer)
+{
+	const int64_t wall = INT64_C(1800000000000);
+	char text[1024];
+	FILE *file;
+
+	if (fork() == 0) {
+		begin();
+		refusals_parse("", 0, (struct moment){now, wall - 900000});
+		now += 1000;
+		refuse(1, 5);
+		now += 899000 - 1;
+		file = fopen("saved", "w");
+		refusals_print(0, (struct moment){now, wall}, file);
+		fclose(file);
+		list_into("before");
+		exit(0);
+	}
+	wait(NULL);
+	ATF_REQUIRE((file = fopen("saved", "r")) != NULL);
+	now = 5000;
+	refusals_parse(text, fread(text, 1, sizeof(text), file),
+	    (struct moment){now, wall});
+	fclose(file);
+	list_into("after");
+	ATF_CHECK_EQ(0, system("cmp before after"));
+	ATF_CHECK(count_listed() == 1 && covered == 900);
+	refusals_parse("[0]\n[1,\"damaged\n", 16, (struct moment){now, wall});
+	ATF_CHECK(count_listed() == 1 && covered == 0);
 }

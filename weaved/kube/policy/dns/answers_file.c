@@ -21,7 +21,7 @@
 #define LIFETIME_MAX ((json_int_t)1 << 50) /* ms */
 
 static void
-print_times(uint64_t at, uint64_t until, struct answers_time moment, FILE *out)
+print_times(uint64_t at, uint64_t until, struct moment moment, FILE *out)
 {
 	fprintf(out, ",%lld,%llu",
 	    (long long)moment.wall - (long long)(moment.now - at),
@@ -39,8 +39,7 @@ print_ids(const struct domain_id *ids, size_t n, FILE *out)
 }
 
 static void
-print_answer(
-    const struct dns_answer *answer, struct answers_time moment, FILE *out)
+print_answer(const struct dns_answer *answer, struct moment moment, FILE *out)
 {
 	char client[IPADDR_STRLEN], addr[IPADDR_STRLEN];
 
@@ -54,8 +53,7 @@ print_answer(
 }
 
 static void
-print_alias(
-    const struct known_alias *known, struct answers_time moment, FILE *out)
+print_alias(const struct known_alias *known, struct moment moment, FILE *out)
 {
 	const struct domain_alias *alias = &known->alias;
 	char client[IPADDR_STRLEN];
@@ -69,7 +67,7 @@ print_alias(
 }
 
 void
-answers_print(uint64_t since, struct answers_time moment, FILE *out)
+answers_print(uint64_t since, struct moment moment, FILE *out)
 {
 	for (const struct dns_answer *it = NULL;
 	    (it = answers_next(it)) != NULL;)
@@ -87,8 +85,8 @@ answers_print(uint64_t since, struct answers_time moment, FILE *out)
  * future is unknown, so it counts as expired.
  */
 static bool
-parse_times(json_int_t saved_at, json_int_t lifetime,
-    struct answers_time moment, uint64_t *at, uint64_t *until)
+parse_times(json_int_t saved_at, json_int_t lifetime, struct moment moment,
+    uint64_t *at, uint64_t *until)
 {
 	json_int_t start = (json_int_t)moment.now;
 
@@ -116,7 +114,7 @@ parse_ids(const char *hex, struct domain_id *ids, size_t max)
 }
 
 static void
-parse_answer(json_t *line, struct answers_time moment)
+parse_answer(json_t *line, struct moment moment)
 {
 	const char *client, *addr, *name, *patterns;
 	struct dns_answer answer = {0};
@@ -142,7 +140,7 @@ parse_answer(json_t *line, struct answers_time moment)
 }
 
 static void
-parse_alias(json_t *line, struct answers_time moment)
+parse_alias(json_t *line, struct moment moment)
 {
 	const char *client, *target, *pattern;
 	struct known_alias known = {0};
@@ -163,7 +161,7 @@ parse_alias(json_t *line, struct answers_time moment)
 
 /* Each line fits at most one of the two forms. */
 void
-answers_parse(const char *text, size_t len, struct answers_time moment)
+answers_parse(const char *text, size_t len, struct moment moment)
 {
 	const char *end;
 

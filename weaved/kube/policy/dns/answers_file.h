@@ -5,15 +5,11 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* One moment by two clocks, ms. */
-struct answers_time {
-	uint64_t now; /* of proc_now() */
-	int64_t wall; /* since 1970 */
-};
+#include "common/clock.h"
 
 /* Prints what came at "since", ms of proc_now(), or later. */
-void answers_print(uint64_t since, struct answers_time moment, FILE *out);
+void answers_print(uint64_t since, struct moment moment, FILE *out);
 /* Stores what such a text has. Skips the lines that are damaged. */
-void answers_parse(const char *text, size_t len, struct answers_time moment);
+void answers_parse(const char *text, size_t len, struct moment moment);
 
 #endif

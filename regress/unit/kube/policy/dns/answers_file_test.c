@@ -19,7 +19,7 @@
 static const struct dns_answer *
 parse(const char *text)
 {
-	answers_parse(text, strlen(text), (struct answers_time){1000, 6000});
+	answers_parse(text, strlen(text), (struct moment){1000, 6000});
 	return answers_find(ipaddr_from_ipv4(CLIENT), ipaddr_from_ipv4(SERVER));
 }
 
@@ -35,8 +35,8 @@ TEST(lines_are_printed_as_they_were_parsed)
 	ATF_CHECK(answer->at == 800 && answer->until == 1500);
 	ATF_CHECK(
 	    answer->npatterns == 2 && answer->patterns[1].bytes[11] == 12);
-	answers_print(801, (struct answers_time){2000, 7000}, out);
-	answers_print(800, (struct answers_time){2000, 7000}, out);
+	answers_print(801, (struct moment){2000, 7000}, out);
+	answers_print(800, (struct moment){2000, 7000}, out);
 	fclose(out);
 	ATF_CHECK_STREQ(line, text);
 }

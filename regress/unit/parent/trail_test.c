@@ -1,0 +1,46 @@
+/* What the parent writes of kube's trail. The test plays the children. */
+#include <stdlib.h>
+
+#include "regress/unit/parent/children_fixture.h"
+#include "weaved/parent/logging.h"
+#include "weaved/shared/trail.h"
+
+static void
+kube_sends(const char *text)
+{
+	char *copy = strdup(text);
+
+	parent_handle_trail(parent.procs[PROC_KUBE],
+	    &(struct imsg){{.type = IMSG_TRAIL}, copy, strlen(text)});
+	free(copy);
+}
+
+static void
+log_to_file(void)
+{
+	start_children();
+	ATF_REQUIRE(freopen("log", "w", stderr) != NULL);
+	unsetenv("JOURNAL_STREAM");
+	logging_to_stderr();
+	log_set_level(LOGLEVEL_ERROR);
+}
+
+TEST(lines_are_written_bare_at_any_log_level)
+{
+	log_to_file();
+	kube_sends("{\"a\":1}\n{\"b\":2}\n");
+	ATF_CHECK(atf_utils_compare_file("log", "{\"a\":1}\n{\"b\":2}\n"));
+}
+
+TEST(line_that_could_pass_for_another_is_a_protocol_error)
+{
+	static const char *const texts[] = {"2027-01-01T00:00:00.000Z error\n",
+	    "{\rparent: stopping\n", "{}", "\n"};
+
+	log_to_file();
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		kube_sends(texts[i]);
+		ATF_CHECK_EQ_MSG(1, take(&killed), "%zu", i);
+	}
+	ATF_CHECK(!atf_utils_grep_file("^2027-01-01T|stopping|[{]", "log"));
+}
