@@ -13,3 +13,7 @@ spec:
   endpoints:
     - port: metrics
       interval: 30s
+      # Alerts and dashboard then show the node's name, also while it is down.
+      relabelings:
+        - sourceLabels: [__meta_kubernetes_pod_node_name]
+          targetLabel: instance

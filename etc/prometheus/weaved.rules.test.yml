@@ -227,6 +227,32 @@ tests:
             exp_annotations:
               summary: "Frames between a and p are not encrypted"
               description: "Both ends list each other in trusted-subnets."
+  - name: WeavedEncryptionOff
+    interval: 1m
+    input_series:
+      - {series: 'weaved_encryption_enabled{instance="a",pod="p"}', values: '0x60'}
+      - {series: 'weaved_encryption_enabled{instance="b",pod="q"}', values: '1x60'}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: WeavedEncryptionOff
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a encrypts nothing"
+              description: "It runs with encryption: none. If that is intended, silence this alert."
+  - name: a rotation raises an alert only if it has stopped halfway
+    interval: 1m
+    input_series:
+      - {series: 'weaved_findings{instance="a",number="850",severity="note"}', values: '1x60'}
+      - {series: 'weaved_findings{instance="b",number="851",severity="warning"}', values: '1x60'}
+      - {series: 'weaved_findings{instance="c",number="469",severity="warning"}', values: '1x60'}
+      - {series: 'weaved_findings{job="other",instance="d",number="469",severity="warning"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance, number) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="WeavedWarning",instance="b",number="851"}', value: 1}
+          - {labels: '{alertname="WeavedWarning",instance="d",number="469"}', value: 1}
   - name: WeavedDrops
     interval: 1m
     input_series:

@@ -104,6 +104,14 @@ groups:
           summary: "Frames between {{ $labels.instance }} and {{ $labels.peer }} are not encrypted"
           description: "Both ends list each other in trusted-subnets."
 
+      - alert: WeavedEncryptionOff
+        expr: max without (pod) (weaved_encryption_enabled) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} encrypts nothing"
+          description: "It runs with encryption: none. If that is intended, silence this alert."
+
       - alert: WeavedDrops
         expr: sum by (instance, reason) (max without (pod) (rate(weaved_drops_total{reason=~"no_route|no_connection|no_buffer|socket_full|send_error|tap_error"}[5m]))) > 10
         for: 10m
@@ -140,12 +148,14 @@ groups:
         # The excluded numbers are about an absent peer. They do not count while a
         # node is down or has just been taken away: WeavedDown covers that.
         # Conflicts (484) and floods (690, 691) show only briefly, so they are held.
+        # In a rotation (850), a node has 469 until it gets the new password too.
         expr: >-
           max without (pod) (weaved_findings{severity="warning"}
           or max_over_time(weaved_findings{number="484"}[15m])
           or max_over_time(weaved_findings{number=~"690|691"}[3m]))
           unless on (job, number) (weaved_findings{number=~"475|476|483|553|640"} and on (job)
           (max_over_time(up{job=~".*weave.*"}[5m]) unless on (job, instance) up == 1))
+          unless on (job, number) (weaved_findings{number="469"} and on (job) weaved_findings{number="850"})
         for: 5m
         labels: {severity: warning}
         annotations:
