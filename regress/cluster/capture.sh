@@ -4,7 +4,8 @@
 # on that node's cable.
 
 ROWS='pod-pod node-pod outside-pod pod-bridge pod-node pod-service pod-hostport
-    pod-nodeport pod-thirdnode node-node outside-node pod-second pod-floating pod-push'
+    pod-nodeport pod-thirdnode node-node outside-node pod-second pod-floating pod-push
+    pod-exempt node-exempt outside-direct'
 
 # server NAME NODE PORT [SPEC [SCRIPT [OPTION...]]]
 server() {
@@ -66,11 +67,10 @@ send_across_flush() {
 	kubectl exec client -- sh -c 'kill -- -"$(cat /tmp/push.pid)"'
 }
 
-check_rows() {		# the rows that must be found in clear, sorted
-	local found bridge
+send_rows() {
+	local bridge
 	bridge=$(kubectl get node node2 -o 'jsonpath={.metadata.annotations.weaved/bridge-address}')
 	[ "$STACK" != 6 ] || bridge=$(nodes on 2 ip -j address show weave scope global | jq -r '.[0].addr_info[0].local')
-	start_capture n2
 	eventually 60 send_row pod-pod "$(with_port "$(address_of web)" 80)"
 	eventually 60 send_row node-pod "$(with_port "$(address_of web)" 80)"
 	eventually 60 send_row outside-pod "$(node_at 1 30080)"
@@ -79,13 +79,19 @@ check_rows() {		# the rows that must be found in clear, sorted
 	eventually 60 send_row pod-service "$(with_port "$(kubectl get service host2 -o 'jsonpath={.spec.clusterIP}')" 8080)"
 	eventually 60 send_row pod-hostport "$(node_at 2 8081)"
 	eventually 60 send_row pod-nodeport "$(node_at 2 30080)"
-	eventually 60 send_row pod-thirdnode "$(node_at 2 30082)"
+	[ -n "${third_is_down:-}" ] || eventually 60 send_row pod-thirdnode "$(node_at 2 30082)"
 	eventually 60 send_row node-node "$(node_at 2 8080)"
 	eventually 60 send_row outside-node "$(node_at 1 30081)"
 	if [ -n "${second:-}" ]; then
 		eventually 60 send_row pod-second "$(with_port "${second}2" 8080)"
 		eventually 60 send_row pod-floating "$(with_port "$floating" "$floating_port")"
 	fi
+}
+
+check_rows() {		# the rows that must be found in clear, sorted
+	local found
+	start_capture n2
+	send_rows
 	send_across_flush
 	found=$(end_capture)
 	echo "in clear: ${found:-nothing}"
@@ -101,7 +107,7 @@ switch_to() {		# scope [value]
 	[ "$(ready_since)" = "$before" ] || fail "a node was NotReady"
 }
 
-step_scope_pods() {
+start_servers() {
 	local n
 	for n in 1 2 3; do nodes on $n sysctl -qw net.ipv4.conf.all.rp_filter=1; done
 	server client 1 80
@@ -113,6 +119,10 @@ step_scope_pods() {
 	node_port web 80 30080
 	node_port host2 8080 30081
 	node_port third 80 30082
+}
+
+step_scope_pods() {
+	start_servers
 	check_rows node-node outside-node pod-hostport pod-node pod-nodeport pod-push pod-service pod-thirdnode
 	prints '^note +encryption .*not encrypted' kubectl weave doctor client host2:8080
 }

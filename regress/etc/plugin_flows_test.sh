@@ -66,8 +66,10 @@ flows_of_nodes_are_merged_body() {
 	    -o match:' refused by ingress rule 2 of ClusterNetworkPolicy all$' cat out
 	change b.flows '.Flows[-1] += {DependsOnNames: true, DecidedBy: {Egress: "domainNames of x"}}'
 	weave_says 0 ' depends on egress domainNames of x$' flows
-	weave policy flows -j >out
+	weave policy flows --since=1h -j >out
+	atf_check -o match:'policy flows --since 1h$' cat calls
 	atf_check -o inline:'2\n' jq '.Flows | length' out
+	weave_says 2 'only policy flows and policy denied' status --since 1h
 	# A young record counts only on a node that is older.
 	change b.flows '.RecordedSeconds = 60'
 	weave_says 0 'Recorded for 60 s' flows
@@ -94,19 +96,48 @@ refusals_of_nodes_are_listed_body() {
 	cluster
 	jq -n '{Client: "shop/job", Server: "192.0.2.1", ServerAddress: "192.0.2.1", Port: 443,
 	    Protocol: "tcp", Packets: 1, SecondsAgo: 9} | [. + {ServerName: "a.org", DNS: "why",
-	    EgressClusterRules: [{Action: "Deny", Rule: 3, Policy: "p"}]}]' >a.flows
-	jq 'map(del(.EgressClusterRules) | .Client = "x/y" | .ClientIsolatedBy = ["x/q"])' a.flows >b.flows
+	    EgressClusterRules: [{Action: "Deny", Rule: 3, Policy: "p"}]}] |
+	    {Since: "2027-01-01T00:00:00Z", Refusals: .}' >a.flows
+	jq '.Refusals |= map(del(.EgressClusterRules) | .Client = "x/y" | .ClientIsolatedBy = ["x/q"]) |
+	    .Since = "2027-01-02T00:00:00Z"' a.flows >b.flows
 	weave_says 0 '^b: x/y to .* refused by x/q' policy denied
 	weave_says 0 '^a: shop/job to a.org .192.0.2.1. port 443/tcp, .* rule 3 of the cluster policy p: why$' \
 	    policy denied -n shop
 	atf_check -o not-match:x/y cat out
+	weave_says 0 '^The list is complete since 2027-01-02T00:00:00Z\.$' policy denied --since 24h
+	atf_check -o match:'policy denied --since 24h$' cat calls
 	weave policy denied -j >out
 	atf_check -o inline:'ab' jq -j '.[].Node' out
 	rm b.flows
-	weave_says 0 '^warning: no answer from b' policy denied
+	weave_says 1 '^incomplete: b: weaved does not answer' policy denied
 	printf '[pod/a/weave] kube: refused %s (192.0.2.1) port 1/tcp\n' 'x/y to shop/db' 'x/y to x/z' >log
-	weave_says 0 'x/y to shop/db' policy denied -n shop --follow
+	weave_says 1 'x/y to shop/db' policy denied -n shop --follow
 	atf_check -o not-match:x/z cat out
+}
+
+compliance_joins_the_reports_of_all_nodes_body() {
+	cluster
+	jq '.Problems = [] | .Passwords = [{Hardened: false, Written: "2027-01-02T00:00:00Z", Age: 60, MayBeOlder: false}] |
+	    .WithoutDefaultDeny = {Ingress: ["shop"], Egress: []}' "$WEAVED_SRCDIR/regress/golden/compliance.json" >a.flows
+	jq '.Passwords[0] += {Written: "2027-01-03T00:00:00Z", MayBeOlder: true} |
+	    .Unencrypted += [{Kind: "x", Text: "only here"}]' a.flows >b.flows
+	weave_says 0 '^Result: +no problem$' compliance
+	atf_check -o match:'^Password: +last changed 2027-01-02T00:00:00Z' -o match:'^Date: +20[0-9T:-]+Z$' \
+	    -o match:'^  with machines outside' -o match:'^  b: only here$' -o match:'^  ingress: shop$' \
+	    -o match:'^  egress: none$' -o match:'^a .*xsalsa20-poly1305 ' -o match:'protocol 3, packets' cat out
+	change b.flows '.Problems = ["the guard is off"]'
+	weave_says 1 '^  b: the guard is off$' compliance
+	change nodes.json '.items += [{metadata: {name: "w", labels: {"kubernetes.io/os": "windows"}}}]'
+	weave_says 1 '^  w: all traffic, because' compliance
+	change b.flows 'del(.Problems)'
+	weave_says 1 '^  b: weaved .* cannot make this report' compliance
+	rm b.flows
+	weave_says 1 '^b +unknown +unknown ' compliance
+	atf_check -o match:'^Nodes: +1 of 3 have' -o match:'^  b: unknown, so possibly all traffic$' cat out
+	weave_says 1 Unencrypted compliance -j
+	atf_check -o inline:'[["b"],[true,false]]\n' jq -c '[.Problems[].Nodes, [.Nodes[].Answered]]' out
+	rm nodes.json
+	weave_says 2 nodes.json compliance
 }
 
 try_reports_broken_flows_body() {
@@ -259,10 +290,29 @@ selectors_survive_next_release_body() {
 	suggest_rules
 	has_rules 'deployment-db is app=db,job-name:DoesNotExist' \
 	    'cronjob-backup is app=db,task=backup,job-name:Exists' \
-	    'cronjob-bare is job-name:Exists,app:DoesNotExist' 'cluster-pg is cluster=pg' \
+	    'cronjob-bare is weaved/workload=cronjob.bare' 'cluster-pg is cluster=pg' \
 	    'pods-redis is app=redis,role=master' 'pods-redis.2 is app=redis,role=slave'
 	atf_check -o match:'^# shop/pg has no controller with a selector' \
 	    -o match:'^# shop/naked has no lasting label, so no policy' cat out.yaml
+}
+
+suggestion_admits_no_other_workload_body() {
+	cluster
+	change objects.json '. += [object("CronJob"; "bare") + {spec: {jobTemplate: {spec: {template: {}}}}},
+	    (deployment("canary") | (.spec | .selector.matchLabels, .template.metadata.labels) = {app: "web", track: "new"})]'
+	change a.flows '.Flows += [flow(app("bare") + ({Kind: ("CronJob", "Job"), Labels: {}}); app("db"); 5432)]'
+	suggest_rules
+	has_rules 'deployment-db from pods(weaved/workload=cronjob.bare) 5432/TCP' \
+	    'deployment-db from pods(weaved/workload=job.bare) 5432/TCP' \
+	    'deployment-db from pods(weaved/workload=deployment.web) 5432/TCP'
+	atf_check -o not-match:'job-name:Exists|app=web' cat rules
+	atf_check -o match:'^# No label tells shop/web from shop/canary, .* patch deployment web ' cat out.yaml
+	# After the advised patch, the advice is gone, and the selector stays.
+	patch=$(sed -n "s/.*kubectl -n shop patch cronjob bare --type merge -p '\\(.*\\)'\$/\\1/p" out.yaml | head -n 1)
+	change objects.json "map(if .kind == \"CronJob\" then . * $patch else . end)"
+	suggest_rules
+	has_rules 'deployment-db from pods(weaved/workload=cronjob.bare) 5432/TCP'
+	atf_check -o not-match:'patch cronjob' cat out.yaml
 }
 
 # The rules hold when pods move, nodes are replaced, and new clients come.
@@ -344,8 +394,9 @@ try_fails_only_for_relevant_changes_body() {
 		weave_says "$wanted" "$pattern" policy try -f new.json </dev/null
 	done <<-END
 	0 ^0.flows .
-	0 no.policy .[0].spec.template.metadata.labels.other = "x" | del(.[3], .[2].metadata.labels)
-	2 label.release.of.Deployment.shop/web del(.[0].spec.template.metadata.labels.release, .[3])
+	0 ^0.flows .[0].spec.template.metadata.labels.other = "x" | del(.[2].metadata.labels)
+	2 found.no.NetworkPolicy del(.[3])
+	2 label.release.of.Deployment.shop/web del(.[0].spec.template.metadata.labels.release)
 	2 label.team.of.Namespace .[2].metadata.labels.team = "b"
 	2 port.hook .[1].spec.template.spec.containers[0].ports[0].containerPort = 1
 	2 selects.no .[3].spec = {}

@@ -9,10 +9,12 @@ usage() {
 	  doctor POD POD[:PORT]   trace the path from a pod to a pod or Service
 	  test                    start pods on all nodes and test the network
 	  report [FILE]           write an archive for a bug report, without secrets
-	  policy flows [-n NS]    show which workloads have talked to each other
-	  policy denied [-n NS] [--follow]
+	  compliance              print the evidence for an audit, for all nodes
+	  policy flows [-n NS] [--since TIME]
+	                          show which workloads have talked to each other
+	  policy denied [-n NS] [--since TIME | --follow]
 	                          show the connections that policies have refused
-	  policy try -f FILE      show which flows these policies would refuse
+	  policy try -f FILE      show which flows these policies would refuse or allow
 	  policy try --delete TYPE/NAME
 	                          show which flows would be refused without it
 	  policy suggest -n NS    print policies that allow the recorded flows
@@ -30,8 +32,9 @@ usage() {
 	  -n, --namespace NS      the namespace of flows, policies and pods
 	  -A, --all-namespaces    all of them, which is the default for flows
 	  -f, --filename FILE     the policies to try
-	  -o json, -j, --json     print JSON: status, doctor, policy flows, policy denied,
-	                          --node
+	  --since TIME            only what was seen in the last 7d, 12h, 30m or 90s
+	  -o json, -j, --json     print JSON: status, doctor, compliance, policy flows,
+	                          policy denied, --node
 	END
 }
 
@@ -47,7 +50,7 @@ run_weavectl() {	# node argument...
 		shift
 		case $word in -f=* | --filename=*) file=${word#*=} ;; *) set -- "$@" "$word" ;; esac
 	done
-	set -- "$@" ${only:+-n "$only"} ${file:+-f "$file"}
+	set -- "$@" ${only:+-n "$only"} ${since:+--since "$since"} ${file:+-f "$file"}
 	! $json || set -- -j "$@"
 	case " $* " in *" -f - "*) terminal=-i ;; esac
 	[ ! -t 0 ] || [ ! -t 1 ] || terminal=-it
@@ -62,16 +65,17 @@ given=$*
 # Options may stand anywhere. Those with a value become one word, and the other
 # words stay in "$@". "only" is the user's namespace; "namespace" is that of the
 # test, which remove_pods deletes.
-context='' kubeconfig='' node='' namespace='' only='' json=false help=false option=''
+context='' kubeconfig='' node='' namespace='' only='' since='' json=false help=false option=''
 for word; do
 	shift
 	word=$option$word option=
 	case $word in
 	-[fklno] | -Rf | --context | --kubeconfig | --node | --namespace | --output | --filename | \
-	    --kustomize | --selector | --field-manager) option=$word= ;;
+	    --kustomize | --selector | --field-manager | --since) option=$word= ;;
 	--context=*) context=${word#*=} ;;
 	--kubeconfig=*) kubeconfig=${word#*=} ;;
 	--node=*) node=${word#*=} ;;
+	--since=*) since=${word#*=} ;;
 	-n=* | --namespace=*) only=${word#*=} ;;
 	-n*) only=${word#-n} ;;
 	-A | --all-namespaces) only= ;;
@@ -108,9 +112,13 @@ typed=$*
 case ${1:-},${2:-} in
 peer, | peer,list | peer,ls) set -- status ;;
 ping,*) shift && set -- doctor "$@" ;;
-policy,flows | policy,denied) shift ;;
+policy,flows | policy,denied | config,compliance) shift ;;
 password,rotate) shift 2 && set -- rotate-key "$@" ;;
 password,finish) shift && set -- rotate-key "$@" ;;
+esac
+case ${since:+given},${1:-} in
+,* | *,flows | *,denied) ;;
+*) die "only policy flows and policy denied take --since" ;;
 esac
 case $json,${1:-} in
 true,rotate-key) die "password has no output in JSON" ;;
@@ -123,8 +131,8 @@ case $#,${1:-} in
 	*) refuse_command ;;
 	esac
 	;;
-1,status | [13],doctor | 1,flows | 1,denied | 1,test | [12],report | 1,rotate-key) ;;
-2,denied) [ "$2" = --follow ] || die "policy denied: the only option besides -n is --follow" ;;
+1,status | 1,compliance | [13],doctor | 1,flows | 1,denied | 1,test | [12],report | 1,rotate-key) ;;
+2,denied) [ "$2" = --follow ] || die "policy denied: the options are -n, --since and --follow" ;;
 2,rotate-key) [ "$2" = finish ] || die "password: use one of: rotate, finish" ;;
 0,) usage >&2; exit 2 ;;
 *) refuse_command ;;

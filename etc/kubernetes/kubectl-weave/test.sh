@@ -177,7 +177,7 @@ await_answers() {
 	while :; do
 		find_nodes
 		ask_nodes
-		silent=$(names_of '.up and .ready and .status == null')
+		silent=$(names_of '.up and .ready and .status == null and (.forbidden | not)')
 		[ -n "$silent" ] && [ "$(date +%s)" -lt $end ] || return 0
 		[ -n "$awaited" ] || echo "waiting up to $START_SECONDS s for an answer from $silent" >&2
 		awaited=yes

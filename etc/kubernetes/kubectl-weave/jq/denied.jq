@@ -4,7 +4,7 @@
 def policies: [(.EgressClusterRules[]?, .IngressClusterRules[]? | select(.Action == "Deny") |
 	"rule \(.Rule) of the cluster policy \(.Policy)"), .ClientIsolatedBy[]?, .ServerIsolatedBy[]?] |
 	if . == [] then "" else " by " + join(" and ") end;
-[.[] | {Node: .node} + .denied[]? |
+[.[] | {Node: .node} + .denied.Refusals[]? |
 	select($only == "" or any(.Client, .Server; startswith($only + "/")))] | sort_by(-.SecondsAgo) |
 if $json then . else .[] |
 	"\(.Node): \(.Client) to \(if .Server | contains("/") then .Server else .ServerName // .Server end)" +

@@ -1,5 +1,6 @@
-# Prints the flows that would be refused. The exit status is 1 if there are any,
-# and otherwise 2 if the records do not suffice to tell. $others has the kinds
+# Prints the flows that would be refused, and the refused ones that would pass.
+# The exit status is 1 if one would be refused, and otherwise 2 if the records do
+# not suffice to tell. $others has the kinds
 # of the objects that were left out, and $changes comes from policy_changes.jq.
 # Variables: changes cluster others
 include "records";
@@ -22,18 +23,20 @@ def reason: (.key | ascii_downcase) as $side | .value |
 	else "no \($side) rule allows it" +
 		if . == [] then "" else "; isolated by " + join(", ") end end;
 
-flows as $flows |
+flows as $flows | ([.[].record.Opens[]?] | merged) as $opened |
 ($flows[] | "would refuse  \(flow), last seen \(.SecondsAgo | age) ago" +
 	if .Partly then ", for some of its pods, ports or addresses" else "" end,
 	(.IsolatedBy | to_entries[] | "              " + reason) | clean),
+($opened[] | "would allow   \(flow), refused now, last seen \(.SecondsAgo | age) ago" | clean),
 (selects | select(.values != []) | "policy        \(.key) selects " +
 	(.values | (.[:8] | join(", ")) + if length > 8 then " and more" else "" end) | clean),
 ($others[0] | select(. != []) |
 	"left out      \(length) objects that are no policies: \(names)" | clean),
 (unknown | "cannot tell   " + clean),
-(if . == [] then "The file has no policy."
-elif $flows == [] and any(.record | not) then "Not all nodes have judged the file."
-elif $flows == [] and [unknown] != [] then "Cannot tell whether flows would be refused. Recorded for \(recorded | age)."
-else "\($flows | length) flows would be refused. Recorded for \(recorded | age)." end +
+(if $flows == [] and any(.record | not) then "Not all nodes have judged the file."
+else if $flows == [] and [unknown] != [] then "Cannot tell whether flows would be refused."
+	else "\($flows | length) flows would be refused." end +
+	if $opened == [] then "" else " \($opened | length) refused flows would pass." end +
+	" Recorded for \(recorded | age)." end +
 	" Nothing was changed."),
 exit(if $flows != [] then 1 elif [unknown] != [] then 2 else 0 end)

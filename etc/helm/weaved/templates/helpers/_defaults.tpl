@@ -7,7 +7,7 @@ the names of those that were given in .Values.given. Each template calls it firs
     {{- $given := list }}
     {{- $virtual := list (dict "key" "type" "operator" "NotIn" "values" (list "virtual-kubelet"))
       (dict "key" "eks.amazonaws.com/compute-type" "operator" "NotIn" "values" (list "fargate")) }}
-    {{- range $name, $default := dict "range" "" "mtu" "" "policies" true "guard" true "hostRanges" false
+    {{- range $name, $default := dict "range" "" "mtu" "" "policies" true "guard" true "hostRanges" false "flowTrail" false
       "staticPodLabels" (list "component" "tier") "noMasqSubnets" list "encryption" true
       "encryptionScope" "" "encryptionExemptPorts" list
       "password.secret" "" "password.key" "weave-passwd" "fromWeaveNet" false "fromFlannel" false "settings" dict

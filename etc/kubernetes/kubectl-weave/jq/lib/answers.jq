@@ -8,7 +8,8 @@ def files_by_node: reduce ((inputs | [input_filename, .]), text_lines) as [$file
 # Prints each node, with the fields that "answer" makes of the node's files.
 def each_node(answer): files_by_node as $files |
 	$cluster[0].nodes[] | . + ($files[.node] // {} | answer);
-def mark_silent($field): if .[$field] == null and .running then .state = "does not answer" else . end;
+def mark_silent($field): if .[$field] == null and .running then .state = "does not answer" |
+	.forbidden = (.error // "" | test("cannot [a-z]+ resource \"pods/exec\"")) else . end;
 
 # These take the files of a node.
 def last_error: [.error[]? | select(startswith("command terminated with") | not)] | last // "";

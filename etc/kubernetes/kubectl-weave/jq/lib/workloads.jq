@@ -54,6 +54,15 @@ def without($neighbours; $own): reduce $neighbours[] as $other (.;
 	if $key and selects($other.labels + if $other | is_job then {"job-name": ""} else {} end)
 	then requiring($key; "DoesNotExist") else . end);
 
+# A workload that no label tells from other pods gets this one.
+def own_label: {"weaved/workload": ("\(.Kind).\(short_name)" | ascii_downcase |
+	gsub("[^a-z0-9.-]+"; "-") | .[-63:] | sub("^[.-]+"; "") | sub("[.-]+$"; ""))};
+# $controller may be null.
+def labelling($controller): {metadata: {labels: own_label}} as $pod |
+	if $controller then "kubectl -n \(.Namespace) patch \(.Kind | ascii_downcase) \(short_name) --type merge -p '" +
+		({spec: {template: $pod}} | if $controller.kind == "CronJob" then {spec: {jobTemplate: .}} else . end | tojson) + "'"
+	else "add the label \(own_label | to_entries[0] | "\(.key)=\(.value)") to its pods, and to what makes them" end;
+
 # Adds "selector", "pods" (templates and running ones) and "notes".
 def described($index): . as $self | identity as $identity | "\(.Kind) \(.Name)" as $of |
 	($index.members[$of] // []) as $members | ($members | map(select(.controller))[0]) as $controller |
@@ -73,15 +82,22 @@ def described($index): . as $self | identity as $identity | "\(.Kind) \(.Name)" 
 		reduce ($self.Runs // [])[] as $key (.; requiring($key; "Exists")) |
 		if $controller or ($self | owned | not)
 		then without([.matchLabels | neighbours]; $controller.labels + $labels + ($self | run_labels)) else . end
-	end) as $selector |
+	end) as $natural |
+	($natural | overlapping | map(select(.Kind and .Name != $self.Name).Name)) as $strangers |
+	# A pod without owner and labels is known only by its name, and gets no policy.
+	($strangers != [] and ($natural.matchLabels or .Runs or owned) or
+	    ($natural.matchLabels == null and .Runs == null and (owned or is_job) and $controller.selector == null) or
+	    (own_label | contained_in($controller.labels // {}))) as $needs_label |
+	(if $needs_label then {matchLabels: own_label} else $natural end) as $selector |
 	. + {selector: $selector,
-	pods: [$controller // empty, ($index.pods | having($self.Namespace; $selector.matchLabels // {}) | . as $pod |
-		select($selector | selects($pod.labels)))],
-	notes: [if $controller.selector then empty
+	pods: (if $needs_label then $members else
+		[$controller // empty, ($index.pods | having($self.Namespace; $selector.matchLabels // {}) | . as $pod |
+		select($selector | selects($pod.labels)))] end),
+	notes: [if $needs_label then select(own_label | contained_in($controller.labels // .Labels) | not) |
+			"No label tells \(.Name) from \(if $strangers == [] then "other pods" else $strangers | names end), " +
+			"so its rules apply only after this: \(labelling($controller))"
+		elif $controller.selector then empty
 		elif .Runs then "\(.Name) stands for all runs of a batch job. Check that no other pods have its labels."
 		elif $selector.matchLabels then "\(.Name) has no controller with a selector. " +
 			"Check that the labels used for it stay the same in its next release."
-		else "\(.Name) has no lasting label, so it stands for all " +
-			"\(if is_job then "Jobs" else "pods" end) that nothing tells from it. Give it one." end,
-		($selector | overlapping | map(select(.Kind and .Name != $self.Name).Name) |
-			select(. != []) | "The selector of \($self.Name) also selects \(names).")]};
+		else empty end]};
