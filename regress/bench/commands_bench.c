@@ -1,7 +1,7 @@
 /*
- * Measures the CPU time of each line of the file "commands", on a plain host and
- * on a node of Kubernetes. That is the time of the command's processes and of
- * its host's daemon together. Prints lines "SIZE LABEL MS". Needs root.
+ * Measures the CPU time of each line of the file "commands", on a plain host
+ * and on a node of Kubernetes. That is the time of the command's processes and
+ * of its host's daemon together. Prints lines "SIZE LABEL MS". Needs root.
  *
  *   commands_bench usual_host|usual_node|tenfold_host|tenfold_node
  */

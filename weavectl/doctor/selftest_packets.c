@@ -522,7 +522,10 @@ search_remote_pods(struct sender *pod, uint64_t peer, const char *host)
 		usleep(ARP_US);
 	netlink_list_neighbours(
 	    pod->netlink, pod->link.index, mark_present, &list);
-	/* The kernel would repeat its requests, which reach all pods of the mesh. */
+	/*
+	 * The kernel would repeat its requests, which reach all pods of the
+	 * mesh.
+	 */
 	for (size_t i = 0; i < list.n; i++)
 		if (!list.present[i])
 			forget_neighbour(list.addrs[i]);

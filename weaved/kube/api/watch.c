@@ -22,10 +22,10 @@
  * empties the list and sets "absent_status". If "kind_exists" is set, it does
  * so only WATCH_ABSENT_MS after "absent_since", and with "defined" never.
  *
- * An object that cannot be stored whole is "omitted". A list collects such objects in
- * "omitting", which replaces "omitted" after the last page. If an omitted
- * object may fit later, the list is read again: at the end of the watch with
- * "refill_due", or immediately by clearing "version".
+ * An object that cannot be stored whole is "omitted". A list collects such
+ * objects in "omitting", which replaces "omitted" after the last page. If an
+ * omitted object may fit later, the list is read again: at the end of the watch
+ * with "refill_due", or immediately by clearing "version".
  */
 #include <sys/param.h>
 

@@ -80,8 +80,8 @@ addr_parse(const struct ip6map *ip6map, const json_t *status)
 
 /*
  * Adds the named ports of these containers. If they are init containers, skips
- * those that end before the pod's other containers start. Returns false if there
- * are too many.
+ * those that end before the pod's other containers start. Returns false if
+ * there are too many.
  */
 static bool
 add_named_ports(struct interns *interns, const json_t *containers, bool init,

@@ -1,8 +1,9 @@
 /*
  * Parses a NetworkPolicy into the values that spec.h lists. spec_parse() reads
- * the rules of each direction; peers_parse() and spec_ports() read the two lists
- * of a rule. An item that is not understood is left out, so it admits nobody.
- * Lack of memory sets a builder's "failed", and the result is then NULL.
+ * the rules of each direction; peers_parse() and spec_ports() read the two
+ * lists of a rule. An item that is not understood is left out, so it admits
+ * nobody. Lack of memory sets a builder's "failed", and the result is then
+ * NULL.
  *
  * The data of an INTERN_PORTS is an array of struct range. Its first element is
  * not a range of ports, but holds the protocol.
@@ -104,7 +105,10 @@ namespaces_parse(
 	    : selector_parse(interns, json);
 }
 
-/* Parses an item of "from" or "to" that selects pods. Adds it to "peers". Returns false if a selector could not be read. */
+/*
+ * Parses an item of "from" or "to" that selects pods. Adds it to "peers".
+ * Returns false if a selector could not be read.
+ */
 static bool
 peer_parse(struct interns *interns, struct intern *namespace,
     const json_t *item, struct builder *peers)

@@ -11,7 +11,9 @@ domain_table_is_used(void)
 	return is_used;
 }
 
-/* Probes the kernel if domainNames are needed, and warns if it lacks support. */
+/*
+ * Probes the kernel if domainNames are needed, and warns if it lacks support.
+ */
 static void
 prepare(struct ruleset_conf *conf, bool needed)
 {

@@ -18,8 +18,8 @@ void domain_table_end(struct nft_batch *batch, const struct ruleset_conf *conf,
 void domain_table_add(struct nft_batch *batch, struct ruleset_conf *conf,
     const struct mirror *mirror, const struct domain_id *id);
 /*
- * Adds an earlier answer to it. If the pattern's set is full, the kernel refuses
- * the change. The new table that follows leaves out what does not fit.
+ * Adds an earlier answer to it. If the pattern's set is full, the kernel
+ * refuses the change. The new table that follows leaves out what does not fit.
  */
 void domain_table_replay(struct nft_batch *batch,
     const struct ruleset_conf *conf, const struct policy_answer *answer);

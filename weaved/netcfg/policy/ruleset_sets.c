@@ -11,7 +11,9 @@
  * cost a packet more time than a lookup.
  */
 #define INLINE_RANGES_MAX 8
-/* Begins a key with a set's number. The language of nft(8) has no shorter way. */
+/*
+ * Begins a key with a set's number. The language of nft(8) has no shorter way.
+ */
 #define NUMBERED "meta mark & 0 | %u . "
 
 static bool

@@ -19,8 +19,9 @@ void waiting_remove_with(
     struct nft_batch *batch, const struct ruleset_conf *conf, uint32_t key);
 /*
  * Removes the rules for blocking if no key is listed. They stay until this call
- * because the kernel checks the whole table when a rule is added, and a pod would
- * need that twice. The table must not have keys that are no longer listed.
+ * because the kernel checks the whole table when a rule is added, and a pod
+ * would need that twice. The table must not have keys that are no longer
+ * listed.
  */
 void waiting_rest(const char *table, const struct ruleset_conf *conf);
 

@@ -123,7 +123,7 @@ void state_load_rotation(
 int state_save_rotation(const struct state *state, bool hardened,
     const struct rotation_saved *record);
 
-/* When this host first used its last passwords (keys/password_dates.c). */
+/* When this host first used its last passwords (password_dates.c). */
 #define STATE_PASSWORD_DATES_KEPT 4
 struct state_password_dates {
 	uint8_t salt[16];
@@ -131,8 +131,7 @@ struct state_password_dates {
 	struct state_password_date {
 		uint64_t since; /* seconds since 1970; 0 in an unused entry */
 		uint32_t fingerprint;
-		uint32_t
-		    first; /* 1 if this host knows of no earlier password */
+		uint32_t first; /* 1 if no earlier password is known */
 	} lists[2][STATE_PASSWORD_DATES_KEPT];
 };
 /* Returns false, and zeros, if there is no complete file. */

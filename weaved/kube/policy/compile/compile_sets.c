@@ -207,8 +207,8 @@ try_all_pods(struct compiler *compiler, struct set *set)
 }
 
 /*
- * Adds the matching pods to a set. Makes an index, at most once in a change, when
- * trying the pods has taken about as long as that does.
+ * Adds the matching pods to a set. Makes an index, at most once in a change,
+ * when trying the pods has taken about as long as that does.
  */
 static void
 set_add_pods(struct compiler *compiler, struct set *set)

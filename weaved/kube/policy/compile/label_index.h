@@ -1,6 +1,6 @@
 /*
- * Finds pods by one of their labels. Without it, each new selector would have to
- * try all pods of its namespaces. An index is valid until a pod changes.
+ * Finds pods by one of their labels. Without it, each new selector would have
+ * to try all pods of its namespaces. An index is valid until a pod changes.
  */
 #ifndef KUBE_POLICY_COMPILE_LABEL_INDEX_H
 #define KUBE_POLICY_COMPILE_LABEL_INDEX_H
