@@ -242,7 +242,8 @@ add_policy(unsigned i)
 static void
 add_pod(unsigned i, uint32_t addr)
 {
-	const unsigned namespaces = addr == 0 ? 10 : NAMESPACES * it.factor;
+	const unsigned namespaces =
+	    addr == 0 ? 10 : MAX(NAMESPACES * it.factor, 1);
 	char namespace[16], name[16], app[16], node[16], text[IPV4_STRLEN];
 
 	snprintf(namespace, sizeof(namespace), "n%u", i % namespaces);

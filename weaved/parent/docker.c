@@ -24,12 +24,12 @@ static const char *const drivers[] = {"weave", "weavemesh"};
 #define DRIVERS (sizeof(drivers) / sizeof(drivers[0]))
 
 /* {"event":["start","connect","rename","update","kill","die","destroy"]} */
-#define EVENTS                                                         \
-	"/events?filters=%7B%22event%22:%5B%22start%22,%22connect%22," \
-	"%22rename%22,%22update%22,%22kill%22,%22die%22,%22destroy%22%5D%7D"
+static const char events[] =
+    "/events?filters=%7B%22event%22:%5B%22start%22,%22connect%22,"
+    "%22rename%22,%22update%22,%22kill%22,%22die%22,%22destroy%22%5D%7D";
 
 static const char *const paths[DOCKER_QUESTIONS] = {
-    [DOCKER_EVENTS] = EVENTS,
+    [DOCKER_EVENTS] = events,
     [DOCKER_LIST] = "/containers/json",
     [DOCKER_LIST_ALL] = "/containers/json?all=1",
     [DOCKER_NETWORKS] = "/networks",
