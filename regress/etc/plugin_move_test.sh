@@ -20,7 +20,7 @@ status_leads_through_the_move_from_flannel_body() {
 	echo flannel >b.cni/10-flannel.conflist
 	change b.status '.Findings = [{Number: (508, 661), Severity: "warning", Text: "elsewhere", Advice: "remove the file"}]'
 	weave_says 1 '^note: b: next step: kubectl drain b' status
-	atf_check -o match:'^warning: b: .*in clear' -o match:'2 of 3 nodes .*policies are off' \
+	atf_check -o match:'^warning: b: .*unencrypted' -o match:'2 of 3 nodes .*policies are off' \
 	    -o match:shop/shut -o not-match:'remove|ignored' cat out
 	change nodes.json '.items[1].spec.unschedulable = true'
 	weave_says 1 'next step: kubectl label node b' status
@@ -46,6 +46,34 @@ status_leads_through_the_move_from_flannel_body() {
 	change everything.json '.items += [{metadata: {labels: {name: "weave-net-move"}},
 	    spec: {nodeName: ("a", "b", "c"), containers: [{args: ["finish"]}]}, status: {'"$ready"'}}]'
 	weave_says 0 'next step: helm .*policies=true' status
+}
+
+status_warns_of_policies_that_are_enforced_body() {
+	moving_cluster
+	weave_says 0 'next step' status
+	change everything.json '.items = [{metadata: {namespace: "a", name: "r"},
+	    spec: {nodeName: "b", containers: [{name: "kube-router"}]}}]'
+	weave_says 1 '^warning: .*enforced today by the container kube-router of a/r' status
+	change everything.json '.items[0].spec.containers[0].args = ["--run-firewall=false"]'
+	weave_says 0 'next step' status
+	k3s='.items[0].metadata.annotations["k3s.io/node-args"]'
+	change nodes.json "$k3s"' = (["server"] | tojson)'
+	weave_says 1 'enforced today by k3s' status
+	change nodes.json "$k3s"' = (["server", "--disable-network-policy"] | tojson)'
+	weave_says 0 'next step' status
+}
+
+status_says_what_the_move_changes_for_a_node_body() {
+	moving_cluster
+	echo flannel >b.cni/10-flannel.conflist
+	change nodes.json '.items[1] |= (.status.addresses += [{type: "InternalIP", address: "192.0.2.1"}] |
+	    .metadata.annotations["flannel.alpha.coreos.com/public-ip"] = "192.0.2.9")'
+	weave_says 1 '^note: b: .*changes from 192.0.2.9 to ' status
+	atf_check -o not-match:IPv6 cat out
+	change nodes.json '.items[1] |= (.metadata.annotations = {"flannel.alpha.coreos.com/public-ipv6": "fd00::1",
+	    "flannel.alpha.coreos.com/public-ip": first(.status.addresses[] | select(.type == "InternalIP")).address})'
+	weave_says 1 '^note: b: .*only for IPv4' status
+	atf_check -o not-match:'changes from' cat out
 }
 
 advice_is_safe_and_ends_the_move_from_every_state_body() {
@@ -88,7 +116,7 @@ reboot_stays_due_when_the_pod_with_the_host_port_has_gone_body() {
 	touch b.cni/flannel-had-host-port
 	ln -s /bin/true bin/ip
 	weave_says 1 'b: next step: reboot' status
-	atf_check -o match:'^warning: b: .*hostPort' -o not-match:'in clear' cat out
+	atf_check -o match:'^warning: b: .*hostPort' -o not-match:'unencrypted' cat out
 	ln -sf /bin/false bin/ip
 	weave_says 0 'next step: kubectl uncordon b$' status
 }
@@ -124,7 +152,8 @@ status_tells_what_holds_the_finish_up_body() {
 	weave_says 0 'b: next step: open FORWARD;' status
 	change everything.json '.items[1].status.initContainerStatuses[0].lastState.terminated.exitCode = 3'
 	weave_says 0 'next step: kubectl drain b' status
-	change nodes.json '.items[0].metadata.annotations["k3s.io/node-args"] = (["server"] | tojson)'
+	change nodes.json '.items[0].metadata.annotations["k3s.io/node-args"] =
+	    (["server", "--disable-network-policy"] | tojson)'
 	weave_says 0 'next step: turn off .*#k3s' status
 	change nodes.json '.items[0].metadata.annotations[] = (["server", "--flannel-backend", "none"] | tojson)'
 	weave_says 0 'next step: kubectl drain b' status

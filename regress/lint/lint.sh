@@ -97,7 +97,9 @@ flake8 etc regress || failed=1
 	shellcheck .ci/run etc/*.init etc/debian/pre* etc/debian/post* \
 	    etc/completion/*.bash etc/no-services/* $(find etc regress -name '*.sh' \
 	    -not -name '*_test.sh' -not -path '*/kubectl-weave/*') \
-	    etc/kubernetes/kubectl-weave/build.sh || failed=1
+	    etc/kubernetes/kubectl-weave/build.sh \
+	    etc/kubernetes/kubectl-weave/numbered.sh \
+	    etc/kubernetes/kubectl-weave/tables.sh || failed=1
 	# Test programs have no #! line; ATF's shell runs them.
 	shellcheck --shell=sh --exclude=SC2034 \
 	    $(find regress -name '*_test.sh') /dev/null || failed=1

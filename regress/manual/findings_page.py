@@ -11,6 +11,7 @@ import re
 NAMES = r"(?:/\*[\s*]*%s:((?:(?!\*/).)*)\*/\n)?"
 TEXT = r'((?:"(?:[^"\\]|\\.)*"\s*)+)'
 ROW = rf"^{NAMES}FINDING\((\d+),\s*\w+,\s*(\w+),\s*BY_(\w+),\s*\w+,\s*{TEXT},\s*{TEXT}\)"
+PLUGIN_ROW = rf"^{NAMES}PLUGIN\((\d+),\s*\w+,\s*(\w+),()\s*{TEXT},\s*{TEXT}\)"
 
 
 def plain(literals):
@@ -35,11 +36,13 @@ def spans(numbers):
 
 script = pathlib.Path(__file__).resolve()
 table = (script.parents[2] / "common/cause_table.h").read_text()
-rows = sorted(re.findall(ROW, table, re.M | re.S), key=lambda row: int(row[1]))
-assert len(rows) == table.count("\nFINDING("), "a row has an unknown form"
+plugin_rows = re.findall(PLUGIN_ROW, table, re.M | re.S)
+rows = sorted(re.findall(ROW, table, re.M | re.S) + plugin_rows, key=lambda row: int(row[1]))
+assert len(rows) == table.count("\nFINDING(") + table.count("\nPLUGIN("), "a row has an unknown form"
 prose, remarks = script.with_suffix(".txt").read_text().split("@ROWS@\n")
 when = dict(line.split(": ", 1) for line in remarks.splitlines())
 
+prose = prose.replace("@PLUGIN@", spans(int(row[1]) for row in plugin_rows))
 print(prose.replace("@CLIENT@", spans(int(row[1]) for row in rows if row[3] == "CLIENT")), end="")
 first_with, details = {}, []
 for comment, number, severity, _, text, advice in rows:

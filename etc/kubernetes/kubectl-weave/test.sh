@@ -103,7 +103,8 @@ try() {			# command [list of other pods]
 }
 
 try_guard() {
-	query 'findings(guard_findings) | grouped' && try guard
+	query 'findings(unguarded, (select(.status.Guard | .On and .InForce == false) |
+	    {Text: "the guard is not in force"})) | grouped' && try guard
 }
 
 try_policy() {
@@ -112,7 +113,7 @@ try_policy() {
 	[ -z "$opened" ] ||
 	    kube -n "$namespace" delete networkpolicy open-server >/dev/null || return
 	query 'findings(select(.status and .status.Policy == null) |
-	    "network policies are off; set policies=true in the chart") | grouped' |
+	    {Text: "network policies are off; set policies=true in the chart"}) | grouped' |
 	    grep . || try "all policy; $after_policy"
 }
 
@@ -210,7 +211,7 @@ command_test() {
 	cover .status
 	step "weaved runs on all $(query length) nodes" query 'findings(absence) | grouped'
 	step "the nodes are connected" query '(map(.status | values) | length) as $answers |
-	    findings(unconnected // apart($answers)) | grouped'
+	    findings(unconnected // split_mesh($answers)) | grouped'
 	step "the connections are encrypted" query 'findings(cleartext) | grouped'
 	try_new_pods
 	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')

@@ -7,7 +7,7 @@
 
 /*
  * Labels that change between pods or releases of one workload. Records of
- * format 4 omit them.
+ * format 4 omit them. etc/helm/from_daemon.py reads both lists.
  */
 static const char *const volatile_labels[] = {"pod-template-hash",
     "pod-template-generation", "controller-revision-hash",

@@ -5,7 +5,7 @@ include "records";
 
 def answered: .report.Problems != null;
 def silence: if .report then "weaved \(.report.Version) cannot make this report; upgrade it"
-	else first(absence) end;
+	else first(absence).Text end;
 # Takes the nodes. Returns each different object once, with the nodes that have it.
 def with_nodes(objects): [.[] | .node as $node | objects | {$node, it: .}] |
 	to_entries | group_by(.value.it) | sort_by(.[0].key) |

@@ -27,6 +27,12 @@ def awaits_drain($cordoned_at): is_replaced and owner.kind != "DaemonSet" and
 
 def runs_flannel_in_k3s: .metadata.annotations["k3s.io/node-args"] // "" |
 	startswith("[\"server\"") and (contains("\"--flannel-backend\",\"none\"") | not);
+def enforces_in_k3s: runs_flannel_in_k3s and (.metadata.annotations["k3s.io/node-args"] |
+	test("\"--disable-network-policy\"(]|,\"true|,\"-)") | not);
+# Takes a pod, and names its container that is known to enforce NetworkPolicies.
+def enforcer: (.metadata | "\(.namespace)/\(.ownerReferences[0].name // .name)") as $owner | .spec.containers[]? |
+	select((.name | IN("kube-network-policies", "kube-router", "calico-node", "cilium-agent")) and
+	    all(.args[]?; . != "--run-firewall=false")) | "the container \(.name) of \($owner)";
 
 # Takes the pods of a node. The exit status 3 is NEEDS_REBOOT of from-flannel.sh.
 def cleanup_facts:
@@ -55,6 +61,9 @@ def node_facts($pods; $files):
 	    old_host_port: any($old[]; has_host_port and awaits_drain($cordoned_at)),
 	    unowned: ($pods | map(select(owner == null) | full_name)),
 	    multus: ($pods | map(select(is_multus) | full_name)),
+	    address: [.status.addresses[]? | select(.type == "InternalIP").address][0],
+	    flannel_address: .metadata.annotations["flannel.alpha.coreos.com/public-ip"],
+	    ipv6: (.metadata.annotations["flannel.alpha.coreos.com/public-ipv6"] != null),
 	    encrypted: (.metadata.annotations["flannel.alpha.coreos.com/backend-type"] | IN("wireguard", "ipsec"))
 	} + ($pods | cleanup_facts);
 
@@ -63,6 +72,7 @@ def node_facts($pods; $files):
 (.[3:] | by(.node)) as $files |
 .[0] | .move += {
     flannel: (if any($pods[][]; is_flannel) then "pods" elif any($nodes[]; runs_flannel_in_k3s) then "k3s" else null end),
+    enforcer: [($pods[][] | enforcer), ($nodes[] | select(enforces_in_k3s) | "k3s")][0],
     policies: [$items[] | select(.kind == "NetworkPolicy") | full_name],
     nodes: [$nodes[] | node_facts($pods[.metadata.name] // []; $files[.metadata.name] // [] | INDEX(.role))] |
 	INDEX(.node)}

@@ -1,4 +1,4 @@
-# During the move from Flannel, prints each node's answer with "move_warning" and
+# During the move from Flannel, prints each node's answer with "move_warnings" and
 # "move_notes" in place of the findings that advise to remove Flannel's file
 # (CAUSE_PODS_ELSEWHERE) and its rule for masquerading (CAUSE_HEALTH_SOURCE), which the move still needs.
 # Variables: cluster
@@ -38,24 +38,27 @@ def wording: {
 	reboot: "reboot this node",
 	uncordon: "kubectl uncordon \(.node)"});
 
-def warning: facts | (if .encrypted then "encrypted only by Flannel" else "in clear" end) as $exposure |
-	if .given == "flannel" then "still on Flannel, so the pods' traffic is \($exposure)"
-	elif .old_names != [] then "some pods are on Flannel, so their traffic is \($exposure)"
-	elif .old_pods == "reboot" then "Flannel's old rule for a hostPort blocks that port until a reboot"
-	else null end;
+# These two take a node's facts.
+def old_network: (if .encrypted then "encrypted only by Flannel" else "unencrypted" end) as $exposure |
+	if .given == "flannel" then finding(CAUSE_MOVE_NODE_LEFT; [$exposure])
+	elif .old_names != [] then finding(CAUSE_MOVE_PODS_LEFT; [$exposure])
+	elif .old_pods == "reboot" then finding(CAUSE_MOVE_PORT_BLOCKED)
+	else empty end;
+def changes: select(.given == "flannel") |
+	(select(.flannel_address and .address and .flannel_address != .address) |
+	    finding(CAUSE_MOVE_ADDRESS; [.flannel_address, .address])),
+	(select(.ipv6) | finding(CAUSE_MOVE_IPV6));
 
-def cluster_notes:
-	"move from Flannel: \(map(select(facts | has_moved)) | length) of \(length) nodes have moved, " +
-	    "and weaved's network policies are off; see \(guide)",
-	($move.policies | select(. != []) |
-	    "weaved enforces these NetworkPolicies from the last step on; try them first, as that guide says: \(names)"),
-	(select($move.flannel == null and any(warning)) | "Flannel has no pods; if you have deleted it, " +
-	    "install it again, because a node that reboots without it cannot reach the pods on Flannel");
+def common_notes:
+	finding(CAUSE_MOVE_UNDER_WAY; [(map(select(facts | has_moved)) | length), length]),
+	($move.policies | select(. != []) | finding(CAUSE_MOVE_POLICIES; [names])),
+	(select($move.flannel == null and any(.[] | facts | old_network; true)) | finding(CAUSE_MOVE_NO_FLANNEL));
 
 (map(facts | {node, cordoned, action: node_action($move)}) | next_step($move)) as $next |
-[cluster_notes] as $notes |
+[common_notes] as $notes |
 .[] | . + {
-    move_warning: warning,
-    move_notes: [$notes[], (select(($next.node // .node) == .node) | "next step: " + wording[$next.action])]} |
-if .move_warning then without(CAUSE_PODS_ELSEWHERE) else . end | without(CAUSE_HEALTH_SOURCE) |
+    move_warnings: [($move.enforcer | values | finding(CAUSE_MOVE_ENFORCER; [.])), (facts | old_network)],
+    move_notes: [$notes[], (facts | changes),
+	(select(($next.node // .node) == .node) | finding(CAUSE_MOVE_NEXT; [wording[$next.action]]))]} |
+if any(facts | old_network; true) then without(CAUSE_PODS_ELSEWHERE) else . end | without(CAUSE_HEALTH_SOURCE) |
 if facts.given == "flannel" or (.foreign // "" | contains("flannel")) then .foreign = "" else . end

@@ -1,7 +1,10 @@
 # Makes cluster.json from the lists of nodes and of pods. "state" is only for
 # messages; decide by "pod", "up", "running" and "ready". During an update a node
 # has two pods. The newer one counts once it is ready, and is "stuck" before.
+include "tables";
 
+def can_run_weaved: (.metadata.labels // {}) as $labels | .status.nodeInfo.operatingSystem != "windows" and
+    ($labels["kubernetes.io/os"] // "linux") == "linux" and all(daemon_tables.virtualNodes[]; $labels[.key] != .value);
 def by_node: map({(.spec.nodeName // .spec.affinity.nodeAffinity
     .requiredDuringSchedulingIgnoredDuringExecution
     .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {};
@@ -15,10 +18,7 @@ def obstacle: [(.status.containerStatuses[]? | select(.ready | not) | last_words
     (.status.conditions[]? | select(.type == "PodScheduled").message // empty)][0];
 (.[1].items | sort_by(.metadata.creationTimestamp) | by_node) as $newest |
 (.[1].items | sort_by(serves, .metadata.creationTimestamp) | by_node) as $pods |
-.[0].items | map(select(.status.nodeInfo.operatingSystem != "windows" and
-    (.metadata.labels | (.["kubernetes.io/os"] // "linux") == "linux" and
-    .type != "virtual-kubelet" and
-    .["eks.amazonaws.com/compute-type"] != "fargate"))) | {
+.[0].items | map(select(can_run_weaved)) | {
     pods: $pods | length,
     at: [.[] | {(.status.addresses[]?.address): .metadata.name}] | add,
     nodes: map(.metadata.name as $node | $pods[$node] as $pod |

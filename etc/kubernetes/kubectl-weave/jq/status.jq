@@ -3,7 +3,8 @@
 # Variables: cluster json
 
 map(.warnings = [warnings]) |
-if $json then {Nodes: map({Name: .node, Warnings: .warnings, Notes: [notes],
+if $json then {Nodes: map({Name: .node, Warnings: [.warnings[].Text], Notes: [notes.Text],
+    Findings: [.warnings[] + {Severity: "warning"}, notes + {Severity: "note"}],
     Status: .status})} else
 ([(findings(.warnings[]) | grouped | "warning: " + .),
     (findings(notes) | grouped | "note: " + .)] | select(. != []) | .[], ""),

@@ -8,4 +8,4 @@ def reason: .metadata.name as $pod |
 
 findings(.node as $node |
     first($test[0].items[] | select(.spec.nodeName == $node and .status.phase != "Running") | reason) as $reason |
-    "pods do not start: " + with_cni_advice($reason | runtime_error)) | grouped
+    {Text: ("pods do not start: " + with_cni_advice($reason | runtime_error))}) | grouped

@@ -3,19 +3,15 @@
 # and a list with the DaemonSet even if it has lost its labels.
 
 def time: (.lastTimestamp // .metadata.creationTimestamp // empty) | fromdateiso8601?;
-def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .volumes | not) |
-	["hostNetwork", "volumes", "tolerations"] - keys | join(", ") |
-	"an edit has removed \(.) from the DaemonSet weave-net, as applying a shortened manifest does; " +
-	"undo it: kubectl -n kube-system rollout undo daemonset weave-net; to restore the strategy of updates, " +
-	"then apply the whole manifest, or run helm upgrade, with Helm 4 with --force-conflicts";
-[edit][0] as $edit |
+[.[4].items[0].spec.template.spec // empty | select(.hostNetwork and .volumes | not) |
+    ["hostNetwork", "volumes", "tolerations"] - keys | join(", ")][0] as $removed_fields |
 [.[2].items[].metadata.annotations["weaved/from-flannel"] | values | {step: .}][0] as $move |
 [.[2].items[] | select(.kind == "DaemonSet" and .metadata.name != "weave-net-move")][0] as $set |
 [.[2].items[] | select(.metadata.name == "weave-net-check")][0] as $check |
 ([.[1].items[] | time] | max // 0) as $progress |
 ([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
 ($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
-.[0] | .edit = $edit |
+.[0] | .removed_fields = $removed_fields |
 .move = $move |
 .helm_namespace = ($set.metadata.annotations["meta.helm.sh/release-namespace"] // "kube-system") |
 .check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),

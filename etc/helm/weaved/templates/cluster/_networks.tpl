@@ -3,22 +3,18 @@ What the cluster shows of other pod networks, as a JSON object.
 
   name      of a network whose DaemonSet exists, or empty
   backend   Flannel's, such as vxlan, from the Nodes' annotations, which outlast Flannel
-  address   what changes for a node on which Flannel does not use the InternalIP
-  enforcer  what enforces NetworkPolicies today, if it is known
   podCIDRs  those of all nodes
   pods      with fromFlannel=finish, the address of each running pod, by its name
-  policies  with fromFlannel, the names of the NetworkPolicies
 
 While Flannel runs, it also has the keys of _flannel.tpl.
 */}}
 {{- define "weaved.readNetworks" -}}
-  {{- $found := dict "name" "" "range" "" "podCIDRs" list "pods" dict "policies" list }}
+  {{- $found := dict "name" "" "range" "" "podCIDRs" list "pods" dict }}
   {{- $anyReady := false }}
   {{- $nodes := (lookup "v1" "Node" "" "").items }}
   {{- range $nodes }}
     {{- with dig "spec" "podCIDR" "" . }}{{ $_ := set $found "podCIDRs" (append $found.podCIDRs .) }}{{ end }}
     {{- with dig "metadata" "annotations" "flannel.alpha.coreos.com/backend-type" "" . }}{{ $_ := set $found "backend" . }}{{ end }}
-    {{- with include "weaved.addressChange" . }}{{ $_ := set $found "address" . }}{{ end }}
     {{- range dig "status" "conditions" list . }}{{ if and (eq .type "Ready") (eq .status "True") }}{{ $anyReady = true }}{{ end }}{{ end }}
   {{- end }}
   {{- if $found.backend }}{{ $_ := mergeOverwrite $found (include "weaved.flannelInK3s" $nodes | fromJson) }}{{ end }}
@@ -26,17 +22,11 @@ While Flannel runs, it also has the keys of _flannel.tpl.
   {{- /* In a cluster without a network, Helm needs no permission for this. */}}
   {{- if or $anyReady $found.backend }}
     {{- range (lookup "apps/v1" "DaemonSet" "" "").items }}
-      {{- with include "weaved.enforcerIn" . }}{{ $_ := set $found "enforcer" . }}{{ end }}
       {{- if hasPrefix "kube-flannel" .metadata.name }}
         {{- $configMap := lookup "v1" "ConfigMap" .metadata.namespace "kube-flannel-cfg" }}
         {{- $_ := mergeOverwrite $found (include "weaved.flannelInPods" (dict "daemonSet" . "configMap" $configMap) | fromJson) }}
       {{- else if not $found.name }}{{ $_ := set $found "name" (get $names .metadata.name) }}
       {{- end }}
-    {{- end }}
-  {{- end }}
-  {{- if .Values.fromFlannel }}
-    {{- range (lookup "networking.k8s.io/v1" "NetworkPolicy" "" "").items }}
-      {{- $_ := set $found "policies" (append $found.policies (print .metadata.namespace "/" .metadata.name)) }}
     {{- end }}
   {{- end }}
   {{- if eq (toString .Values.fromFlannel) "finish" }}

@@ -20,7 +20,8 @@ What the Nodes show, as a JSON object.
       {{- end }}
     {{- end }}
   {{- end }}
-  {{- $down := include "weaved.downNodes" (dict "nodes" $nodes "selector" .Values.nodeSelector) | fromJsonArray }}
+  {{- $virtual := (include "weaved.daemon" . | fromJson).virtualNodes }}
+  {{- $down := include "weaved.downNodes" (dict "nodes" $nodes "selector" .Values.nodeSelector "virtual" $virtual) | fromJsonArray }}
   {{- dict "nodes" (len $nodes) "podCIDR" $podCIDR "down" $down "apiPort" $apiPort | toJson }}
 {{- end }}
 
@@ -35,7 +36,8 @@ The names of those "nodes" that are not Ready, as a JSON array. If none that the
   {{- range .nodes }}
     {{- $name := .metadata.name }}
     {{- $labels := .metadata.labels | default dict }}
-    {{- $ours := and (ne (get $labels "type") "virtual-kubelet") (ne (get $labels "eks.amazonaws.com/compute-type") "fargate") }}
+    {{- $ours := true }}
+    {{- range $.virtual }}{{ $ours = and $ours (ne (get $labels .key) .value) }}{{ end }}
     {{- range $key, $value := $.selector }}{{ $ours = and $ours (eq (get $labels $key) $value) }}{{ end }}
     {{- range dig "status" "conditions" list . }}
       {{- if ne .type "Ready" }}

@@ -32,34 +32,12 @@ Helm has found no free part of Flannel's range; see docs/guides/migrate-flannel.
   {{- end }}
 {{- end }}
 
-{{/* Takes the networks. A paragraph for each thing that the move changes in this cluster. */}}
-{{- define "weaved.moveChanges" -}}
-  {{- with .enforcer }}
-
-WARNING: NetworkPolicies appear to be enforced today by {{ . }}.
-The move hides clients' addresses, so allowed clients would be refused. Turn that
-enforcement off before you move a node; no policy then protects a pod until the
-move ends. See docs/guides/migrate-flannel.md#policies-that-are-enforced-today.
-  {{- end }}
-  {{- if or .iface .address }}
-
-{{ with .iface }}Flannel was told to use an interface: {{ . }}
-{{ end }}weaved sends pods' traffic to each node's first InternalIP{{ with .address }}, so {{ . }}{{ end }}.
-See docs/guides/migrate-flannel.md#the-interface.
-  {{- end }}
-  {{- if .ipv6 }}
-
-Flannel gives pods IPv6 addresses. The move is only for IPv4, so moved pods have none.
-  {{- end }}
-{{- end }}
-
 {{/* A paragraph about another pod network, for a first installation. */}}
 {{- define "weaved.otherNetwork" -}}
   {{- with (include "weaved.cluster" . | fromJson).networks }}
     {{- if eq .name "Flannel" }}
 
 This cluster runs Flannel, whose pods weaved neither encrypts nor isolates.
-{{- include "weaved.moveChanges" . }}
 
 {{ include "weaved.moveCommand" $ }}
     {{- else if or .name .backend }}

@@ -5,8 +5,10 @@ the names of those that were given in .Values.given. Each template calls it firs
 {{- define "weaved.defaults" -}}
   {{- if not (hasKey .Values "given") }}
     {{- $given := list }}
-    {{- $virtual := list (dict "key" "type" "operator" "NotIn" "values" (list "virtual-kubelet"))
-      (dict "key" "eks.amazonaws.com/compute-type" "operator" "NotIn" "values" (list "fargate")) }}
+    {{- $virtual := list }}
+    {{- range (include "weaved.daemon" . | fromJson).virtualNodes }}
+      {{- $virtual = append $virtual (dict "key" .key "operator" "NotIn" "values" (list .value)) }}
+    {{- end }}
     {{- range $name, $default := dict "range" "" "mtu" "" "policies" true "guard" true "hostRanges" false "flowTrail" false
       "staticPodLabels" (list "component" "tier") "noMasqSubnets" list "encryption" true
       "encryptionScope" "" "encryptionExemptPorts" list

@@ -20,7 +20,7 @@ def flows: [.[].record.Flows[]?] | merged;
 def recorded: map(select(.record) | {seconds: .record.RecordedSeconds,
 		life: (now - (.created | fromdate? // 0))}) |
 	[(map(.seconds) | max // 0), (.[] | select(.life > .seconds + 900).seconds)] | min;
-def gaps: [findings(if .record then .record |
+def record_gaps:
 	(select(.Lost > 0) | "some connections were not recorded" +
 		([.Losses[]?.By | select(. != "")] |
 		if . == [] then "" else "; too many flows come from or go to " + names end)),
@@ -30,5 +30,6 @@ def gaps: [findings(if .record then .record |
 	(select(.Uncertain > 0) |
 		"some flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames" +
 		", on who listens to a multicast or broadcast, or on a deleted namespace" +
-		([.Doubts[]? | flow] | if . == [] then "" else ": " + names end))
-	else .refusal // absence end) | grouped];
+		([.Doubts[]? | flow] | if . == [] then "" else ": " + names end));
+def gaps: [findings(if .record then {Text: (.record | record_gaps)}
+	elif .refusal then {Text: .refusal} else absence end) | grouped];

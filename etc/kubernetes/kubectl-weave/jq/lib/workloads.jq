@@ -11,9 +11,11 @@ def by_labels: index_by(.namespace + ("", (.labels | to_entries[] | " \(.key)=\(
 def having($in; $labels): . as $index |
 	[$in + ("", ($labels | to_entries[] | " \(.key)=\(.value)")) | $index[.] // []] |
 	min_by(length)[] | select(.labels as $theirs | $labels | contained_in($theirs));
-def naming: IN("app.kubernetes.io/name", "app.kubernetes.io/instance",
-	"app.kubernetes.io/component", "app", "k8s-app", "name", "run", "release");
-def volatile: test("version|revision|hash|chart|commit|build|checksum|sha$"; "i");
+# The daemon's names of a workload, and the labels that tell its parts and copies apart.
+def naming: IN(daemon_tables.nameLabels[], "app.kubernetes.io/instance", "app.kubernetes.io/component", "release");
+# The daemon leaves out only the labels that it knows. A selector also avoids those
+# that merely sound as if they changed with a release.
+def volatile: IN(daemon_tables.volatileLabels[]) or test("version|revision|hash|chart|commit|build|checksum|sha$"; "i");
 def lasting: with_entries(select(.key | volatile | not));
 def is_job: .Kind == "CronJob" or .Kind == "Job";
 

@@ -1,0 +1,40 @@
+#!/usr/bin/env python3
+"""Prints files/daemon.json of the chart, for "make generated".
+
+That file has the tables of the daemon's source that the chart and "kubectl
+weave" need, too:
+
+    vital          the settings that an update must not lose, with their defaults
+    virtualNodes   the labels of Linux nodes that cannot run weaved
+    volatileLabels the labels that differ between the pods of one workload
+    nameLabels     the labels that name a workload
+"""
+import json
+import pathlib
+import re
+
+SOURCE = pathlib.Path(__file__).resolve().parents[2] / "weaved"
+
+
+def array(path, name):
+    """Returns the text between the braces of a C array's definition."""
+    return re.search(rf"\b{name}\[\][^=]*= \{{(.*?)\}};", (SOURCE / path).read_text(), re.S)[1]
+
+
+def strings(text):
+    return re.findall(r'"([^"]*)"', text)
+
+
+def default(key):
+    found = re.search(r'\.fallback = "([^"]*)"', key)
+    return found[1] if found else ""
+
+
+keys = array("parent/conf/key.c", "conf_keys").split("\n    {")
+virtual = strings(array("kube/core/node_parse.c", "virtual"))
+print(json.dumps({
+    "vital": {strings(key)[0]: default(key) for key in keys if ".vital = true" in key},
+    "virtualNodes": [{"key": key, "value": value} for key, value in zip(virtual[::2], virtual[1::2])],
+    "volatileLabels": strings(array("kube/flows/workload.c", "volatile_labels")),
+    "nameLabels": strings(array("kube/flows/workload.c", "name_labels")),
+}, indent=2))
