@@ -1,18 +1,30 @@
 /*
- * Shared by the files of the allocator:
+ * Shared by the files of the allocator. As a rule, a file calls only those
+ * above it:
  *
- *   allocator.c       start, election, and the state that peers send
- *   commit.c          saving, and the gossip that waits for it
- *   request.c         requests from clients of this host
+ *   ring_state.c      whether we have a ring, and may rely on it
+ *   nicknames.c       the peers that IPAM knows of
+ *   split_brain.c     split brain: rings with other seeds
+ *   changes.c         changes in memory, which are to be saved
+ *   scans.c           scans of the bridge's ports
+ *   ask.c             our requests for addresses to peers
+ *   request.c         the queue of requests from clients of this host
  *   claim.c           their claims of given addresses
  *   release.c         their requests to release addresses
- *   donor.c           requests for addresses between peers
+ *   reclaim.c         addresses that are in use here, but owned by a peer
+ *   allocate.c        their requests for any address; tries all requests
+ *   election.c        the first ring
+ *   answers.c         the answers that have waited for the disk
+ *   donor.c           peers' requests for addresses
+ *   host_ranges.c     ranges that the setting host-ranges assigns
+ *   duplicates.c      addresses that are in use twice
+ *   adoption.c        the end of a split brain
+ *   conflict.c        rings that contradict ours
+ *   commit.c          saving, and the gossip that waits for it
  *   transfer.c        rmpeer and reset
  *   reconcile.c       the addresses that the bridge's ports really have
- *   conflict.c        rings that contradict ours
- *   split_brain.c     split brain: rings with other seeds
- *   duplicates.c      addresses that are in use twice
- *   host_ranges.c     ranges that the setting host-ranges assigns
+ *   clients.c         the entry points for clients
+ *   allocator.c       the start, and the state that peers send
  *   allocator_show.c  rows for the control protocol
  */
 #ifndef ENGINE_IPAM_ALLOCATOR_INTERNAL_H
@@ -38,6 +50,11 @@
 #define CLAIM_ROUTE_MS (5 * IPAM_TICK_MS)
 /* time between two attempts to ask a peer to which there is no route */
 #define RETRY_MS 250
+/*
+ * Unless a request needs it sooner, an address is freed this long after its
+ * port has gone, ms.
+ */
+#define GONE_MS 30000
 /*
  * If addresses are in use on this host but belong to other peers, we ask these
  * peers for them: for at most this many addresses in one tick.
@@ -290,7 +307,7 @@ struct ipam {
 	} counters;
 };
 
-/* allocator.c */
+/* ring_state.c */
 bool ipam_has_ring(const struct ipam *ipam);
 /* Returns true if this host has, or has had, any peer. */
 bool ipam_knows_of_peers(const struct ipam *ipam);
@@ -298,6 +315,39 @@ bool ipam_knows_of_peers(const struct ipam *ipam);
 bool ipam_awaits_ring(const struct ipam *ipam, uint64_t now);
 /* Returns why ipam_awaits_ring() is true, or CAUSE_NONE. */
 enum cause ipam_wait_cause(const struct ipam *ipam, uint64_t now);
+/* Returns true while a transfer is being saved or confirmed. */
+bool transfer_is_committing(const struct ipam *ipam);
+/* Returns true if an address in use here is in the range of another peer. */
+bool conflict_contested(const struct ipam *ipam, const struct owner *owner);
+/* Returns true if a peer other than ring->peer owns a part of the ring. */
+bool ipam_is_shared(const struct ring *ring);
+/*
+ * Returns true if host-ranges gives this host ranges, and this address of the
+ * allocation range is in none of them.
+ */
+bool host_ranges_is_outside(const struct ipam *ipam, uint32_t addr);
+
+/* nicknames.c */
+void ipam_report_removed(struct ipam *ipam);
+/* Returns "NAME(NICKNAME)", safe to print. */
+const char *ipam_peer_text(
+    const struct ipam *ipam, uint64_t peer, char *buf, size_t size);
+#define IPAM_PEER_TEXT 320
+/* Records a peer's nickname. If the table is full, new peers are ignored. */
+void nicknames_set(struct ipam *ipam, uint64_t peer, const char *text);
+bool ipam_is_other_peer(const struct ipam *ipam, uint64_t peer);
+/*
+ * Removes the nicknames of peers that own nothing and have left the topology.
+ */
+void nicknames_prune(struct ipam *ipam);
+
+/* split_brain.c */
+bool split_brain_is_known(const struct ipam *ipam, uint64_t now);
+/* Returns true, and sets *why, if this host must not assign addresses. */
+bool split_brain_lost(
+    const struct ipam *ipam, struct reason *why, uint64_t now);
+
+/* changes.c */
 /* Removes the record, and frees its address unless that has another owner. */
 void ipam_forget(struct ipam *ipam, struct owner *owner);
 /*
@@ -305,34 +355,64 @@ void ipam_forget(struct ipam *ipam, struct owner *owner);
  * memory.
  */
 bool ipam_sync_space(struct ipam *ipam);
-/*
- * Call this after the ring has changed. It updates our ranges and tries waiting
- * requests again.
- */
-void ipam_ring_changed(struct ipam *ipam, uint64_t now);
-void ipam_establish(struct ipam *ipam, uint64_t now);
-void ipam_report_removed(struct ipam *ipam);
-/* Returns "NAME(NICKNAME)", safe to print. */
-const char *ipam_peer_text(
-    const struct ipam *ipam, uint64_t peer, char *buf, size_t size);
-#define IPAM_PEER_TEXT 320
-
-/* commit.c */
-/*
- * Makes the state at the start the one that we gossip. Returns false if it
- * cannot be encoded.
- */
-bool ipam_publish_first(struct ipam *ipam);
 /* Marks the state as changed, so that ipam_commit() saves it. */
 void ipam_changed(struct ipam *ipam);
-/*
- * Call this after every change. It starts to save the state. It also sends the
- * gossip and the answers that had to wait until an earlier change was on disk.
- */
-void ipam_commit(struct ipam *ipam, uint64_t now);
 void ipam_announce(struct ipam *ipam, uint64_t peer, bool broadcast);
-/* Sends a peer the state that is on disk. */
-void ipam_send_state(struct ipam *ipam, uint64_t peer);
+
+/* scans.c */
+void ports_start(struct ipam *ipam, uint64_t now);
+/* Starts a scan now, or when the running one has ended. */
+void ipam_scan_ports(struct ipam *ipam, uint64_t now);
+/* Call this whenever a client gets the owner's address. */
+void ports_expect(
+    struct ipam *ipam, struct owner *owner, enum owner_port port, uint64_t now);
+/*
+ * Returns true if the owner's address may be freed, provided that no port has
+ * it. "wanted" says that somebody needs the address.
+ */
+bool ports_may_free(const struct owner *owner, bool wanted, uint64_t now);
+/* Returns true if the last scan found the owner's address on a port. */
+bool ports_has(const struct ipam *ipam, const struct owner *owner);
+/* Returns true while the request must wait for one new scan. */
+bool ports_await(struct ipam *ipam, struct request *request, uint64_t now);
+/* Returns true if an earlier run of this container of Docker has a record. */
+bool ports_have_namesake(
+    const struct ipam *ipam, const struct request *request);
+uint64_t ports_tick(struct ipam *ipam, uint64_t now);
+bool ports_have_seen(const struct owner *owner);
+/* Returns true if the record is of an earlier run of the asking container. */
+bool ports_is_namesake(const struct ipam *ipam, const struct request *request,
+    const struct owner *owner);
+
+/* ask.c */
+/*
+ * Returns the addresses of a subnet without the first and the last, which stand
+ * for the subnet itself and for broadcasts.
+ */
+struct ip_range ipam_host_addresses(struct subnet subnet);
+/* Returns true if no host has a free address in the default subnet. */
+bool ipam_subnet_is_full(const struct ipam *ipam);
+/* Returns true if an allocation has failed, and nothing has improved since. */
+bool requests_would_fail(const struct ipam *ipam, uint64_t now);
+bool ipam_request_space(
+    struct ipam *ipam, uint64_t peer, struct ip_range range);
+bool ipam_send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
+    struct ip_range range);
+struct ip_range ipam_subnet_range(struct subnet subnet);
+bool ipam_is_default_subnet(const struct ipam *ipam, struct subnet subnet);
+/* Adds up the free addresses of the peers' entries in the default subnet. */
+uint64_t ipam_count_offered(const struct ipam *ipam);
+/* Remembers a failed allocation for requests_would_fail(). */
+void requests_record_failure(
+    struct ipam *ipam, const struct request *request, const struct reason *why);
+bool ipam_has_denied(
+    const struct ipam *ipam, uint64_t peer, struct ip_range range);
+/*
+ * Asks the first peer that can be reached for addresses in this range of the
+ * subnet. Writes to *reason what the clients' requests wait for.
+ */
+void ipam_ask_peers(struct ipam *ipam, struct subnet subnet,
+    struct ip_range range, struct reason *reason);
 
 /* request.c */
 /* Returns NULL if the request was refused; then it has been answered. */
@@ -356,34 +436,15 @@ void requests_fail_promised(
     struct ipam *ipam, const struct owner *owner, const struct reason *why);
 /* Fails all requests for addresses, and all transfers except the current. */
 void requests_fail_others(struct ipam *ipam, const struct reason *why);
-/*
- * Returns the addresses of a subnet without the first and the last, which stand
- * for the subnet itself and for broadcasts.
- */
-struct ip_range ipam_host_addresses(struct subnet subnet);
-/* Returns true if no host has a free address in the default subnet. */
-bool ipam_subnet_is_full(const struct ipam *ipam);
-void requests_try(struct ipam *ipam, uint64_t now);
-/*
- * Tries only those requests again for which there was no route to the owner of
- * the addresses, because routes often come a moment later, above all after the
- * start. Returns when to call this again.
- */
-uint64_t requests_retry(struct ipam *ipam, uint64_t now);
-void requests_denied(
-    struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now);
-void requests_saved(struct ipam *ipam);
-/*
- * Fails the requests that wait for the disk, and undoes what they have changed.
- */
-void requests_unsaved(struct ipam *ipam);
-uint64_t requests_tick(struct ipam *ipam, uint64_t now);
 void requests_free(struct ipam *ipam);
-/* Returns true if an allocation has failed, and nothing has improved since. */
-bool requests_would_fail(const struct ipam *ipam, uint64_t now);
 void request_await_ring(struct ipam *ipam, struct request *request);
 bool request_block_on_ring(struct ipam *ipam, struct request *request,
     const struct owner *owner, uint64_t now);
+void request_free(
+    struct ipam *ipam, struct requests *queue, struct request *request);
+/* Returns true if the decided request gives this address to this id. */
+bool request_promises(
+    const struct request *request, const char *id, uint32_t addr);
 
 /* claim.c */
 void claim_try(struct ipam *ipam, struct request *request, uint64_t now);
@@ -397,9 +458,68 @@ void release_try(struct ipam *ipam, struct request *request, uint64_t now);
 void release_undo(struct ipam *ipam, struct request *request);
 void release_done(struct ipam *ipam, const struct request *request);
 
+/* reclaim.c */
+/*
+ * Asks other peers for the addresses that are in use on this host but owned by
+ * them, at most RECLAIMS_AT_ONCE in each call.
+ */
+void conflict_reclaim(struct ipam *ipam);
+/* The same, at once, for addresses whose owners have not been asked yet. */
+void conflict_reclaim_new(struct ipam *ipam, uint64_t now);
+/*
+ * Gives up the bridge's own address if it is no longer ours, as when a host
+ * returns after rmpeer. Keeps it while it is the gateway of running pods,
+ * except with host-ranges, where no other host accepts that source address from
+ * us. Returns true if the address was given up.
+ */
+bool conflict_drop_bridge_address(struct ipam *ipam, struct owner *owner);
+
+/* allocate.c */
+void requests_try(struct ipam *ipam, uint64_t now);
+/*
+ * Tries only those requests again for which there was no route to the owner of
+ * the addresses, because routes often come a moment later, above all after the
+ * start. Returns when to call this again.
+ */
+uint64_t requests_retry(struct ipam *ipam, uint64_t now);
+void requests_denied(
+    struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now);
+
+/* election.c */
+/*
+ * Call this after the ring has changed. It updates our ranges and tries waiting
+ * requests again.
+ */
+void ipam_ring_changed(struct ipam *ipam, uint64_t now);
+void ipam_establish(struct ipam *ipam, uint64_t now);
+void election_create_ring(
+    struct ipam *ipam, const uint64_t *peers, size_t n, uint64_t now);
+/*
+ * Starts a new round of the election, and broadcasts our state. An observer
+ * only broadcasts, which makes the voting peers start the election.
+ */
+void election_propose(struct ipam *ipam, uint64_t now);
+void ipam_bad_message(
+    struct ipam *ipam, uint64_t source, const char *why, uint64_t now);
+/* Merges what a peer knows of the election, and takes our next step in it. */
+void election_receive(
+    struct ipam *ipam, const struct paxos_table *theirs, uint64_t now);
+
+/* answers.c */
+void requests_saved(struct ipam *ipam);
+/*
+ * Fails the requests that wait for the disk, and undoes what they have changed.
+ */
+void requests_unsaved(struct ipam *ipam);
+uint64_t requests_tick(struct ipam *ipam, uint64_t now);
+/*
+ * Frees the address again if it was assigned only for this request, because the
+ * client will never receive it. A release is not undone.
+ */
+void request_settle_undelivered(
+    struct ipam *ipam, const struct request *request);
+
 /* donor.c */
-bool ipam_request_space(
-    struct ipam *ipam, uint64_t peer, struct ip_range range);
 void donor_receive(
     struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now);
 /*
@@ -411,62 +531,7 @@ void donor_scanned(struct ipam *ipam, uint64_t now);
 /* Denies the requests whose donations could not be saved. */
 void donor_unsaved(struct ipam *ipam);
 
-/* transfer.c */
-/* Starts the next transfer, or takes the step that is due. */
-void transfer_advance(struct ipam *ipam, uint64_t now);
-uint64_t transfer_due(const struct ipam *ipam);
-/* Returns true while a transfer is being saved or confirmed. */
-bool transfer_is_committing(const struct ipam *ipam);
-/*
- * Call this with each ring of our mesh that a peer has sent to us by unicast.
- */
-void transfer_received(
-    struct ipam *ipam, uint64_t peer, const struct ring *theirs);
-/*
- * Call this when a save has ended. Returns false if that save had a transfer
- * that must not take effect, because the save failed or its client is gone.
- * Otherwise call transfer_commit() when the saved state has been published.
- */
-bool transfer_saved(struct ipam *ipam, bool saved);
-void transfer_commit(struct ipam *ipam, uint64_t now);
-
-/* reconcile.c */
-void ports_start(struct ipam *ipam, uint64_t now);
-/* Starts a scan now, or when the running one has ended. */
-void ipam_scan_ports(struct ipam *ipam, uint64_t now);
-/* Call this whenever a client gets the owner's address. */
-void ports_expect(
-    struct ipam *ipam, struct owner *owner, enum owner_port port, uint64_t now);
-/*
- * Returns true if the owner's address may be freed, provided that no port has
- * it. "wanted" says that somebody needs the address.
- */
-bool ports_may_free(const struct owner *owner, bool wanted, uint64_t now);
-/* Returns true if the last scan found the owner's address on a port. */
-bool ports_has(const struct ipam *ipam, const struct owner *owner);
-/* Returns true while the request must wait for one new scan. */
-bool ports_await(struct ipam *ipam, struct request *request, uint64_t now);
-/* Returns true if an earlier run of this container of Docker has a record. */
-bool ports_have_namesake(
-    const struct ipam *ipam, const struct request *request);
-uint64_t ports_tick(struct ipam *ipam, uint64_t now);
-
-/* split_brain.c */
-void split_brain_record(
-    struct ipam *ipam, uint64_t peer, const struct ring *theirs, uint64_t now);
-bool split_brain_is_known(const struct ipam *ipam, uint64_t now);
-/* Returns true, and sets *why, if this host must not assign addresses. */
-bool split_brain_lost(
-    const struct ipam *ipam, struct reason *why, uint64_t now);
-/* Adopts the other ring of a split brain if it wins and adopting it is safe. */
-void split_brain_evaluate(struct ipam *ipam, uint64_t now);
-
 /* host_ranges.c */
-/*
- * Returns true if host-ranges gives this host ranges, and this address of the
- * allocation range is in none of them.
- */
-bool host_ranges_is_outside(const struct ipam *ipam, uint32_t addr);
 /* Writes the warnings about host-ranges to "list". Returns their number. */
 size_t host_ranges_warnings(const struct ipam *ipam, struct reason list[2]);
 
@@ -481,6 +546,12 @@ bool duplicates_has(const struct ipam *ipam, uint32_t addr);
 size_t duplicates_list(
     const struct ipam *ipam, struct reason *list, size_t max);
 
+/* adoption.c */
+void split_brain_record(
+    struct ipam *ipam, uint64_t peer, const struct ring *theirs, uint64_t now);
+/* Adopts the other ring of a split brain if it wins and adopting it is safe. */
+void split_brain_evaluate(struct ipam *ipam, uint64_t now);
+
 /* conflict.c */
 void conflict_record(struct ipam *ipam, uint64_t peer, uint64_t now,
     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
@@ -491,15 +562,6 @@ void conflict_record(struct ipam *ipam, uint64_t peer, uint64_t now,
  */
 bool conflict_merge(struct ipam *ipam, uint64_t source,
     const struct ring *theirs, uint64_t now);
-/* Returns true if an address in use here is in the range of another peer. */
-bool conflict_contested(const struct ipam *ipam, const struct owner *owner);
-/*
- * Asks other peers for the addresses that are in use on this host but owned by
- * them, at most RECLAIMS_AT_ONCE in each call.
- */
-void conflict_reclaim(struct ipam *ipam);
-/* The same, at once, for addresses whose owners have not been asked yet. */
-void conflict_reclaim_new(struct ipam *ipam, uint64_t now);
 /*
  * A peer's denial is followed by its ring. Call conflict_denied() for the first
  * and conflict_evaluate() for the second. If the peer still owns an address
@@ -507,5 +569,36 @@ void conflict_reclaim_new(struct ipam *ipam, uint64_t now);
  */
 void conflict_denied(struct ipam *ipam, uint64_t from, struct ip_range range);
 void conflict_evaluate(struct ipam *ipam, uint64_t from, uint64_t now);
+
+/* commit.c */
+/*
+ * Makes the state at the start the one that we gossip. Returns false if it
+ * cannot be encoded.
+ */
+bool ipam_publish_first(struct ipam *ipam);
+/*
+ * Call this after every change. It starts to save the state. It also sends the
+ * gossip and the answers that had to wait until an earlier change was on disk.
+ */
+void ipam_commit(struct ipam *ipam, uint64_t now);
+/* Sends a peer the state that is on disk. */
+void ipam_send_state(struct ipam *ipam, uint64_t peer);
+
+/* transfer.c */
+/* Starts the next transfer, or takes the step that is due. */
+void transfer_advance(struct ipam *ipam, uint64_t now);
+uint64_t transfer_due(const struct ipam *ipam);
+/*
+ * Call this with each ring of our mesh that a peer has sent to us by unicast.
+ */
+void transfer_received(
+    struct ipam *ipam, uint64_t peer, const struct ring *theirs);
+/*
+ * Call this when a save has ended. Returns false if that save had a transfer
+ * that must not take effect, because the save failed or its client is gone.
+ * Otherwise call transfer_commit() when the saved state has been published.
+ */
+bool transfer_saved(struct ipam *ipam, bool saved);
+void transfer_commit(struct ipam *ipam, uint64_t now);
 
 #endif

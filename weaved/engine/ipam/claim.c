@@ -1,6 +1,6 @@
 /*
  * Handles claims: requests for one particular address. They wait in the queue
- * of request.c, and obey rule 1 of that file.
+ * of request.c, and obey rule 1 of allocate.c.
  *
  * A claim succeeds if the id has the address already, if the address is free in
  * our ranges, or if it is outside the IP allocation range. It fails if another
@@ -15,23 +15,6 @@
 
 static void claim_from_peer(
     struct ipam *, struct request *, uint64_t, uint64_t);
-
-void
-ipam_claim(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
-    const char *owner, uint32_t addr, uint8_t len, uint64_t deadline,
-    uint64_t now)
-{
-	struct request *request =
-	    request_new(ipam, REQUEST_CLAIM, id, owner, deadline);
-
-	if (request == NULL)
-		return;
-	request->asker = asker;
-	request->addr = addr;
-	request->len = len;
-	requests_try(ipam, now);
-	ipam_commit(ipam, now);
-}
 
 /*
  * If the address is recorded for a bridge port, records it for request->owner

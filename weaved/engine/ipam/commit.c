@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/array.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 #include "weaved/engine/ipam/store.h"
 
@@ -71,12 +70,6 @@ ipam_gossip(const struct ipam *ipam, size_t *len)
 {
 	*len = ipam->published.len;
 	return ipam->published.data;
-}
-
-void
-ipam_changed(struct ipam *ipam)
-{
-	ipam->generation++;
 }
 
 /*
@@ -194,28 +187,6 @@ ipam_commit(struct ipam *ipam, uint64_t now)
 		save(ipam);
 	send_announcements(ipam);
 	requests_saved(ipam);
-}
-
-/*
- * Queues a message about IPAM's present state, to be sent once that state is on
- * disk. If an earlier message with the same "peer" and "broadcast" still waits,
- * the new message replaces it.
- */
-void
-ipam_announce(struct ipam *ipam, uint64_t peer, bool broadcast)
-{
-	struct announcement *list = ipam->announcements;
-	size_t i;
-
-	for (i = 0; i < ipam->nannouncements; i++)
-		if (list[i].peer == peer && list[i].broadcast == broadcast)
-			break;
-	if (i < ipam->nannouncements)
-		list[i].generation = ipam->generation;
-	else if (ARRAY_APPEND(ipam->announcements, ipam->nannouncements,
-		     (size_t)2 * MESH_PEERS_MAX) != NULL)
-		ipam->announcements[i] =
-		    (struct announcement){peer, ipam->generation, broadcast};
 }
 
 /* Sends the announcements whose state is on disk. */

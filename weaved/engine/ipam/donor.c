@@ -1,9 +1,9 @@
 /*
- * Asks other peers for addresses, and donates addresses to those that ask.
+ * Donates addresses to the peers that ask for them.
  *
  * A donation is announced only when it is on disk. We donate nothing while we
  * are leaving, while our ring may be stale after a start, while a transfer is
- * being committed, or after a failed save. See request.c for the asking side.
+ * being committed, or after a failed save. See ask.c for the asking side.
  *
  * A peer's request takes these steps:
  *
@@ -15,36 +15,10 @@
  *      holds the requested range; wanted.end is 0 in other announcements. If
  *      the save fails, donor_unsaved() denies that range.
  */
-
 #include "common/log.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
 #define SHARED_SUBNET_LEN 16 /* see take_donation() */
-
-static bool
-send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
-    struct ip_range range)
-{
-	struct ipam_unicast unicast = {.kind = kind, .range = range};
-	struct gob_encoder enc;
-	bool sent = false;
-
-	gob_encode_init(&enc, MESSAGE_MAX);
-	ipam_unicast_encode(&enc, &unicast);
-	if (!enc.failed)
-		sent = ipam->ops->unicast(ipam->arg, peer, enc.data, enc.len);
-	gob_encode_free(&enc);
-	return sent;
-}
-
-bool
-ipam_request_space(struct ipam *ipam, uint64_t peer, struct ip_range range)
-{
-	if (!send_range(ipam, peer, IPAM_SPACE_REQUEST, range))
-		return false;
-	ipam->counters.space_requests_sent++;
-	return true;
-}
 
 /* Returns the message to this peer that waits for the disk, or NULL. */
 static struct announcement *
@@ -61,7 +35,7 @@ unsaved_for(const struct ipam *ipam, uint64_t peer)
 static void
 deny(struct ipam *ipam, uint64_t peer, struct ip_range range)
 {
-	send_range(ipam, peer, IPAM_SPACE_DENIED, range);
+	ipam_send_range(ipam, peer, IPAM_SPACE_DENIED, range);
 	ipam->counters.denials_sent++;
 }
 

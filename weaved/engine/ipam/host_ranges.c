@@ -49,14 +49,6 @@ ipam_assign(
 	return true;
 }
 
-bool
-host_ranges_is_outside(const struct ipam *ipam, uint32_t addr)
-{
-	return ipam->conf.host_ranges && ipam->space.owned.n > 0 &&
-	    addr >= ipam->universe.start && addr < ipam->universe.end &&
-	    ring_owner(&ipam->ring, addr) != ipam->conf.name;
-}
-
 size_t
 host_ranges_warnings(const struct ipam *ipam, struct reason list[2])
 {

@@ -8,25 +8,7 @@
  *
  * request->addr selects one address of the id, or all of them if it is 0.
  */
-#include <string.h>
-
 #include "weaved/engine/ipam/allocator_internal.h"
-
-void
-ipam_release(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
-    const char *name, uint32_t addr, uint64_t now)
-{
-	/* The request expires after a minute. */
-	struct request *request =
-	    request_new(ipam, REQUEST_RELEASE, id, name, now + 60000);
-
-	if (request == NULL)
-		return;
-	request->asker = asker;
-	request->addr = addr;
-	requests_try(ipam, now);
-	ipam_commit(ipam, now);
-}
 
 /*
  * Copies the fields that determine when the address is reclaimed automatically.

@@ -2,8 +2,7 @@
  * Handles a split brain: two rings of the same range with different seeds. It
  * arises if a host assigns an address before its first contact with the mesh.
  * Two such rings cannot be merged, so all hosts choose the same winner. A host
- * of the losing ring adopts the winner if may_adopt() allows that; conflict.c
- * then claims the addresses of its pods. Otherwise that host stops assigning
+ * of the losing ring adopts the winner (adoption.c), or else stops assigning
  * addresses.
  */
 #include <stdlib.h>
@@ -58,7 +57,7 @@ seeds_before(const struct ring *a, const struct ring *b)
 }
 
 static bool
-other_ring_wins(const struct ipam *ipam)
+split_brain_other_wins(const struct ipam *ipam)
 {
 	size_t ours[SCORES], theirs[SCORES];
 
@@ -82,62 +81,11 @@ split_brain_lost(const struct ipam *ipam, struct reason *why, uint64_t now)
 {
 	char peer[IPAM_PEER_TEXT];
 
-	if (!split_brain_is_known(ipam, now) || !other_ring_wins(ipam))
+	if (!split_brain_is_known(ipam, now) || !split_brain_other_wins(ipam))
 		return false;
 	reason_set(why, CAUSE_IPAM_SPLIT_BRAIN,
 	    DETAIL("%.96s",
 		ipam_peer_text(
 		    ipam, ipam->split_brain.peer, peer, sizeof(peer))));
 	return true;
-}
-
-/*
- * Returns true if no other host depends on our ring, or if this is a node of
- * Kubernetes without pods. Such nodes return from an outage in which new nodes
- * have divided the range again. Plain hosts keep their ring, because two meshes
- * that were joined by mistake can then be separated.
- */
-static bool
-may_adopt(const struct ipam *ipam)
-{
-	const uint32_t owned = ring_count_owned(&ipam->ring, ipam->conf.name);
-	const bool is_node = ipam->conf.nodes != 0;
-
-	if (owned == 0 || owned == ipam->universe.end - ipam->universe.start)
-		return true;
-	return is_node && !ipam->ports.any;
-}
-
-void
-split_brain_evaluate(struct ipam *ipam, uint64_t now)
-{
-	struct reason why;
-
-	if (ipam->transfer.step != TRANSFER_IDLE || ipam->left ||
-	    !split_brain_lost(ipam, &why, now) || !may_adopt(ipam))
-		return;
-	log_warn("IPAM: this host had divided the addresses apart from the "
-		 "mesh, and now uses the mesh's division");
-	ring_free(&ipam->ring);
-	ipam->ring = ipam->split_brain.ring;
-	ipam->ring.peer = ipam->conf.name;
-	ipam->split_brain.ring = (struct ring){0};
-	ipam->counters.repairs++;
-	ipam_ring_changed(ipam, now);
-	ipam_announce(ipam, ipam->conf.name, true);
-}
-
-void
-split_brain_record(
-    struct ipam *ipam, uint64_t peer, const struct ring *theirs, uint64_t now)
-{
-	const bool first = !split_brain_is_known(ipam, now);
-
-	ring_free(&ipam->split_brain.ring);
-	ring_copy(&ipam->split_brain.ring, theirs);
-	ipam->split_brain.peer = peer;
-	ipam->split_brain.last_rx = now;
-	if (first)
-		duplicates_suspect_all(ipam);
-	split_brain_evaluate(ipam, now);
 }

@@ -322,13 +322,6 @@ end_confirming(struct ipam *ipam)
 	finish(ipam, transfer->from, gained);
 }
 
-bool
-transfer_is_committing(const struct ipam *ipam)
-{
-	return ipam->transfer.step != TRANSFER_IDLE &&
-	    ipam->transfer.step != TRANSFER_ASKING;
-}
-
 /* Returns true if the write of the new ring has not begun yet. */
 static bool
 is_before_write(const struct transfer *transfer)
