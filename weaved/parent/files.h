@@ -21,27 +21,10 @@
  * crash, nobody has been told of its contents.
  */
 bool files_load(struct spawn *child, enum state_file which);
-/* Sends a new engine its saved files. Call it after IMSG_CONF. */
-void files_setup_engine(struct spawn *engine);
-/*
- * Reads the host-ranges file at startup. Unlike in a reload, a bad line then
- * affects only the host that it names.
- */
-void files_read_ranges(void);
-/* Returns false unless the file of host-ranges, if any, is valid as a whole. */
-bool files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX]);
-/* For a reload: checks the file and warns; then applies the checked text. */
-bool files_prepare_ranges(const struct conf *conf, char error[CONF_ERROR_MAX]);
-void files_commit_ranges(void);
 /* Drops the child's waiting saves, so that its successor gets no answer. */
 void files_child_gone(const struct spawn *child);
 /* Silently discards saves of this file until the next files_load(). */
 void files_discard(enum state_file which);
 dispatch_handler files_handle;
-/* For IMSG_IPAM_DAMAGED, which each engine may send once. */
-dispatch_handler files_handle_damaged;
-dispatch_handler files_handle_had_peers;
-/* Returns true if the host-ranges file differs from the text in force. */
-bool files_ranges_differ(void);
 
 #endif

@@ -1,8 +1,6 @@
 /*
- * The parent's part of the Kubernetes support. It opens the service account's
- * files for the kube process, which is not allowed to open them. It dials the
- * nodes that the kube process has found, and lets IPAM start once this host is
- * in the cluster's list of peers. It never parses data from the API server.
+ * The parent's part of the Kubernetes support: kube_access.c and kube_member.c.
+ * It never parses data from the API server.
  */
 #ifndef PARENT_KUBERNETES_H
 #define PARENT_KUBERNETES_H
@@ -24,13 +22,6 @@ void kubernetes_handle_account(struct spawn *kube, const struct conf *conf);
 #define KUBERNETES_TARGET 0
 void kubernetes_lookup(void);
 void kubernetes_resolved(const struct imsg_resolved *answer);
-/*
- * Checks that the pod subnet does not contain the cluster's Services, which
- * pods would then treat as on-link. Returns false, with a message in "error",
- * if the daemon must not start. A host that has assigned addresses already gets
- * only a warning.
- */
-bool kubernetes_check_range(char error[CONF_ERROR_MAX]);
 /*
  * Returns true while IPAM must not give out addresses, because the kube process
  * has not yet reported that this host is in the cluster's list of peers. The

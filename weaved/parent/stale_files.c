@@ -2,14 +2,10 @@
  * Warns of files that a restart would read, if they differ from what is in
  * force. No warning quotes a file, because any user can read the status.
  */
-#include <sys/stat.h>
-#include <sys/time.h>
-
 #include <sodium.h>
 #include <string.h>
 
-#include "common/log.h"
-#include "weaved/parent/files.h"
+#include "weaved/parent/host_ranges.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -78,7 +74,7 @@ check_ranges(bool reloaded)
 
 	if (path[0] != '/' || !poll_change(&file, path, reloaded))
 		return;
-	if (files_ranges_differ())
+	if (host_ranges_differ())
 		reason_set(&why, CAUSE_RELOAD_DUE, "host-ranges", path);
 	finding_set(&file.stale, &why);
 }

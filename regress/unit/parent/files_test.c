@@ -2,6 +2,7 @@
 #include "regress/unit/parent/engine_fixture.h"
 #include "regress/unit/parent/state/gate_fixture.h"
 #include "weaved/parent/files.h"
+#include "weaved/parent/host_ranges.h"
 
 static void
 notify(uint32_t type, enum state_file which, const char *data, size_t len)
@@ -148,9 +149,9 @@ TEST(refused_ranges_are_a_warning_that_names_a_bad_line)
 
 	ATF_REQUIRE(getcwd(path, CTL_TEXT_MAX) != NULL);
 	strlcat(path, "/ranges", CTL_TEXT_MAX);
-	ATF_CHECK(!files_prepare_ranges(&conf, error));
+	ATF_CHECK(!host_ranges_prepare(&conf, error));
 	ATF_CHECK(found(CAUSE_RANGES_UNREAD) && findings() == 1);
 	atf_utils_create_file("ranges", "\ngarbage\n");
-	ATF_CHECK(!files_prepare_ranges(&conf, error));
+	ATF_CHECK(!host_ranges_prepare(&conf, error));
 	ATF_CHECK_MATCH("^2\t", finding_detail(CAUSE_RANGES_MALFORMED));
 }

@@ -13,7 +13,7 @@ starts_with(const char *service)
 		unsetenv("KUBERNETES_SERVICE_HOST");
 	else
 		setenv("KUBERNETES_SERVICE_HOST", service, 1);
-	return kubernetes_check_range(error);
+	return parent_check_services(error);
 }
 
 TEST(only_a_service_address_inside_the_range_stops_a_new_node)

@@ -8,11 +8,9 @@
  */
 #include <sys/param.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 
 #include <fcntl.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -520,4 +518,13 @@ spawn_handle_ready(void *arg, struct imsg *imsg)
 	    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
 	log_info("%s: sandbox: %s", proc_name(spawn->proc), spawn->sandbox);
 	spawn->ops->ready(spawn);
+}
+
+void
+spawn_send_parts(
+    struct spawn *child, enum state_file which, const uint8_t *data, size_t len)
+{
+	for (size_t at = 0; data != NULL && at < len; at += IMSG_DATA_MAX)
+		spawn_send(child, IMSG_FILE_PART, which, -1, data + at,
+		    MIN(len - at, IMSG_DATA_MAX));
 }

@@ -92,6 +92,9 @@ struct pipe *spawn_pipe(struct spawn *spawn);
  */
 void spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len);
+/* Sends the data of a file as IMSG_FILE_PART. "data" may be NULL. */
+void spawn_send_parts(struct spawn *child, enum state_file which,
+    const uint8_t *data, size_t len);
 /* Returns what to append to a log line about a death by this signal. */
 const char *spawn_signal_hint(int signal);
 void spawn_describe(const struct spawn *spawn, struct ctl_process *row);

@@ -110,7 +110,6 @@ void
 hosts_table_follow_clock(void)
 {
 	time_t now = time(NULL);
-	/* prev_password_now() is the time since the boot, ms. */
 	time_t booted = now - (time_t)(prev_password_now() / 1000);
 	time_t step = booted - known_hosts.booted;
 

@@ -171,7 +171,8 @@ is_better(const struct prev_password_entry *entry,
     const struct prev_password_entry *best, uint64_t now)
 {
 	/*
-	 * This is the newer one, which was in use; it comes first in the file.
+	 * An entry without an end was in use. It is the newer one, and comes
+	 * first in the file.
 	 */
 	if (entry->ends == 0)
 		return best == NULL;

@@ -1,0 +1,101 @@
+/* Gives a new engine its saved files, and keeps the marks of IPAM's state. */
+#include <errno.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/parent/files.h"
+#include "weaved/parent/host_ranges.h"
+#include "weaved/parent/parent_internal.h"
+
+static bool ipam_damage_reported; /* by the current engine */
+
+static int
+mark_restored(struct disk_job *job)
+{
+	return state_mark_restored(parent.state);
+}
+
+static int
+mark_had_peers(struct disk_job *job)
+{
+	return state_save_had_peers(parent.state);
+}
+
+static void
+mark_done(struct disk_job *job, int error)
+{
+	static struct log_problem problem;
+
+	if (error != 0)
+		log_problem(&problem, "cannot note that this host %s: %s",
+		    job->write == mark_restored ? "is restored" : "has peers",
+		    strerror(error));
+}
+
+static int
+quarantine_ipam(struct disk_job *job)
+{
+	return state_quarantine_ipam(parent.state);
+}
+
+static void
+quarantine_done(struct disk_job *job, int error)
+{
+	const char *directory = parent.conf->state_directory;
+
+	if (error != 0)
+		log_warn("IPAM: cannot rename the damaged file %s/ipam: %s",
+		    directory, strerror(error));
+	else
+		log_error("IPAM: %s/ipam is damaged and was renamed to "
+			  "ipam.damaged; if you had reserved addresses with "
+			  "weavectl ip, claim them again",
+		    directory);
+}
+
+void
+files_setup_engine(struct spawn *engine)
+{
+	static struct disk_job restored = {
+	    DISK_IPAM, .write = mark_restored, .done = mark_done};
+	const struct settings *set = &parent.conf->set;
+
+	ipam_damage_reported = false;
+	if (set->ipalloc_range.len != 0) {
+		in_use_send(engine);
+		if (!settings_have_ranges(set))
+			disk_add(&restored);
+		if (!files_load(engine, STATE_FILE_IPAM))
+			log_error("IPAM: cannot read the saved state: %s",
+			    strerror(errno));
+	}
+	if (set->dns.port != 0 && !files_load(engine, STATE_FILE_NAMES))
+		log_warn_errno("cannot read the saved names");
+	if (!set->kubernetes && !files_load(engine, STATE_FILE_ADDRBOOK))
+		log_warn_errno("cannot read the addresses of the other hosts");
+	if (settings_have_ranges(set))
+		host_ranges_send_again();
+}
+
+void
+files_handle_had_peers(void *engine, struct imsg *imsg)
+{
+	static struct disk_job job = {
+	    DISK_IPAM, .write = mark_had_peers, .done = mark_done};
+
+	disk_add(&job);
+}
+
+void
+files_handle_damaged(void *engine, struct imsg *imsg)
+{
+	static struct disk_job job = {
+	    DISK_IPAM, .write = quarantine_ipam, .done = quarantine_done};
+
+	if (ipam_damage_reported) {
+		spawn_protocol_error(engine);
+		return;
+	}
+	ipam_damage_reported = true;
+	disk_add(&job);
+}
