@@ -71,6 +71,7 @@ check_links() {
 if [ -n "$build" ]; then
 	check_links
 	regress/lint/layers.sh "$build" || failed=1
+	regress/lint/cycles.py "$build" || failed=1
 	regress/manual/metrics_page.sh "$build" | diff docs/reference/metrics.md - ||
 	    wrong 'docs/reference/metrics.md is not current; run "make manual"'
 	exit $failed
