@@ -61,9 +61,9 @@ name_groups(const char **text, uint8_t *groups, int max)
  * "::" in place of the missing ones.
  */
 bool
-peername_parse(const char *text, uint64_t *name)
+peer_id_parse(const char *text, uint64_t *peer_id)
 {
-	uint8_t bytes[PEERNAME_LEN] = {0}, tail[4];
+	uint8_t bytes[PEER_ID_LEN] = {0}, tail[4];
 	int head, after;
 
 	if ((head = name_groups(&text, bytes, 6)) == -1)
@@ -71,7 +71,7 @@ peername_parse(const char *text, uint64_t *name)
 	if (head == 6) {
 		if (*text != '\0')
 			return false;
-		*name = peername_get(bytes);
+		*peer_id = peer_id_get(bytes);
 		return true;
 	}
 	if (head > 4 || text[0] != ':' || text[1] != ':')
@@ -81,27 +81,27 @@ peername_parse(const char *text, uint64_t *name)
 	if (after == -1 || head + after < 1 || head + after > 4 ||
 	    *text != '\0')
 		return false;
-	memcpy(bytes + PEERNAME_LEN - after, tail, (size_t)after);
-	*name = peername_get(bytes);
+	memcpy(bytes + PEER_ID_LEN - after, tail, (size_t)after);
+	*peer_id = peer_id_get(bytes);
 	return true;
 }
 
 const char *
-peername_format(uint64_t name, char buf[PEERNAME_STRLEN])
+peer_id_format(uint64_t peer_id, char buf[PEER_ID_STRLEN])
 {
-	uint8_t b[PEERNAME_LEN];
+	uint8_t b[PEER_ID_LEN];
 
-	peername_put(name, b);
-	snprintf(buf, PEERNAME_STRLEN, "%02x:%02x:%02x:%02x:%02x:%02x", b[0],
+	peer_id_put(peer_id, b);
+	snprintf(buf, PEER_ID_STRLEN, "%02x:%02x:%02x:%02x:%02x:%02x", b[0],
 	    b[1], b[2], b[3], b[4], b[5]);
 	return buf;
 }
 
 bool
-peername_is_unicast(uint64_t name)
+peer_id_is_unicast(uint64_t peer_id)
 {
 	/* Bit 40 is the multicast bit of a MAC address. */
-	return name != PEERNAME_UNKNOWN && (name >> 40 & 1) == 0;
+	return peer_id != PEER_ID_UNKNOWN && (peer_id >> 40 & 1) == 0;
 }
 
 /*

@@ -12,29 +12,29 @@
 #include <string.h>
 
 /*
- * A peer name is a 48 bit number, written like a MAC (protocol-weave.md
+ * A peer ID is a 48 bit number, written like a MAC (protocol-weave.md
  * 2.1). On the wire it is six bytes, most significant first.
  */
-#define PEERNAME_UNKNOWN UINT64_C(0)
-#define PEERNAME_MAX UINT64_C(0xffffffffffff)
-#define PEERNAME_LEN 6 /* length of a peer name on the wire, bytes */
-#define PEERNAME_STRLEN 18 /* "xx:xx:xx:xx:xx:xx" and NUL */
+#define PEER_ID_UNKNOWN UINT64_C(0)
+#define PEER_ID_MAX UINT64_C(0xffffffffffff)
+#define PEER_ID_LEN 6 /* length of a peer ID on the wire, bytes */
+#define PEER_ID_STRLEN 18 /* "xx:xx:xx:xx:xx:xx" and NUL */
 #define NICKNAME_MAX 256 /* bytes of a stored nickname, with NUL */
 
-/* Returns false and does not change *name if text is not a peer name. */
-bool peername_parse(const char *text, uint64_t *name);
-/* Writes a peer name as "xx:xx:xx:xx:xx:xx" to buf. Returns buf. */
-const char *peername_format(uint64_t name, char buf[PEERNAME_STRLEN]);
+/* Returns false and does not change *name if text is not a peer ID. */
+bool peer_id_parse(const char *text, uint64_t *peer_id);
+/* Writes a peer ID as "xx:xx:xx:xx:xx:xx" to buf. Returns buf. */
+const char *peer_id_format(uint64_t peer_id, char buf[PEER_ID_STRLEN]);
 /*
  * Returns true if an interface can have this name as its MAC address. The
  * bridge uses our own name that way, so our name must pass this test. Names of
  * other peers need not pass it: they may be multicast addresses.
  */
-bool peername_is_unicast(uint64_t name);
+bool peer_id_is_unicast(uint64_t peer_id);
 
 /* These two are inline, because each datagram needs them several times. */
 static inline uint64_t
-peername_get(const uint8_t bytes[PEERNAME_LEN])
+peer_id_get(const uint8_t bytes[PEER_ID_LEN])
 {
 	uint16_t high;
 	uint32_t low;
@@ -45,10 +45,10 @@ peername_get(const uint8_t bytes[PEERNAME_LEN])
 }
 
 static inline void
-peername_put(uint64_t name, uint8_t bytes[PEERNAME_LEN])
+peer_id_put(uint64_t peer_id, uint8_t bytes[PEER_ID_LEN])
 {
-	uint16_t high = htobe16((uint16_t)(name >> 32));
-	uint32_t low = htobe32((uint32_t)name);
+	uint16_t high = htobe16((uint16_t)(peer_id >> 32));
+	uint32_t low = htobe32((uint32_t)peer_id);
 
 	memcpy(bytes, &high, sizeof(high));
 	memcpy(bytes + sizeof(high), &low, sizeof(low));

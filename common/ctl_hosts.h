@@ -39,7 +39,7 @@ enum ctl_host_state {
 };
 
 struct ctl_host {
-	uint64_t name;
+	uint64_t peer_id;
 	/*
 	 * The daemon gives each key a serial number when it pins the key. The
 	 * upper 32 bits are random in each run. The row CTL_HOST_OWN has the
@@ -59,7 +59,7 @@ struct ctl_evict {
 	uint64_t serial;
 	/* hosts in "names"; 0 only asks whether this host can evict */
 	uint64_t count;
-	uint64_t names[CTL_EVICT_MAX];
+	uint64_t peer_ids[CTL_EVICT_MAX];
 	/* a bit for each slot whose key shall get the new password */
 	uint8_t chosen[CTL_HOSTS_MAX / 8];
 };

@@ -322,7 +322,7 @@ add_interfaces(const struct call *call, struct result *result,
 		struct result_interface *to = &result->interfaces[i];
 
 		strlcpy(to->name, list[i]->name, sizeof(to->name));
-		peername_format(peername_get(list[i]->mac), to->mac);
+		peer_id_format(peer_id_get(list[i]->mac), to->mac);
 		to->mtu = list[i]->mtu;
 		to->sandbox = i == INTERFACE_POD ? call->env.netns : NULL;
 	}

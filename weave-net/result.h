@@ -11,7 +11,7 @@
 
 struct result_interface {
 	char name[IF_NAMESIZE];
-	char mac[PEERNAME_STRLEN]; /* empty if unknown */
+	char mac[PEER_ID_STRLEN]; /* empty if unknown */
 	uint32_t mtu; /* 0 if unknown */
 	const char *sandbox; /* network namespace, or NULL for the host's */
 };

@@ -81,7 +81,7 @@ mark_evicted(char *const *arg, struct plan *plan)
 	for (; *arg != NULL; arg++) {
 		if ((host = hosts_find(&plan->report, *arg, false)) == NULL)
 			return false;
-		plan->request.names[plan->request.count++] = host->name;
+		plan->request.peer_ids[plan->request.count++] = host->peer_id;
 		for (size_t i = 1; i < plan->n; i++)
 			if (&plan->hosts[i] == host ||
 			    (hosts_has_pinned_key(host) &&
@@ -96,7 +96,7 @@ mark_evicted(char *const *arg, struct plan *plan)
 static enum fate
 choose_fate(const struct plan *plan, const struct ctl_host *host)
 {
-	const bool present = hosts_peer(&plan->report, host->name) != NULL;
+	const bool present = hosts_peer(&plan->report, host->peer_id) != NULL;
 
 	if (host->state == CTL_HOST_EVICTED)
 		return UNAFFECTED;
@@ -112,10 +112,10 @@ static void
 add_to_request(struct ctl_evict *request, uint64_t peer)
 {
 	for (size_t i = 0; i < request->count; i++)
-		if (request->names[i] == peer)
+		if (request->peer_ids[i] == peer)
 			return;
 	if (request->count < CTL_EVICT_MAX)
-		request->names[request->count++] = peer;
+		request->peer_ids[request->count++] = peer;
 }
 
 /*
@@ -144,7 +144,7 @@ classify_hosts(struct plan *plan)
 		 * host and present it to others.
 		 */
 		if (fate == EVICTED || fate == TOO_NEW || fate == KEYLESS)
-			add_to_request(request, host->name);
+			add_to_request(request, host->peer_id);
 	}
 }
 
@@ -195,7 +195,7 @@ warn_of_present_hosts(const struct plan *plan)
 
 	for (size_t i = 1; i < plan->n; i++)
 		if (plan->fates[i] == EVICTED &&
-		    hosts_peer(&plan->report, plan->hosts[i].name) != NULL)
+		    hosts_peer(&plan->report, plan->hosts[i].peer_id) != NULL)
 			print_error(
 			    "%s is in the mesh now. If you mean an "
 			    "earlier host of that name, give its peer ID",
@@ -228,7 +228,7 @@ take_row(void *arg, uint32_t type, const void *data, size_t len)
 	struct plan *plan = arg;
 
 	for (size_t i = 1; type == CTL_ROTATION_NODE && i < plan->n; i++)
-		if (plan->hosts[i].name == row->peer && !row->interim)
+		if (plan->hosts[i].peer_id == row->peer && !row->interim)
 			plan->finished[i] = row->step == CTL_ROTATION_FINISHED;
 	return NULL;
 }
@@ -236,14 +236,14 @@ take_row(void *arg, uint32_t type, const void *data, size_t len)
 static json_t *
 names_json(const struct plan *plan, unsigned group)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	json_t *list = json_array();
 
 	for (size_t i = 1; i < plan->n; i++)
 		if ((group & ONLY(plan->fates[i])) != 0)
 			json_array_append_new(list,
 			    json_string(
-				peername_format(plan->hosts[i].name, name)));
+				peer_id_format(plan->hosts[i].peer_id, name)));
 	return list;
 }
 
@@ -251,7 +251,7 @@ names_json(const struct plan *plan, unsigned group)
 static void
 print_address_advice(const struct plan *plan)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	if (plan->report.rows[CTL_RANGES].count > 0) {
 		puts("Remove the ranges of the evicted from host-ranges.");
@@ -263,8 +263,8 @@ print_address_advice(const struct plan *plan)
 	    stdout);
 	for (size_t i = 1; i < plan->n; i++)
 		if (plan->fates[i] == EVICTED)
-			printf(
-			    " %s", peername_format(plan->hosts[i].name, name));
+			printf(" %s",
+			    peer_id_format(plan->hosts[i].peer_id, name));
 	putchar('\n');
 }
 
@@ -311,7 +311,7 @@ forget_keyless(struct call *call, const struct plan *plan)
 	char error[CTLCLIENT_ERROR_MAX];
 
 	for (size_t i = 1; i < plan->n; i++) {
-		const struct ctl_hosts request = {plan->hosts[i].name};
+		const struct ctl_hosts request = {plan->hosts[i].peer_id};
 
 		if (plan->fates[i] == KEYLESS &&
 		    ctlclient_query(call->link, CTL_HOSTS, &request,

@@ -57,7 +57,7 @@ static void
 print_changed_nickname(
     const struct report *report, const struct ctl_host *host, FILE *out)
 {
-	const char *current = report_nickname(report, host->name);
+	const char *current = report_nickname(report, host->peer_id);
 	char clean[TEXT_PEER_MAX];
 
 	if (*current != '\0' &&
@@ -71,7 +71,7 @@ hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
 {
 	char peer[TEXT_PEER_MAX], key[CTL_HOST_KEY_STRLEN], age[TEXT_AGE_MAX];
 
-	fprintf(out, "%-30s", text_peer(host->name, host->nickname, peer));
+	fprintf(out, "%-30s", text_peer(host->peer_id, host->nickname, peer));
 	if (key_text(host, key) != NULL)
 		fprintf(out, " %s", key);
 	if (hosts_has_pinned_key(host))
@@ -84,7 +84,7 @@ hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
 static void
 print_table(const struct report *report)
 {
-	char name[TEXT_PEER_MAX], id[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
+	char name[TEXT_PEER_MAX], id[PEER_ID_STRLEN], key[CTL_HOST_KEY_STRLEN];
 	char age[TEXT_AGE_MAX];
 	const struct ctl_host *host;
 	struct table table;
@@ -94,7 +94,7 @@ print_table(const struct report *report)
 	REPORT_FOREACH(host, report, CTL_HOST) {
 		fprintf(out, "%s\t%s\t%s\t%s\t%s",
 		    text_clean(host->nickname, name),
-		    peername_format(host->name, id), state_name(host),
+		    peer_id_format(host->peer_id, id), state_name(host),
 		    hosts_has_pinned_key(host)
 			? text_age(hosts_key_age(host), age)
 			: "-",
@@ -108,19 +108,19 @@ print_table(const struct report *report)
 static json_t *
 host_json(const struct report *report, const struct ctl_host *host)
 {
-	char name[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
+	char name[PEER_ID_STRLEN], key[CTL_HOST_KEY_STRLEN];
 	char nickname[TEXT_CLEAN_MAX], since[TEXT_TIME_MAX];
 
 	/* clang-format off */
 	return json_pack("{s:s, s:s, s:s?, s:s?, s:s, s:b}",
-	    "Name", peername_format(host->name, name),
+	    "Name", peer_id_format(host->peer_id, name),
 	    "NickName", text_clean(host->nickname, nickname),
 	    "Key", key_text(host, key),
 	    "Pinned",
 	    hosts_has_pinned_key(host) ? text_time_utc(host->since, since)
 				       : NULL,
 	    "State", state_name(host),
-	    "InMesh", hosts_peer(report, host->name) != NULL);
+	    "InMesh", hosts_peer(report, host->peer_id) != NULL);
 	/* clang-format on */
 }
 
@@ -174,7 +174,7 @@ hosts_show(struct call *call)
 int
 hosts_range(struct call *call)
 {
-	char name[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
+	char name[PEER_ID_STRLEN], key[CTL_HOST_KEY_STRLEN];
 	char nickname[TEXT_CLEAN_MAX];
 	struct report report = {0};
 	const struct ctl_host *own;
@@ -196,7 +196,7 @@ hosts_range(struct call *call)
 	}
 	for (char *const *arg = call->arguments; ok && *arg != NULL; arg++)
 		printf("%s %s %s # %s\n", *arg,
-		    peername_format(own->name, name), key,
+		    peer_id_format(own->peer_id, name), key,
 		    text_clean(report.status.nickname, nickname));
 	report_free(&report);
 	return ok ? EXIT_DONE : EXIT_FAILED;
@@ -210,11 +210,11 @@ forget_key(struct call *call, const struct report *report, const char *text)
 
 	if (host == NULL)
 		return false;
-	request.forget = host->name;
+	request.forget = host->peer_id;
 	if (!call_query(call, CTL_HOSTS, &request, sizeof(request), NULL))
 		return false;
 	if (host->state == CTL_HOST_SAME &&
-	    hosts_peer(report, host->name) != NULL)
+	    hosts_peer(report, host->peer_id) != NULL)
 		print_error(
 		    "%s has the key that was pinned; to remove a host, see weavectl help peer remove",
 		    text);

@@ -22,7 +22,7 @@ compare_peer_ids(const void *a, const void *b)
 {
 	const struct ctl_host *x = a, *y = b;
 
-	return (x->name > y->name) - (x->name < y->name);
+	return (x->peer_id > y->peer_id) - (x->peer_id < y->peer_id);
 }
 
 /* Adds the peers that never completed a version 3 handshake with us. */
@@ -32,10 +32,12 @@ add_keyless_peers(struct report *report)
 	const struct ctl_peer *peer;
 
 	REPORT_FOREACH(peer, report, CTL_PEER) {
-		struct ctl_host row = {peer->name, .state = CTL_HOST_KEYLESS};
+		struct ctl_host row = {
+		    peer->peer_id, .state = CTL_HOST_KEYLESS};
 		const char *error;
 
-		if (peer->name == 0 || find_row(report, peer->name) != NULL)
+		if (peer->peer_id == 0 ||
+		    find_row(report, peer->peer_id) != NULL)
 			continue;
 		strlcpy(row.nickname, peer->nickname, sizeof(row.nickname));
 		error = report_add(report, CTL_HOST, &row, sizeof(row));
@@ -73,12 +75,12 @@ hosts_query(struct call *call, struct report *report)
 }
 
 const struct ctl_peer *
-hosts_peer(const struct report *report, uint64_t name)
+hosts_peer(const struct report *report, uint64_t peer_id)
 {
 	const struct ctl_peer *peer;
 
 	REPORT_FOREACH(peer, report, CTL_PEER)
-		if (peer->name == name)
+		if (peer->peer_id == peer_id)
 			return peer;
 	return NULL;
 }
@@ -117,25 +119,25 @@ host_matches(
     const struct report *report, const struct ctl_host *host, const char *text)
 {
 	struct endpoint at;
-	uint64_t name;
+	uint64_t peer_id;
 
-	if (peername_parse(text, &name))
-		return host->name == name;
+	if (peer_id_parse(text, &peer_id))
+		return host->peer_id == peer_id;
 	if (endpoint_parse(text, &at))
-		return is_at(report, host->name, text);
+		return is_at(report, host->peer_id, text);
 	return *text != '\0' &&
 	    (strcmp(host->nickname, text) == 0 ||
-		strcmp(report_nickname(report, host->name), text) == 0);
+		strcmp(report_nickname(report, host->peer_id), text) == 0);
 }
 
 /* Returns the row of the host with this peer ID, or NULL. */
 static struct ctl_host *
-find_row(struct report *report, uint64_t name)
+find_row(struct report *report, uint64_t peer_id)
 {
 	struct ctl_host *rows = report->rows[CTL_HOST].data;
 
 	for (size_t i = 0; i < report->rows[CTL_HOST].count; i++)
-		if (rows[i].name == name)
+		if (rows[i].peer_id == peer_id)
 			return &rows[i];
 	return NULL;
 }
@@ -161,20 +163,20 @@ hosts_add_gone(
 		has_match |= host_matches(report, host, text);
 	/* latest.name stays 0 if there is no host to add. */
 	if (any_id)
-		peername_parse(text, &latest.name);
+		peer_id_parse(text, &latest.peer_id);
 	ok = call_query(call, CTL_HOSTS, &page, sizeof(page), &gone);
 	REPORT_FOREACH(host, &gone, CTL_HOST) {
 		if (!host_matches(&gone, host, text))
 			continue;
 		latest = *host;
-		if (has_match && find_row(report, host->name) == NULL)
+		if (has_match && find_row(report, host->peer_id) == NULL)
 			report_add(report, CTL_HOST, host, sizeof(*host));
 	}
 	report_free(&gone);
-	if (has_match || latest.name == 0)
+	if (has_match || latest.peer_id == 0)
 		return ok;
 	/* An earlier eviction may have listed it without its nickname. */
-	if ((row = find_row(report, latest.name)) != NULL)
+	if ((row = find_row(report, latest.peer_id)) != NULL)
 		strlcpy(row->nickname, text, CTL_HOST_NICKNAME_MAX);
 	else
 		report_add(report, CTL_HOST, &latest, sizeof(latest));
@@ -185,7 +187,7 @@ hosts_add_gone(
 static void
 print_namesakes(const struct report *report, const char *text, size_t n)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	const struct ctl_host *host;
 
 	print_error("%zu hosts are called %.100s; give one of these peer IDs:",
@@ -193,9 +195,10 @@ print_namesakes(const struct report *report, const char *text, size_t n)
 	REPORT_FOREACH(host, report, CTL_HOST)
 		if (host_matches(report, host, text))
 			fprintf(stderr, "  %s, which is %s the mesh now\n",
-			    peername_format(host->name, name),
-			    hosts_peer(report, host->name) != NULL ? "in"
-								   : "not in");
+			    peer_id_format(host->peer_id, name),
+			    hosts_peer(report, host->peer_id) != NULL
+				? "in"
+				: "not in");
 }
 
 const struct ctl_host *
@@ -210,7 +213,7 @@ hosts_find(const struct report *report, const char *text, bool prefer_gone)
 			continue;
 		found = host;
 		n++;
-		if (hosts_peer(report, host->name) == NULL) {
+		if (hosts_peer(report, host->peer_id) == NULL) {
 			gone = host;
 			ngone++;
 		}

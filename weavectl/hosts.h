@@ -14,7 +14,8 @@ command_run hosts_show, hosts_range, hosts_forget_key, evict_run;
  */
 bool hosts_query(struct call *call, struct report *report);
 /* Returns the peer's row if it is in the mesh now, otherwise NULL. */
-const struct ctl_peer *hosts_peer(const struct report *report, uint64_t name);
+const struct ctl_peer *hosts_peer(
+    const struct report *report, uint64_t peer_id);
 /*
  * Finds another host by its peer ID, its address, or its first or current
  * nickname. Prints an error and returns NULL unless exactly one host matches

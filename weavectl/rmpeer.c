@@ -35,7 +35,7 @@ static bool
 take_over(struct call *call, const char *peer)
 {
 	struct ctl_target target = {0};
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	struct ctl_ip_answer answer;
 
 	if (!call_copy_argument(peer, target.address, sizeof(target.address)) ||
@@ -45,7 +45,7 @@ take_over(struct call *call, const char *peer)
 		return false;
 	if (!call->json)
 		printf("%u IPs taken over from %s\n", answer.count,
-		    peername_format(answer.peer, name));
+		    peer_id_format(answer.peer, name));
 	return true;
 }
 
@@ -57,7 +57,7 @@ static bool
 reclaim_peer(struct call *call, const char *text)
 {
 	const struct ctl_host *host = NULL;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	struct report report = {0};
 	struct endpoint at;
 	bool done;
@@ -66,8 +66,8 @@ reclaim_peer(struct call *call, const char *text)
 		return take_over(call, text);
 	if (query_absences(call, &report))
 		host = hosts_find(&report, text, true);
-	done =
-	    host != NULL && take_over(call, peername_format(host->name, name));
+	done = host != NULL &&
+	    take_over(call, peer_id_format(host->peer_id, name));
 	report_free(&report);
 	return done;
 }
@@ -120,7 +120,7 @@ add_host(struct report *report, uint64_t peer, const char *nickname)
 	const struct ctl_host *host;
 
 	REPORT_FOREACH(host, report, CTL_HOST)
-		if (host->name == peer)
+		if (host->peer_id == peer)
 			return;
 	strlcpy(row.nickname, nickname, sizeof(row.nickname));
 	if (peer != 0)
@@ -212,10 +212,10 @@ is_removable(
     const struct report *report, const struct ctl_host *host, uint64_t seconds)
 {
 	return host->state != CTL_HOST_OWN &&
-	    hosts_peer(report, host->name) == NULL &&
-	    absence_of(report, host->name) >= seconds &&
-	    (can_forget(host) || owned_count(report, host->name) > 0 ||
-		is_remembered(report, host->name));
+	    hosts_peer(report, host->peer_id) == NULL &&
+	    absence_of(report, host->peer_id) >= seconds &&
+	    (can_forget(host) || owned_count(report, host->peer_id) > 0 ||
+		is_remembered(report, host->peer_id));
 }
 
 /* Lists the unreachable hosts. Returns how many are to be removed. */
@@ -236,9 +236,9 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 			fprintf(out,
 			    "%-6s %-30s %u IPs, unreachable for at least %s\n",
 			    removed ? "remove" : "keep",
-			    text_peer(host->name, host->nickname, peer),
-			    owned_count(report, host->name),
-			    text_age(absence_of(report, host->name), age));
+			    text_peer(host->peer_id, host->nickname, peer),
+			    owned_count(report, host->peer_id),
+			    text_age(absence_of(report, host->peer_id), age));
 	}
 	if (n == 0)
 		fputs(
@@ -257,17 +257,17 @@ static bool
 remove_host(
     struct call *call, const struct report *report, const struct ctl_host *host)
 {
-	const struct ctl_hosts key = {host->name};
-	char name[PEERNAME_STRLEN];
+	const struct ctl_hosts key = {host->peer_id};
+	char name[PEER_ID_STRLEN];
 
-	if (owned_count(report, host->name) > 0 &&
-	    !take_over(call, peername_format(host->name, name)))
+	if (owned_count(report, host->peer_id) > 0 &&
+	    !take_over(call, peer_id_format(host->peer_id, name)))
 		return false;
 	if (can_forget(host) &&
 	    !call_query(call, CTL_HOSTS, &key, sizeof(key), NULL))
 		return false;
 	if (call->command->request == CTL_REMOVAL)
-		return remove_everywhere(call, report, host->name);
+		return remove_everywhere(call, report, host->peer_id);
 	return true;
 }
 
@@ -286,7 +286,7 @@ confirm(struct call *call, const char *consequence)
 static bool
 remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	const struct ctl_host *host;
 	struct report fresh = {0};
 	bool done = true;
@@ -304,7 +304,7 @@ remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 		if (!is_removable(&fresh, host, seconds)) {
 			print_error(
 			    "%s is skipped, because it may have returned",
-			    peername_format(host->name, name));
+			    peer_id_format(host->peer_id, name));
 			done = false;
 		} else if (!remove_host(call, &fresh, host))
 			done = false;
@@ -345,7 +345,7 @@ remove_named(struct call *call, const struct report *report, const char *text)
 
 	if (host == NULL)
 		return false;
-	if (hosts_peer(report, host->name) != NULL) {
+	if (hosts_peer(report, host->peer_id) != NULL) {
 		print_error(
 		    "%s is still in the mesh; run weavectl leave on it or, to lock it out, run here: weavectl peer evict %s",
 		    text, text);
@@ -401,7 +401,7 @@ give_addresses(struct call *call, const struct report *report)
 {
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
 	struct ctl_ip_answer answer = {.count = ipam->owned};
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	if (ipam->state != CTL_IPAM_LEFT &&
 	    !ip_query(call, CTL_RESET, NULL, 0, &answer))
@@ -411,10 +411,10 @@ give_addresses(struct call *call, const struct report *report)
 		    "no other host has confirmed that it got the %u "
 		    "addresses of this host; on one of them, run: weavectl "
 		    "peer remove %s",
-		    answer.count, peername_format(report->status.name, name));
+		    answer.count, peer_id_format(report->status.peer_id, name));
 	else if (!call->json && answer.peer != 0)
 		printf("%u IPs given to %s\n", answer.count,
-		    peername_format(answer.peer, name));
+		    peer_id_format(answer.peer, name));
 	return EXIT_DONE;
 }
 

@@ -27,7 +27,7 @@ find_bridge(const struct ctl_status *status, struct netlink_link *bridge)
 	    netlink_get_link(netlink, status->bridge, bridge) == 0;
 
 	netlink_close(netlink);
-	return found && peername_get(bridge->mac) == status->name;
+	return found && peer_id_get(bridge->mac) == status->peer_id;
 }
 
 /*
@@ -86,7 +86,7 @@ bool
 acd_detect_conflict(
     const struct ctl_status *status, uint32_t addr, char *error, size_t size)
 {
-	char address[IPV4_STRLEN], owner[PEERNAME_STRLEN];
+	char address[IPV4_STRLEN], owner[PEER_ID_STRLEN];
 	uint8_t mac[ETH_ALEN];
 
 	if (status->peers <= 1 || acd_probe(status, addr, PROBES, mac) != 1)
@@ -95,6 +95,6 @@ acd_detect_conflict(
 	    "%s is in use in the mesh, by the MAC address %s; remove it "
 	    "there first, or choose another address",
 	    ipv4_format(addr, address),
-	    peername_format(peername_get(mac), owner));
+	    peer_id_format(peer_id_get(mac), owner));
 	return true;
 }

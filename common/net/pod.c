@@ -396,7 +396,7 @@ choose_mac(const struct pod *pod, uint8_t mac[6])
 	    pod->naddresses > 0 && pod->addresses[0].family == AF_INET;
 
 	if (pod->derive_mac && first_is_ipv4) {
-		peername_put(pod_derived_mac(&pod->addresses[0]), mac);
+		peer_id_put(pod_derived_mac(&pod->addresses[0]), mac);
 		return;
 	}
 	arc4random_buf(mac, 6);

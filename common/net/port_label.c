@@ -153,9 +153,9 @@ read_value(struct port_label *label, enum key key, const char *value)
 
 	switch (key) {
 	case KEY_MAC:
-		if (peername_parse(value, &mac)) {
+		if (peer_id_parse(value, &mac)) {
 			label->has_mac = true;
-			peername_put(mac, label->mac);
+			peer_id_put(mac, label->mac);
 		}
 		break;
 	case KEY_ADDRESS:
@@ -240,7 +240,7 @@ port_write(struct netlink *netlink, int index, const struct port_label *label,
 	 */
 	if (label->has_mac)
 		add_entry(&new, KEY_MAC,
-		    peername_format(peername_get(label->mac), text));
+		    peer_id_format(peer_id_get(label->mac), text));
 	add_entry(&new, KEY_NAMESPACE, label->namespace);
 	add_entry(&new, KEY_NAME, label->name);
 	add_entry(&new, KEY_EXEMPT, label->exempt ? "yes" : "");

@@ -50,14 +50,14 @@ compare_hosts(const void *left, const void *right)
 {
 	const struct map_host *a = left, *b = right;
 
-	return a->name < b->name ? -1 : a->name > b->name;
+	return a->peer_id < b->peer_id ? -1 : a->peer_id > b->peer_id;
 }
 
 /* Returns the index of a host of the topology, or MAP_NOBODY. */
 static uint32_t
-find_host(const struct map *map, uint64_t name)
+find_host(const struct map *map, uint64_t peer_id)
 {
-	const struct map_host key = {.name = name}, *found;
+	const struct map_host key = {.peer_id = peer_id}, *found;
 
 	if (map->known == 0)
 		return MAP_NOBODY;
@@ -83,14 +83,14 @@ add_hosts(struct map *map, const struct report *report)
 	REPORT_FOREACH(peer, report, CTL_PEER) {
 		struct map_host *host = &map->hosts[map->count++];
 
-		host->name = peer->name;
+		host->peer_id = peer->peer_id;
 		host->nickname = peer->nickname;
 		host->relay = MAP_NOBODY;
-		host->path = output_path_find(report, peer->name);
+		host->path = output_path_find(report, peer->peer_id);
 	}
 	qsort(map->hosts, map->count, sizeof(*map->hosts), compare_hosts);
 	map->known = map->count;
-	map->self = find_host(map, report->status.name);
+	map->self = find_host(map, report->status.peer_id);
 	return true;
 }
 
@@ -112,7 +112,7 @@ add_ipam_peers(struct map *map, const struct report *report)
 			continue;
 		}
 		host = &map->hosts[map->count++];
-		host->name = peer->peer;
+		host->peer_id = peer->peer;
 		host->nickname = peer->nickname;
 		host->reach = MAP_GONE;
 		host->relay = MAP_NOBODY;
@@ -177,7 +177,7 @@ add_labels(struct map *map)
 		if (is_unique(map, i))
 			text_clean(host->nickname, text);
 		else
-			text_peer(host->name, host->nickname, text);
+			text_peer(host->peer_id, host->nickname, text);
 		if ((host->label = strdup(text)) == NULL)
 			return false;
 	}
@@ -231,7 +231,7 @@ matrix_fill(
 			continue;
 		for (uint32_t i = 0; i < row->count && i < CTL_NEIGHBOURS_MAX;
 		    i++) {
-			uint32_t other = find_host(map, row->names[i]);
+			uint32_t other = find_host(map, row->peer_ids[i]);
 
 			if (other != MAP_NOBODY && other != host)
 				set_bit(matrix_row(matrix, host), other);
@@ -396,14 +396,14 @@ find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
 
 /* Like find_host(), but also finds the hosts that only IPAM knows. */
 static struct map_host *
-find_any(const struct map *map, uint64_t name)
+find_any(const struct map *map, uint64_t peer_id)
 {
-	uint32_t index = find_host(map, name);
+	uint32_t index = find_host(map, peer_id);
 
 	if (index != MAP_NOBODY)
 		return &map->hosts[index];
 	for (size_t i = map->known; i < map->count; i++)
-		if (map->hosts[i].name == name)
+		if (map->hosts[i].peer_id == peer_id)
 			return &map->hosts[i];
 	return NULL;
 }
@@ -441,7 +441,7 @@ add_figures(struct map *map, const struct report *report)
 		if ((host = find_any(map, entry->peer)) != NULL &&
 		    entry->free <= entry->size &&
 		    (report->rows[CTL_RANGES].count == 0 ||
-			entry->peer == report->status.name)) {
+			entry->peer == report->status.peer_id)) {
 			host->used += entry->size - entry->free;
 			host->counted = true;
 		}

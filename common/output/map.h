@@ -30,7 +30,7 @@ enum map_reach {
 };
 
 struct map_host {
-	uint64_t name;
+	uint64_t peer_id;
 	/*
 	 * the nickname if no other host has the same one, otherwise
 	 * "name(nickname)"; the name alone if the host has no nickname

@@ -245,11 +245,11 @@ output_mesh_text(const struct report *report, FILE *out)
 static json_t *
 json_name_of(const struct map *map, uint32_t host)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	return host == MAP_NOBODY
 	    ? json_null()
-	    : json_string(peername_format(map->hosts[host].name, name));
+	    : json_string(peer_id_format(map->hosts[host].peer_id, name));
 }
 
 static json_t *

@@ -47,7 +47,7 @@ output_multicast_text(const struct report *report, FILE *out)
 json_t *
 output_multicast_json(const struct report *report)
 {
-	char group[IPADDR_STRLEN], name[PEERNAME_STRLEN], clean[TEXT_CLEAN_MAX];
+	char group[IPADDR_STRLEN], name[PEER_ID_STRLEN], clean[TEXT_CLEAN_MAX];
 	const struct ctl_multicast *row;
 	json_t *list = json_array();
 
@@ -55,7 +55,7 @@ output_multicast_json(const struct report *report)
 		json_array_append_new(list,
 		    json_pack("{s:s, s:s, s:s, s:s}", "Group",
 			group_of(row, group), "Name",
-			peername_format(row->peer, name), "NickName",
+			peer_id_format(row->peer, name), "NickName",
 			text_clean(report_nickname(report, row->peer), clean),
 			"Reason", reasons[state_of(row)].word));
 	return list;

@@ -82,7 +82,7 @@ output_paths_distant(const struct report *report, FILE *out)
 	REPORT_FOREACH(path, report, CTL_PATH) {
 		if (path->neighbour || path->kind == CTL_PATH_NONE)
 			continue;
-		if (path->via == PEERNAME_UNKNOWN)
+		if (path->via == PEER_ID_UNKNOWN)
 			fprintf(
 			    out, "-- %-21s", text_clean(path->address, text));
 		else
@@ -102,14 +102,14 @@ output_paths_distant(const struct report *report, FILE *out)
 json_t *
 output_path_json(const struct ctl_path *path)
 {
-	char via[PEERNAME_STRLEN], address[TEXT_CLEAN_MAX], why[TEXT_CLEAN_MAX];
+	char via[PEER_ID_STRLEN], address[TEXT_CLEAN_MAX], why[TEXT_CLEAN_MAX];
 
 	if (path == NULL)
 		return NULL;
 	/* clang-format off */
 	return json_pack("{s:s, s:s?, s:s?, s:o, s:s, s:I, s:I, s:I}",
 	    "Kind", output_path_word(path->kind),
-	    "Relay", path->via == 0 ? NULL : peername_format(path->via, via),
+	    "Relay", path->via == 0 ? NULL : peer_id_format(path->via, via),
 	    "Address",
 		path->address[0] == '\0' ? NULL
 					 : text_clean(path->address, address),

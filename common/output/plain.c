@@ -115,8 +115,8 @@ text_status_router(const struct report *report, FILE *out)
 	else
 		text_line(out, "Protocol", "%s %u..%u", clean,
 		    status->protocol_min, status->protocol_max);
-	text_line(
-	    out, "Name", "%s", text_peer(status->name, status->nickname, peer));
+	text_line(out, "Name", "%s",
+	    text_peer(status->peer_id, status->nickname, peer));
 	text_line(out, "Encryption", "%s",
 	    status->encryption ? "enabled" : "disabled");
 	output_scope_line(report, 15, out);
@@ -307,7 +307,7 @@ text_connections(const struct report *report, FILE *out)
 {
 	const struct ctl_connection *row;
 	char address[TEXT_CLEAN_MAX], info[TEXT_INFO_MAX], via[OUTPUT_PATH_MAX];
-	char name[PEERNAME_STRLEN], cause[TEXT_CLEAN_MAX];
+	char name[PEER_ID_STRLEN], cause[TEXT_CLEAN_MAX];
 	const struct ctl_absent *absent;
 	const struct ctl_path *path;
 
@@ -327,7 +327,7 @@ text_connections(const struct report *report, FILE *out)
 	REPORT_FOREACH(absent, report, CTL_ABSENT)
 		fprintf(out, "-> %-21s %-11s %s%s%s\n",
 		    text_clean(absent->address, address), "absent",
-		    peername_format(absent->peer, name),
+		    peer_id_format(absent->peer, name),
 		    absent->cause[0] == '\0' ? "" : ", ",
 		    text_clean(absent->cause, cause));
 }
@@ -342,7 +342,7 @@ text_peers(const struct report *report, FILE *out)
 
 	for (size_t i = 0; i < report->rows[CTL_PEER].count; i++) {
 		fprintf(out, "%s\n",
-		    text_peer(peers[i].name, peers[i].nickname, peer));
+		    text_peer(peers[i].peer_id, peers[i].nickname, peer));
 		connections = report_peer_connections(report, i, &nconnections);
 		for (size_t j = 0; j < nconnections; j++)
 			fprintf(out, "   %s %-21s %-37s %s\n",

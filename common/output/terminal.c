@@ -104,7 +104,7 @@ show_status(const struct report *report, FILE *out)
 	if (report->has_status) {
 		fprintf(out,
 		    "%s runs weaved %s: %s%s%s, guard %s, policies %s%s\n",
-		    LABEL(status->name, status->nickname),
+		    LABEL(status->peer_id, status->nickname),
 		    CLEAN(status->version),
 		    status->encryption ? "encrypted" : "NOT ENCRYPTED",
 		    scope == NULL ? "" : " ",
@@ -189,7 +189,7 @@ show_peers(const struct report *report, FILE *out)
 
 	for (size_t i = 0; i < report->rows[CTL_PEER].count; i++) {
 		row = report_peer_connections(report, i, &n);
-		fprintf(out, "%s%s", LABEL(peers[i].name, peers[i].nickname),
+		fprintf(out, "%s%s", LABEL(peers[i].peer_id, peers[i].nickname),
 		    n == 0 ? "\n" : "");
 		for (; n > 0; n--, row++)
 			fprintf(out, "\t%s\t%s %s\t%s\n",

@@ -20,11 +20,11 @@ text_clean(const char *text, char buf[TEXT_CLEAN_MAX])
 }
 
 const char *
-text_peer(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
+text_peer(uint64_t peer_id, const char *nickname, char buf[TEXT_PEER_MAX])
 {
-	char clean[TEXT_CLEAN_MAX], text[PEERNAME_STRLEN];
+	char clean[TEXT_CLEAN_MAX], text[PEER_ID_STRLEN];
 
-	peername_format(name, text);
+	peer_id_format(peer_id, text);
 	if (nickname[0] == '\0')
 		strlcpy(buf, text, TEXT_PEER_MAX);
 	else
@@ -34,28 +34,28 @@ text_peer(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
 }
 
 const char *
-text_peer_short(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
+text_peer_short(uint64_t peer_id, const char *nickname, char buf[TEXT_PEER_MAX])
 {
-	return nickname[0] == '\0' ? peername_format(name, buf)
+	return nickname[0] == '\0' ? peer_id_format(peer_id, buf)
 				   : text_clean(nickname, buf);
 }
 
 static bool
 starts_with_peer_id(const char *text)
 {
-	char id[PEERNAME_STRLEN];
+	char id[PEER_ID_STRLEN];
 	uint64_t ignored;
 
 	strlcpy(id, text, sizeof(id));
-	return peername_parse(id, &ignored);
+	return peer_id_parse(id, &ignored);
 }
 
 const char *
 text_nicknames(const char *text, char buf[TEXT_CLEAN_MAX])
 {
 	strlcpy(buf, text, TEXT_CLEAN_MAX);
-	for (char *at = buf; strlen(at) > PEERNAME_STRLEN; at++) {
-		char *nickname = at + PEERNAME_STRLEN; /* after "ID(" */
+	for (char *at = buf; strlen(at) > PEER_ID_STRLEN; at++) {
+		char *nickname = at + PEER_ID_STRLEN; /* after "ID(" */
 		char *end = strchr(nickname, ')');
 
 		if (nickname[-1] != '(' || !starts_with_peer_id(at) ||

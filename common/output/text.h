@@ -17,7 +17,7 @@
 #include "common/output/report.h"
 
 #define TEXT_CLEAN_MAX (CTL_CAUSE_MAX * 4 + 1)
-#define TEXT_PEER_MAX (TEXT_CLEAN_MAX + PEERNAME_STRLEN + 2)
+#define TEXT_PEER_MAX (TEXT_CLEAN_MAX + PEER_ID_STRLEN + 2)
 #define TEXT_TIME_MAX 64
 #define TEXT_AGE_MAX 32
 #define TEXT_INFO_MAX 8192
@@ -32,10 +32,10 @@ const char *text_clean(const char *text, char buf[TEXT_CLEAN_MAX]);
  * only the name.
  */
 const char *text_peer(
-    uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
+    uint64_t peer_id, const char *nickname, char buf[TEXT_PEER_MAX]);
 /* Returns the nickname, or the peer ID if the nickname is empty. */
 const char *text_peer_short(
-    uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
+    uint64_t peer_id, const char *nickname, char buf[TEXT_PEER_MAX]);
 /* Copies sanitized text, and shortens each "ID(nickname)" to the nickname. */
 const char *text_nicknames(const char *text, char buf[TEXT_CLEAN_MAX]);
 /* Returns the name that a CTL_PORT row has for the id, or else the short id. */

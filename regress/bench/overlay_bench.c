@@ -234,11 +234,11 @@ static size_t
 on_broadcast_hops(
     const struct mesh *mesh, uint64_t source, const uint64_t **hops)
 {
-	static const uint64_t names[] = {NAME(0), NAME(1)};
+	static const uint64_t peer_ids[] = {NAME(0), NAME(1)};
 	size_t ours = node_of(mesh) == &nodes[0] ? 0 : 1;
 
-	*hops = &names[1 - ours];
-	return source == names[ours] ? 1 : 0;
+	*hops = &peer_ids[1 - ours];
+	return source == peer_ids[ours] ? 1 : 0;
 }
 
 static bool

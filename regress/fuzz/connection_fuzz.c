@@ -60,7 +60,7 @@ op_send_parent(void *arg, uint32_t type, const void *data, size_t len)
 static enum cause
 op_prepare(struct overlay *overlay, uint32_t conn, const struct mesh_link *link)
 {
-	return link->peer != PEERNAME_UNKNOWN ? CAUSE_NONE : CAUSE_NO_OVERLAY;
+	return link->peer != PEER_ID_UNKNOWN ? CAUSE_NONE : CAUSE_NO_OVERLAY;
 }
 
 static void
@@ -127,7 +127,7 @@ drop_row(void *arg, uint32_t type, const void *row, size_t len)
 static size_t
 handshake(uint8_t *out)
 {
-	struct features features = {.name = 0x0b0000000001,
+	struct features features = {.peer_id = 0x0b0000000001,
 	    .uid = 5,
 	    .conn_id = 9,
 	    .has_overlays = true,
@@ -175,7 +175,7 @@ drive(struct fake *fake, uint64_t now)
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct mesh_conf conf = {.name = 0x0a0000000002,
+	struct mesh_conf conf = {.peer_id = 0x0a0000000002,
 	    .nickname = "us",
 	    .port = 6783,
 	    .version_min = 2,

@@ -34,9 +34,9 @@ merge(struct topology *topo, const uint8_t *data, size_t len)
 
 /* Tells topo of a peer with some connections. */
 static void
-introduce(struct topology *topo, uint64_t name)
+introduce(struct topology *topo, uint64_t peer_id)
 {
-	struct topology *peer = topology_new(name, "peer", 5, zero, NULL);
+	struct topology *peer = topology_new(peer_id, "peer", 5, zero, NULL);
 	struct gob_encoder enc;
 	size_t from = 0;
 
@@ -45,7 +45,7 @@ introduce(struct topology *topo, uint64_t name)
 	for (uint64_t i = 0; i < 9; i++)
 		topology_connect(peer, NAME + i, "1.2.3.4:5", true);
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	if (delta_encode(peer, &name, 1, &from, true, &enc))
+	if (delta_encode(peer, &peer_id, 1, &from, true, &enc))
 		merge(topo, enc.data, enc.len);
 	gob_encode_free(&enc);
 	topology_free(peer);
@@ -55,15 +55,15 @@ static void
 notify(struct topology *topo)
 {
 	struct gob_encoder enc;
-	uint64_t *names;
+	uint64_t *peer_ids;
 	size_t count, from = 0;
 
-	names = topology_names(topo, &count);
+	peer_ids = topology_peer_ids(topo, &count);
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	if (names != NULL)
-		delta_encode(topo, names, count, &from, false, &enc);
+	if (peer_ids != NULL)
+		delta_encode(topo, peer_ids, count, &from, false, &enc);
 	gob_encode_free(&enc);
-	free(names);
+	free(peer_ids);
 }
 
 int

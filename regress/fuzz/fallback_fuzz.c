@@ -68,7 +68,8 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	static struct overlay *overlay;
-	const struct overlay_conf conf = {.name = 2, .port = 6783, .mtu = 1376};
+	const struct overlay_conf conf = {
+	    .peer_id = 2, .port = 6783, .mtu = 1376};
 	uint8_t *copy = malloc(len + 1); /* datagrams are decrypted in place */
 
 	log_set_level(LOGLEVEL_ERROR);

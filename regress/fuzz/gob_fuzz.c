@@ -65,7 +65,7 @@ read_features(const uint8_t *data, size_t len)
 		return;
 	n = features_encode(&features, buf, sizeof(buf));
 	if (n == 0 || !features_decode(buf, n, &again, cause, sizeof(cause)) ||
-	    again.name != features.name || again.uid != features.uid)
+	    again.peer_id != features.peer_id || again.uid != features.uid)
 		abort();
 }
 

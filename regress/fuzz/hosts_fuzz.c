@@ -63,8 +63,8 @@ digest(void)
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
 		const struct ctl_host *host = hosts_table_at(i);
 
-		sum +=
-		    host->name * (1 + host->key[0] + strlen(host->nickname)) +
+		sum += host->peer_id *
+			(1 + host->key[0] + strlen(host->nickname)) +
 		    (uint64_t)host->since;
 	}
 	return sum;

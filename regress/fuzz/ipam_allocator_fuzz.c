@@ -122,7 +122,7 @@ count_row(void *arg, uint32_t type, const void *row, size_t len)
 static struct ipam *
 begin(void)
 {
-	struct ipam_conf conf = {.name = SELF,
+	struct ipam_conf conf = {.peer_id = SELF,
 	    .uid = 1,
 	    .init = IPAM_INIT_SEED,
 	    .seeds = {SELF, OTHER},

@@ -146,7 +146,7 @@ on_owns(void *arg, uint64_t peer)
 static uint64_t
 on_owner(void *arg, size_t index)
 {
-	return index < 2 ? 0x102 + index : PEERNAME_UNKNOWN;
+	return index < 2 ? 0x102 + index : PEER_ID_UNKNOWN;
 }
 
 static void

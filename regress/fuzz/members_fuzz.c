@@ -33,7 +33,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (parent.conf == NULL)
 		start_parent();
-	parent.name = SELF;
+	parent.peer_id = SELF;
 	hosts_file_read(NULL);
 	known_hosts_evict(EVICTED, true);
 	members_free();
@@ -45,6 +45,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	n = members_list(peers);
 	for (size_t i = 0; i < n; i++)
 		for (size_t j = 0; j < i; j++)
-			require(peers[i].name != peers[j].name);
+			require(peers[i].peer_id != peers[j].peer_id);
 	return 0;
 }

@@ -61,7 +61,7 @@ on_broadcast_hops(
 static uint64_t
 on_short_id_owner(const struct mesh *mesh, uint16_t short_id)
 {
-	return short_id <= PEERS ? short_id : PEERNAME_UNKNOWN;
+	return short_id <= PEERS ? short_id : PEER_ID_UNKNOWN;
 }
 
 static const struct overlay_ops ops = {
@@ -86,7 +86,7 @@ static int
 make_overlay(struct overlay **overlay)
 {
 	const struct overlay_conf conf = {
-	    .name = OURS, .port = 6783, .mtu = 1376};
+	    .peer_id = OURS, .port = 6783, .mtu = 1376};
 	const struct mesh_link link = {.peer = NEIGHBOUR,
 	    .uid = 5,
 	    .has_overlays = true,

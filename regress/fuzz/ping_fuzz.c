@@ -91,8 +91,8 @@ receive(struct sleeve *sleeve, const uint8_t *step, uint64_t now)
 	struct sleeve_datagram datagram = {bytes, sizeof(bytes), remote};
 	struct sleeve_opening opening;
 
-	peername_put(PEER, bytes);
-	peername_put(OURS, bytes + PEERNAME_LEN);
+	peer_id_put(PEER, bytes);
+	peer_id_put(OURS, bytes + PEER_ID_LEN);
 	memcpy(fields, step + 2, FIELDS);
 	be32enc(fields + 4, (uint32_t)now * 1000 - be32dec(fields + 4));
 	be64enc(fields + FIELDS, UID + (step[0] & 8));

@@ -16,7 +16,7 @@ static struct overlay *
 begin(void)
 {
 	static const struct overlay_ops ops = {.next_hop = fake_mesh_next_hop};
-	struct overlay_conf conf = {.name = 1,
+	struct overlay_conf conf = {.peer_id = 1,
 	    .mtu = 1376,
 	    .ip6map = {0x0a200000, 12},
 	    .ranged = true,
@@ -27,7 +27,7 @@ begin(void)
 	    .has_overlays = true,
 	    .overlays = "sleeve",
 	    .offered = "sleeve"};
-	struct ranges table = {calloc(2, sizeof(struct range)), 2};
+	struct ranges table = {calloc(2, sizeof(struct host_range)), 2};
 	struct overlay *overlay;
 
 	ipnet_parse("fd00:32::/64", &conf.ip6map.prefix);
@@ -35,8 +35,8 @@ begin(void)
 	    (overlay = overlay_new(&conf, &ops, NULL, 0)) == NULL ||
 	    overlay_prepare(overlay, 3, &link) != CAUSE_NONE)
 		abort();
-	table.list[0] = (struct range){0x0a200100, 0x0a2001ff, 1, {1}};
-	table.list[1] = (struct range){0x0a200300, 0x0a2003ff, 3, {3}};
+	table.list[0] = (struct host_range){0x0a200100, 0x0a2001ff, 1, {1}};
+	table.list[1] = (struct host_range){0x0a200300, 0x0a2003ff, 3, {3}};
 	overlay_set_ranges(overlay, &table);
 	return overlay;
 }

@@ -13,7 +13,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
 	ranges_parse(&table, (const char *)data, len);
 	for (size_t i = 0; i < table.n; i++) {
-		const struct range *range = &table.list[i];
+		const struct host_range *range = &table.list[i];
 
 		if (range->first <= taken || range->last < range->first ||
 		    range->last == UINT32_MAX || range->peer == 0 ||

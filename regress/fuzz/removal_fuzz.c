@@ -62,7 +62,7 @@ __wrap_child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 static void
 start(void)
 {
-	static struct imsg_conf conf = {.name = SELF, .mtu = 1376};
+	static struct imsg_conf conf = {.peer_id = SELF, .mtu = 1376};
 
 	if (setjmp(started) == 0)
 		engine_main();
@@ -79,7 +79,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
 	if (base == NULL)
 		start();
-	named = is_notice ? peername_get(data + PEER_AT) : 0;
+	named = is_notice ? peer_id_get(data + PEER_AT) : 0;
 	burst = is_notice && named != SELF ? 100 : 0;
 	removed = 0;
 	now += 60000;

@@ -109,7 +109,7 @@ message(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	const struct mesh_conf conf = {.name = 0x0a0000000002,
+	const struct mesh_conf conf = {.peer_id = 0x0a0000000002,
 	    .port = 6783,
 	    .encrypted = true,
 	    .version_min = 3,

@@ -94,7 +94,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	struct cipher_key key;
 	struct sleeve *sleeve;
 	struct packet *packet;
-	uint64_t name;
+	uint64_t peer_id;
 
 	if (len == 0 || len > 65000)
 		return 0;
@@ -118,7 +118,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		packet_end_datagram(packet);
 		sleeve_packet_seal(packet, PEER, &key, SLEEVE_DF | data[0]);
 		datagram.len = packet->len;
-		if (!sleeve_datagram_pull_name(&datagram, &name))
+		if (!sleeve_datagram_pull_name(&datagram, &peer_id))
 			abort();
 	} else {
 		memcpy(packet_append(packet, len - 1), data + 1, len - 1);

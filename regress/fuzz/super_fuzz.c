@@ -64,7 +64,7 @@ on_send(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
 	struct sleeve_opening opening;
 	uint8_t *copies[PACKET_DATAGRAMS];
 	const uint8_t *p = packet->data;
-	uint64_t name;
+	uint64_t peer_id;
 
 	for (unsigned i = 0; i < packet->count; p += packet->lens[i++]) {
 		copies[i] = malloc(packet->lens[i]);
@@ -73,8 +73,8 @@ on_send(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
 		memcpy(copies[i], p, packet->lens[i]);
 		datagrams[i] = (struct sleeve_datagram){
 		    .data = copies[i], .len = packet->lens[i]};
-		if (!sleeve_datagram_pull_name(&datagrams[i], &name) ||
-		    name != OURS)
+		if (!sleeve_datagram_pull_name(&datagrams[i], &peer_id) ||
+		    peer_id != OURS)
 			abort();
 	}
 	sleeve_choose_keys(peer, datagrams, packet->count, &opening);

@@ -47,15 +47,15 @@ static void
 encode(const struct topology *topo)
 {
 	struct gob_encoder enc;
-	uint64_t *names;
+	uint64_t *peer_ids;
 	size_t count, from = 0;
 
-	names = topology_names(topo, &count);
+	peer_ids = topology_peer_ids(topo, &count);
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	if (names != NULL)
-		topology_encode(topo, names, count, &from, &enc);
+	if (peer_ids != NULL)
+		topology_encode(topo, peer_ids, count, &from, &enc);
 	gob_encode_free(&enc);
-	free(names);
+	free(peer_ids);
 }
 
 int

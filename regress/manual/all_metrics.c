@@ -27,7 +27,7 @@ main(void)
 	    "ipam.any", "any"};
 	struct report report = {0};
 
-	ADD(CTL_STATUS, ctl_status, .name = 1);
+	ADD(CTL_STATUS, ctl_status, .peer_id = 1);
 	ADD(CTL_NETPOL, ctl_netpol, .state = CTL_NETPOL_ENFORCED);
 	ADD(CTL_REFUSED, ctl_refused, .namespace = "shop");
 	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);

@@ -481,16 +481,16 @@ flood_start(struct takeover *engine, struct host *host, uint32_t n)
 	struct imsg_kx3_start start = {
 	    .conn = n, .addr = IPADDR4(0x0a000000u + n)};
 	uint8_t nonce[HELLO_NONCE_LEN];
-	uint64_t name;
+	uint64_t peer_id;
 
-	ATF_REQUIRE(peername_parse(host->name, &name));
+	ATF_REQUIRE(peer_id_parse(host->name, &peer_id));
 	randombytes_buf(nonce, sizeof(nonce));
 	for (int i = 0; i < 2; i++) {
 		memcpy(start.header[i], "weave\3\3", KX3_HEADER_LEN);
 		start.hello_len[i] = HELLO_LEN;
 	}
-	hello_put(start.hello[0], HELLO_INITIATOR, name + 1 + n, nonce);
-	hello_put(start.hello[1], HELLO_RESPONDER, name, nonce);
+	hello_put(start.hello[0], HELLO_INITIATOR, peer_id + 1 + n, nonce);
+	hello_put(start.hello[1], HELLO_RESPONDER, peer_id, nonce);
 	crypto_core_ristretto255_random(start.share);
 	ATF_REQUIRE(takeover_send(
 	    engine->parent, IMSG_KX3_START, &start, sizeof(start)));

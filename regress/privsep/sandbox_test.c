@@ -562,10 +562,11 @@ crowd_new(void)
 	struct topology *topo = topology_new(1, "crowd", 7, any, NULL);
 
 	ATF_REQUIRE(topo != NULL);
-	for (uint64_t name = 2; name < 2 + CROWD; name++) {
+	for (uint64_t peer_id = 2; peer_id < 2 + CROWD; peer_id++) {
 		ATF_REQUIRE(
-		    topology_add(topo, name, "", name, false, 0) != NULL);
-		ATF_REQUIRE(topology_connect(topo, name, "10.0.0.1:1", true));
+		    topology_add(topo, peer_id, "", peer_id, false, 0) != NULL);
+		ATF_REQUIRE(
+		    topology_connect(topo, peer_id, "10.0.0.1:1", true));
 	}
 	return topo;
 }
@@ -577,16 +578,16 @@ act_crowd(long unused)
 	struct routes *routes = routes_new();
 	struct topology_update update = {0};
 	struct gob_encoder enc;
-	uint64_t *names;
+	uint64_t *peer_ids;
 	char cause[256];
 	size_t count, from = 0;
 
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	names = topology_names(topo, &count);
+	peer_ids = topology_peer_ids(topo, &count);
 	other = topology_new(CROWD + 100, "other", 8, any, NULL);
-	if (names == NULL || other == NULL || routes == NULL ||
-	    !topology_encode(topo, names, count, &from, &enc) ||
-	    !topology_merge(other, PEERNAME_UNKNOWN, enc.data, enc.len, &update,
+	if (peer_ids == NULL || other == NULL || routes == NULL ||
+	    !topology_encode(topo, peer_ids, count, &from, &enc) ||
+	    !topology_merge(other, PEER_ID_UNKNOWN, enc.data, enc.len, &update,
 		cause, sizeof(cause)) ||
 	    update.nnamed != count || !routes_compute(routes, topo) ||
 	    routes_unicast(routes, ROUTES_ALL, 2) != 2)

@@ -174,7 +174,7 @@ unsigned doctor_ping_probe_kinds(const struct doctor_pings *pings);
 int doctor_probe_udp(struct ipaddr from, struct endpoint to);
 
 /*
- * Finds the peer that the user means by "text", which can be a peer name, a
+ * Finds the peer that the user means by "text", which can be a peer ID, a
  * nickname, an address with or without a port, or a target as it was given to
  * weaved. Returns CAUSE_NONE, or why the peer cannot be examined. A peer that
  * weaved does not know can be examined, too, but doctor->at.addr may be unset.

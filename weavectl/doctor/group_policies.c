@@ -160,7 +160,7 @@ advise_listener_host(const struct stream *stream, const struct report *report)
 	const struct ctl_multicast *row;
 
 	REPORT_FOREACH(row, report, CTL_MULTICAST) {
-		if (row->peer == report->status.name ||
+		if (row->peer == report->status.peer_id ||
 		    memcmp(row->group, &stream->to.addr, sizeof(row->group)) !=
 			0)
 			continue;

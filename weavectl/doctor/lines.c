@@ -203,13 +203,13 @@ void
 doctor_json(
     const struct doctor *doctor, const struct doctor_checks *checks, FILE *out)
 {
-	char clean[TEXT_CLEAN_MAX], name[PEERNAME_STRLEN];
+	char clean[TEXT_CLEAN_MAX], name[PEER_ID_STRLEN];
 	char address[ENDPOINT_STRLEN];
 	json_t *list = json_array();
-	uint64_t peer = PEERNAME_UNKNOWN;
+	uint64_t peer = PEER_ID_UNKNOWN;
 
 	if (doctor->peer != NULL)
-		peer = doctor->peer->name;
+		peer = doctor->peer->peer_id;
 	else if (doctor->gone != NULL)
 		peer = doctor->gone->peer;
 	for (size_t i = 0; i < checks->count; i++)
@@ -218,7 +218,7 @@ doctor_json(
 	output_json_print(
 	    json_pack("{s:s, s:s?, s:s?, s:s, s:o}", "Peer",
 		text_clean(doctor->text, clean), "Name",
-		peer == PEERNAME_UNKNOWN ? NULL : peername_format(peer, name),
+		peer == PEER_ID_UNKNOWN ? NULL : peer_id_format(peer, name),
 		"Address",
 		ipaddr_is_set(doctor->at.addr)
 		    ? endpoint_format(doctor->at, address)

@@ -40,12 +40,12 @@ find_peer(struct doctor *doctor)
 {
 	enum cause cause = CAUSE_NONE;
 	const struct ctl_peer *row;
-	uint64_t name = PEERNAME_UNKNOWN;
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 
-	peername_parse(doctor->text, &name);
+	peer_id_parse(doctor->text, &peer_id);
 	REPORT_FOREACH(row, doctor->report, CTL_PEER) {
-		const bool matches = name != PEERNAME_UNKNOWN
-		    ? row->name == name
+		const bool matches = peer_id != PEER_ID_UNKNOWN
+		    ? row->peer_id == peer_id
 		    : strcmp(row->nickname, doctor->text) == 0;
 
 		if (!matches)
@@ -66,12 +66,12 @@ static void
 find_gone_peer(struct doctor *doctor)
 {
 	const struct ctl_ipam_peer *row;
-	uint64_t name = PEERNAME_UNKNOWN;
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 
-	peername_parse(doctor->text, &name);
+	peer_id_parse(doctor->text, &peer_id);
 	REPORT_FOREACH(row, doctor->report, CTL_IPAM_PEER)
 		if (!row->self &&
-		    (row->peer == name ||
+		    (row->peer == peer_id ||
 			strcmp(row->nickname, doctor->text) == 0))
 			doctor->gone = row;
 }
@@ -120,7 +120,7 @@ take_advertised_address(struct doctor *doctor)
 	if (doctor->peer == NULL)
 		return false;
 	REPORT_FOREACH(row, doctor->report, CTL_PEER_CONNECTION) {
-		if (row->peer != doctor->peer->name ||
+		if (row->peer != doctor->peer->peer_id ||
 		    !endpoint_parse(row->address, &at))
 			continue;
 		doctor->at.addr = at.addr;
@@ -139,19 +139,19 @@ find_peer_at(struct doctor *doctor)
 {
 	const struct ctl_peer_connection *advertised;
 	const struct ctl_peer *peer;
-	uint64_t name = PEERNAME_UNKNOWN;
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 	struct endpoint at;
 
 	REPORT_FOREACH(advertised, doctor->report, CTL_PEER_CONNECTION) {
 		if (!endpoint_parse(advertised->address, &at) ||
 		    !ipaddr_equal(at.addr, doctor->at.addr))
 			continue;
-		if (name != PEERNAME_UNKNOWN && name != advertised->peer)
+		if (peer_id != PEER_ID_UNKNOWN && peer_id != advertised->peer)
 			return false;
-		name = advertised->peer;
+		peer_id = advertised->peer;
 	}
 	REPORT_FOREACH(peer, doctor->report, CTL_PEER)
-		if (peer->name == name && !peer->self)
+		if (peer->peer_id == peer_id && !peer->self)
 			doctor->peer = peer;
 	return doctor->peer != NULL;
 }
@@ -164,7 +164,7 @@ find_peer_at(struct doctor *doctor)
 static void
 find_address(struct doctor *doctor)
 {
-	uint64_t name;
+	uint64_t peer_id;
 	struct endpoint at;
 
 	if (doctor->connection != NULL &&
@@ -174,7 +174,7 @@ find_address(struct doctor *doctor)
 			doctor->at.port = at.port;
 	} else if (!ipaddr_is_set(doctor->at.addr) &&
 	    !take_advertised_address(doctor) &&
-	    !peername_parse(doctor->text, &name))
+	    !peer_id_parse(doctor->text, &peer_id))
 		resolve_target(doctor->text, &doctor->at);
 	if (doctor->at.port == 0)
 		doctor->at.port = doctor->report->status.port;
@@ -204,21 +204,21 @@ is_target(const struct doctor *doctor)
 static void
 find_absent(struct doctor *doctor)
 {
-	uint64_t name =
-	    doctor->gone != NULL ? doctor->gone->peer : PEERNAME_UNKNOWN;
+	uint64_t peer_id =
+	    doctor->gone != NULL ? doctor->gone->peer : PEER_ID_UNKNOWN;
 	const struct ctl_absent *row;
 	struct endpoint at;
 
 	if (doctor->peer != NULL || doctor->absent != NULL)
 		return;
-	peername_parse(doctor->text, &name);
+	peer_id_parse(doctor->text, &peer_id);
 	REPORT_FOREACH(row, doctor->report, CTL_ABSENT) {
 		if (!endpoint_parse(row->address, &at))
 			continue;
 		if (ipaddr_is_set(doctor->at.addr)
 			? ipaddr_equal(at.addr, doctor->at.addr) &&
 			    (doctor->at.port == 0 || doctor->at.port == at.port)
-			: row->peer == name) {
+			: row->peer == peer_id) {
 			doctor->absent = row;
 			doctor->at = at;
 			return;
@@ -237,7 +237,7 @@ row_is_about_peer(const struct doctor *doctor, const struct ctl_connection *row)
 	struct endpoint at;
 
 	if (doctor->peer != NULL && row->has_peer)
-		return row->peer == doctor->peer->name;
+		return row->peer == doctor->peer->peer_id;
 	if (strcmp(row->address, doctor->text) == 0 ||
 	    (doctor->gone != NULL && row->peer == doctor->gone->peer))
 		return true;
@@ -329,10 +329,10 @@ doctor_find(
 	if (doctor->peer == NULL && doctor->connection != NULL &&
 	    doctor->connection->has_peer)
 		REPORT_FOREACH(row, report, CTL_PEER)
-			if (row->name == doctor->connection->peer)
+			if (row->peer_id == doctor->connection->peer)
 				doctor->peer = row;
 	if (doctor->peer != NULL)
-		doctor->path = output_path_find(report, doctor->peer->name);
+		doctor->path = output_path_find(report, doctor->peer->peer_id);
 	return CAUSE_NONE;
 }
 

@@ -361,10 +361,11 @@ ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
 	const struct report *report = &pod->test->report;
 	struct netlink_route route = {.index = pod->link.index, .scope = -1};
 	const struct ctl_ring_entry *entry;
-	uint8_t mac[PEERNAME_LEN];
+	uint8_t mac[PEER_ID_LEN];
 
 	/* Any address will do, as the neighbour entry leads to the daemon. */
-	if (report->rows[CTL_RANGES].count == 0 || peer == report->status.name)
+	if (report->rows[CTL_RANGES].count == 0 ||
+	    peer == report->status.peer_id)
 		route.dst = *pod->second;
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY) {
 		uint32_t addr = entry->token + entry->size / 2;
@@ -377,7 +378,7 @@ ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
 	if (route.dst.family == 0)
 		return false;
 	route.dst.len = (uint8_t)(8 * ipnet_size(&route.dst));
-	peername_put(ctl_daemon_mac(peer), mac);
+	peer_id_put(ctl_daemon_mac(peer), mac);
 	if (netlink_add_route(pod->netlink, &route) == -1 ||
 	    netlink_set_neighbour(pod->netlink, route.index, &route.dst, mac) ==
 		-1)
@@ -417,8 +418,8 @@ mark_present(void *arg, uint32_t addr, const uint8_t mac[6])
 
 	for (size_t i = 0; i < list->n; i++)
 		list->present[i] |= list->addrs[i] == addr &&
-		    peername_get(mac) != list->peer &&
-		    peername_get(mac) != ctl_daemon_mac(list->peer);
+		    peer_id_get(mac) != list->peer &&
+		    peer_id_get(mac) != ctl_daemon_mac(list->peer);
 }
 
 static void
@@ -559,7 +560,7 @@ static void
 try_host(struct sender *pod, const struct ctl_path *path)
 {
 	const struct report *report = &pod->test->report;
-	char host[TEXT_PEER_MAX], name[PEERNAME_STRLEN];
+	char host[TEXT_PEER_MAX], name[PEER_ID_STRLEN];
 	struct doctor_check check = {"peer"};
 	struct doctor_pings pings;
 
@@ -573,7 +574,7 @@ try_host(struct sender *pod, const struct ctl_path *path)
 	doctor_evaluate_pings(&pings, host, &check);
 	if (check.verdict != DOCTOR_OK)
 		doctor_advise(&check, "run weavectl doctor %s",
-		    peername_format(path->peer, name));
+		    peer_id_format(path->peer, name));
 	if (!pings.answered && may_be_weave_net(report, path)) {
 		check.verdict = DOCTOR_UNKNOWN;
 		doctor_advise(&check,
@@ -597,7 +598,7 @@ selftest_hosts(struct selftest *test, size_t addr_index)
 	struct doctor_pings pings = {0};
 	const struct ctl_path *path;
 
-	ping_daemon(&pod, test->report.status.name, &pings);
+	ping_daemon(&pod, test->report.status.peer_id, &pings);
 	evaluate_pings(&pod, &pings, "weaved on this host", &check);
 	try_ports(&pod, pings.to, -1, "weaved on this host", &check);
 	if (selftest_report(test, &check))

@@ -68,7 +68,7 @@ find_neighbour(void *arg, uint32_t addr, const uint8_t mac[6])
 	struct neighbour *wanted = arg;
 
 	if (addr == wanted->addr)
-		wanted->mac = peername_get(mac);
+		wanted->mac = peer_id_get(mac);
 }
 
 /* Replaces the advice if the client has a wrong MAC address for the target. */
@@ -76,7 +76,7 @@ static void
 blame_neighbour(const struct trace *trace, struct doctor_check *check)
 {
 	struct neighbour entry = {ipnet_ipv4(&trace->net)};
-	char wrong[PEERNAME_STRLEN], right[PEERNAME_STRLEN];
+	char wrong[PEER_ID_STRLEN], right[PEER_ID_STRLEN];
 	struct netlink_route route;
 	uint8_t mac[6];
 
@@ -88,11 +88,11 @@ blame_neighbour(const struct trace *trace, struct doctor_check *check)
 	if (entry.mac != 0 &&
 	    acd_probe(&trace->report->status, entry.addr, ARP_TRIES, mac) ==
 		1 &&
-	    peername_get(mac) != entry.mac)
+	    peer_id_get(mac) != entry.mac)
 		doctor_advise(check,
 		    "in the client, ip neigh has %s for %s, but ARP is answered by %s; delete that entry",
-		    peername_format(entry.mac, wrong), trace->address,
-		    peername_format(peername_get(mac), right));
+		    peer_id_format(entry.mac, wrong), trace->address,
+		    peer_id_format(peer_id_get(mac), right));
 }
 
 /*

@@ -34,7 +34,7 @@ struct trace {
 	struct doctor host; /* the pod's host, if that is another one */
 	char
 	    host_name[TEXT_PEER_MAX]; /* name of the pod's host, for messages */
-	char peer[PEERNAME_STRLEN]; /* its peer ID; host.text points here */
+	char peer[PEER_ID_STRLEN]; /* its peer ID; host.text points here */
 	/* last probe of the target; tried_ports is false if there is none */
 	struct doctor_probe probe;
 };

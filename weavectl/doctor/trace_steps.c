@@ -340,7 +340,7 @@ step_path(struct trace *trace, struct doctor_check *check)
 	if (trace->owner == NULL || trace->owner->self)
 		return;
 	doctor_find(trace->report,
-	    peername_format(trace->owner->peer, trace->peer), host);
+	    peer_id_format(trace->owner->peer, trace->peer), host);
 	path = host->path;
 	if (!is_reachable(host)) {
 		explain_missing_path(trace, check);
@@ -460,7 +460,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	bool here = trace->pod.port.index != 0;
 	bool policies_may_refuse =
 	    !here && trace->report->rows[CTL_NETPOL].count > 0;
-	char text[PEERNAME_STRLEN];
+	char text[PEER_ID_STRLEN];
 	const struct ipaddr none = {0};
 	uint8_t mac[6];
 	enum pod_reply reply = ask_pod(trace, mac);
@@ -475,7 +475,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	} else if (reply == POD_ANSWERS && !trace->probe.tried_ports) {
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s answers ARP, from %s", trace->address,
-		    peername_format(peername_get(mac), text));
+		    peer_id_format(peer_id_get(mac), text));
 		doctor_advise(check,
 		    "for more tests, name a pod of this host first: weavectl doctor POD TARGET");
 	} else if (reply == POD_NOT_ASKED) {

@@ -258,7 +258,7 @@ locate(struct trace *trace, const char *text, bool refuse_peers)
 	strlcpy(trace->name, text, sizeof(trace->name));
 	cut_protocol(trace);
 	strlcpy(with_port, trace->name, sizeof(with_port));
-	if (peername_parse(with_port, &peer_id))
+	if (peer_id_parse(with_port, &peer_id))
 		return false;
 	if (!endpoint_parse(with_port, &trace->at)) {
 		cut_port(trace);

@@ -519,7 +519,7 @@ avoid_duplicate_mac(void *arg, const struct pod_row *row)
 {
 	struct pod *pod = arg;
 
-	if (peername_get(row->inside.mac) == pod_derived_mac(pod->addresses) &&
+	if (peer_id_get(row->inside.mac) == pod_derived_mac(pod->addresses) &&
 	    strcmp(row->id, pod->id) != 0)
 		pod->derive_mac = false;
 }

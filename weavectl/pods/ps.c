@@ -309,7 +309,7 @@ static void
 print_json(const struct pods_row *rows, size_t n, FILE *out)
 {
 	json_t *list = json_array(), *addresses;
-	char text[IPNET_STRLEN], mac[PEERNAME_STRLEN];
+	char text[IPNET_STRLEN], mac[PEER_ID_STRLEN];
 
 	for (size_t i = 0; i < n; i++) {
 		const struct pods_row *row = &rows[i];
@@ -319,7 +319,7 @@ print_json(const struct pods_row *rows, size_t n, FILE *out)
 			json_array_append_new(addresses,
 			    json_string(
 				ipnet_format(&row->addresses[j], text)));
-		peername_format(peername_get(row->mac), mac);
+		peer_id_format(peer_id_get(row->mac), mac);
 		json_array_append_new(list,
 		    json_pack("{s:s, s:s, s:s, s:s, s:o}", "ID", row->id, "MAC",
 			row->has_mac ? mac : "", "Interface", row->ifname,
@@ -337,7 +337,7 @@ print_json(const struct pods_row *rows, size_t n, FILE *out)
 static void
 print_text(const struct pods_row *row, FILE *out)
 {
-	char clean[TEXT_CLEAN_MAX], text[IPNET_STRLEN], mac[PEERNAME_STRLEN];
+	char clean[TEXT_CLEAN_MAX], text[IPNET_STRLEN], mac[PEER_ID_STRLEN];
 	size_t len = strlen(row->id);
 	bool container = len == TEXT_CONTAINER_LEN &&
 	    strspn(row->id, "0123456789abcdef") == TEXT_CONTAINER_LEN;
@@ -345,7 +345,7 @@ print_text(const struct pods_row *row, FILE *out)
 	text_clean(row->netns[0] != '\0' ? row->netns : row->id, clean);
 	fprintf(out, "%.*s %s",
 	    container ? TEXT_CONTAINER_SHOWN : (int)sizeof(clean), clean,
-	    row->has_mac ? peername_format(peername_get(row->mac), mac) : "-");
+	    row->has_mac ? peer_id_format(peer_id_get(row->mac), mac) : "-");
 	for (size_t i = 0; i < row->naddresses; i++)
 		fprintf(out, " %s", ipnet_format(&row->addresses[i], text));
 	fprintf(out, "%s\n", text_clean(row->names, clean));
@@ -386,7 +386,7 @@ print_table(const struct listing *rows, struct ctlclient *client, FILE *out)
 		if (is_redundant(rows, row))
 			continue;
 		fprintf(out, "%s\t%s\t", text_pod(&report, row->id, clean),
-		    row->has_mac ? peername_format(peername_get(row->mac), text)
+		    row->has_mac ? peer_id_format(peer_id_get(row->mac), text)
 				 : "-");
 		for (size_t i = 0; i < row->naddresses; i++)
 			fprintf(out, "%s%s", i == 0 ? "" : " ",

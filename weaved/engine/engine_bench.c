@@ -10,8 +10,8 @@
 
 struct search {
 	const char *text;
-	/* "text" as a peer name, or PEERNAME_UNKNOWN if it is not one */
-	uint64_t name;
+	/* "text" as a peer ID, or PEER_ID_UNKNOWN if it is not one */
+	uint64_t peer_id;
 	unsigned peers; /* number of peers whose name or nickname is "text" */
 	bool self;
 	bool connected;
@@ -19,10 +19,11 @@ struct search {
 };
 
 static bool
-search_matches(const struct search *search, uint64_t name, const char *nickname)
+search_matches(
+    const struct search *search, uint64_t peer_id, const char *nickname)
 {
-	if (search->name != PEERNAME_UNKNOWN)
-		return name == search->name;
+	if (search->peer_id != PEER_ID_UNKNOWN)
+		return peer_id == search->peer_id;
 	return strcmp(nickname, search->text) == 0;
 }
 
@@ -34,7 +35,7 @@ search_row(void *arg, uint32_t type, const void *row, size_t len)
 	struct search *search = arg;
 
 	if (type == CTL_PEER &&
-	    search_matches(search, peer->name, peer->nickname)) {
+	    search_matches(search, peer->peer_id, peer->nickname)) {
 		search->peers++;
 		search->self = peer->self;
 	} else if (type == CTL_CONNECTION &&
@@ -55,8 +56,8 @@ find_neighbour(const char *text, struct ctl_connection *peer, uint64_t now)
 {
 	struct search search = {.text = text};
 
-	if (!peername_parse(text, &search.name))
-		search.name = PEERNAME_UNKNOWN;
+	if (!peer_id_parse(text, &search.peer_id))
+		search.peer_id = PEER_ID_UNKNOWN;
 	mesh_show(engine.mesh, CTL_SHOW_PEERS | CTL_SHOW_CONNECTIONS,
 	    search_row, &search, now);
 	*peer = search.connection;

@@ -126,7 +126,7 @@ void
 engine_gone_findings(uint64_t now)
 {
 	static struct finding_slot missing;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	struct reason why;
 	size_t nmissing = 0;
 
@@ -147,7 +147,7 @@ engine_gone_findings(uint64_t now)
 			nmissing++;
 			reason_set(&why, CAUSE_PODS_UNREACHABLE,
 			    DETAIL("%s(%s)",
-				peername_format(host->row.peer, name),
+				peer_id_format(host->row.peer, name),
 				host->row.nickname));
 			finding_add(&missing, &why);
 		}

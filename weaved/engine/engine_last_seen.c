@@ -62,13 +62,13 @@ engine_last_seen_show(uint32_t parts, uint64_t now)
 void
 engine_last_seen_findings(struct finding_slot *slot, uint64_t now)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	struct reason why = {0};
 
 	for (size_t i = 1; i < DEPARTURES_MAX && departures[i].at != 0; i++)
 		if (departures[i].repeats >= FLAP_REPEATS &&
 		    now - departures[i].at < FLAP_MS)
 			reason_set(&why, CAUSE_PEER_FLAPS,
-			    peername_format(departures[i].peer, name));
+			    peer_id_format(departures[i].peer, name));
 	finding_add(slot, &why);
 }

@@ -72,7 +72,7 @@ engine_multicast_snoop(const struct frame *frame, uint64_t now)
 	struct snoop *snoop = &state.snoop;
 	const uint64_t due = snoop->step_due;
 	const bool changed = snoop->changed;
-	const bool local = frame->first == engine.conf.name;
+	const bool local = frame->first == engine.conf.peer_id;
 	bool pass;
 
 	if (snoop->state == CTL_SNOOPING_OFF)
@@ -120,7 +120,7 @@ static bool
 is_path_uncertain(uint64_t source, uint64_t hop, struct ipaddr group)
 {
 	if (!state.unsettled &&
-	    mesh_next_hop(engine.mesh, hop) != PEERNAME_UNKNOWN)
+	    mesh_next_hop(engine.mesh, hop) != PEER_ID_UNKNOWN)
 		return false;
 	if (state.last.source != source ||
 	    !ipaddr_equal(state.last.group, group))
@@ -213,7 +213,7 @@ next_query_source(void)
 static void
 send_query(bool ipv6, uint32_t delay, uint64_t now)
 {
-	const uint64_t mac = ctl_daemon_mac(engine.conf.name);
+	const uint64_t mac = ctl_daemon_mac(engine.conf.peer_id);
 	uint8_t data[IGMP_QUERY_MAX];
 
 	if (ipv6) {
@@ -233,7 +233,7 @@ announce(uint64_t now)
 	static uint8_t data[LISTENERS_MESSAGE_MAX];
 
 	mesh_multicast_send(engine.mesh, data,
-	    listeners_encode(data, &state.snoop, uid_of(engine.conf.name),
+	    listeners_encode(data, &state.snoop, uid_of(engine.conf.peer_id),
 		++state.serial, now));
 	ratelimit_spend(&state.ratelimit, ANNOUNCE_PAUSE, now);
 	if (state.repeat)
@@ -316,7 +316,7 @@ engine_multicast_tick(uint64_t now)
 	follow_routes(version, now);
 	announce_if_due(now);
 	/* Empty the cache of is_path_uncertain(). */
-	state.last.source = PEERNAME_UNKNOWN;
+	state.last.source = PEER_ID_UNKNOWN;
 	state.unsettled = now < mesh_routes_settled_at(engine.mesh);
 	if (state.unsettled)
 		next = MIN(next, mesh_routes_settled_at(engine.mesh));
@@ -366,10 +366,10 @@ engine_multicast_show(uint32_t parts)
 		return;
 	state.flooded = gets_all ? 1 : 0;
 	if (with_rows && gets_all)
-		show_row(engine.conf.name, snoop->state, (struct ipaddr){0});
+		show_row(engine.conf.peer_id, snoop->state, (struct ipaddr){0});
 	for (size_t i = 0; with_rows && i < snoop->n; i++)
-		show_row(
-		    engine.conf.name, CTL_SNOOPING_ON, snoop->groups[i].addr);
+		show_row(engine.conf.peer_id, CTL_SNOOPING_ON,
+		    snoop->groups[i].addr);
 	mesh_each_peer(engine.mesh, show_peer, &with_rows);
 	if (parts & CTL_SHOW_COUNTERS) {
 		const struct ctl_counter counters[] = {

@@ -11,13 +11,14 @@
  * message for each peer would then fill the pipe.
  */
 static void
-collect_peer(void *arg, uint64_t name, const char *nickname, uint32_t version)
+collect_peer(
+    void *arg, uint64_t peer_id, const char *nickname, uint32_t version)
 {
 	struct imsg_peers *message = arg;
 
 	strlcpy(message->peers[message->n].nickname, nickname,
 	    sizeof(message->peers[0].nickname));
-	message->peers[message->n].name = name;
+	message->peers[message->n].peer_id = peer_id;
 	message->peers[message->n++].version = version;
 	if (message->n < IMSG_PEERS_MAX)
 		return;

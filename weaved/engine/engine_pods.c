@@ -30,9 +30,9 @@ engine_handle_endpoint(void *arg, struct imsg *imsg)
 		child_protocol_error(PROC_CONTROL);
 	else if (engine.mesh != NULL &&
 	    !settings_have_ranges(child_settings()) &&
-	    engine_ipam_owner(endpoint->addr) == engine.conf.name)
+	    engine_ipam_owner(endpoint->addr) == engine.conf.peer_id)
 		overlay_announce(engine.overlay, endpoint->addr,
-		    peername_get(endpoint->mac), proc_now());
+		    peer_id_get(endpoint->mac), proc_now());
 	engine_tick();
 }
 

@@ -24,9 +24,9 @@ static struct {
 static overlay_ranges_cb report_fault;
 
 static bool
-is_ours(const struct range *range)
+is_ours(const struct host_range *range)
 {
-	return range_is_of(range, engine.conf.name, engine.conf.host_key);
+	return range_is_of(range, engine.conf.peer_id, engine.conf.host_key);
 }
 
 void
@@ -46,12 +46,12 @@ engine_ranges_load(struct evbuffer *file)
 	ranges.table = table;
 	ranges.own = 0;
 	for (size_t i = 0; i < table.n; i++) {
-		const struct range *range = &table.list[i];
+		const struct host_range *range = &table.list[i];
 
 		if (is_ours(range))
 			ranges.own++;
 		/* Skip a range that has our peer ID, but another host key. */
-		if (range->peer != engine.conf.name || is_ours(range))
+		if (range->peer != engine.conf.peer_id || is_ours(range))
 			shares[n++] = (struct ipam_share){
 			    {range->first, range->last + 1}, range->peer};
 	}
@@ -74,8 +74,8 @@ static void
 report_fault(enum cause cause, uint64_t peer, uint32_t addr)
 {
 	const char *source = engine.parent_conf.set.host_ranges;
-	char nickname[NICKNAME_SHOWN], name[PEERNAME_STRLEN];
-	char host[NICKNAME_SHOWN + PEERNAME_STRLEN + 2], text[IPV4_STRLEN];
+	char nickname[NICKNAME_SHOWN], name[PEER_ID_STRLEN];
+	char host[NICKNAME_SHOWN + PEER_ID_STRLEN + 2], text[IPV4_STRLEN];
 	struct reason why;
 
 	if (ranges.reported[cause] == REPORTED_MAX)
@@ -83,9 +83,9 @@ report_fault(enum cause cause, uint64_t peer, uint32_t addr)
 	ranges.reported[cause]++;
 	path_print_nickname(
 	    mesh_paths(engine.mesh), peer, nickname, sizeof(nickname));
-	snprintf(host, sizeof(host), "%s(%s)", peername_format(peer, name),
-	    nickname);
-	if (peer == engine.conf.name)
+	snprintf(
+	    host, sizeof(host), "%s(%s)", peer_id_format(peer, name), nickname);
+	if (peer == engine.conf.peer_id)
 		strlcpy(host, "this host", sizeof(host));
 	ipv4_format(addr, text);
 	if (cause == CAUSE_RANGES_NONE && !is_file(source))

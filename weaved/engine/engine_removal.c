@@ -38,7 +38,7 @@ struct wire {
 	uint8_t kind;
 	uint8_t left; /* in an answer: what the host has kept, CTL_REMOVAL_* */
 	uint8_t id[4]; /* chosen by the client */
-	uint8_t peer[PEERNAME_LEN];
+	uint8_t peer[PEER_ID_LEN];
 	uint8_t addr[16]; /* the removed peer's address, or zeros */
 	uint8_t port[2];
 };
@@ -63,7 +63,7 @@ send_answer(uint64_t origin, uint32_t id, uint32_t left)
 	struct wire wire = {ANSWER, (uint8_t)left};
 
 	be32enc(wire.id, id);
-	if (origin == engine.conf.name)
+	if (origin == engine.conf.peer_id)
 		engine_removal_receive(origin, (uint8_t *)&wire, sizeof(wire));
 	else
 		mesh_removal_send(
@@ -74,7 +74,7 @@ static void
 handle_notice(uint64_t origin, const struct wire *wire)
 {
 	struct imsg_removal message = {
-	    peername_get(wire->peer), origin, be32dec(wire->id)};
+	    peer_id_get(wire->peer), origin, be32dec(wire->id)};
 	struct endpoint at = {.port = be16dec(wire->port)};
 
 	memcpy(at.addr.bytes, wire->addr, sizeof(wire->addr));
@@ -128,7 +128,7 @@ notify_host(void *arg, uint64_t host, const char *nickname, uint32_t version)
 			return;
 		*row = (struct ctl_removal_host){host, CTL_REMOVAL_SILENT};
 	}
-	if (row->left == CTL_REMOVAL_SILENT && host == engine.conf.name)
+	if (row->left == CTL_REMOVAL_SILENT && host == engine.conf.peer_id)
 		handle_notice(host, &notice);
 	else if (row->left == CTL_REMOVAL_SILENT)
 		mesh_removal_send(
@@ -144,12 +144,12 @@ engine_removal_handle_request(void *arg, struct imsg *imsg)
 	if (request->id != be32dec(notice.id))
 		nanswers = 0;
 	be32enc(notice.id, request->id);
-	peername_put(request->peer, notice.peer);
+	peer_id_put(request->peer, notice.peer);
 	memcpy(notice.addr, request->addr, sizeof(notice.addr));
 	be16enc(notice.port, (uint16_t)request->port);
 	engine.reply_id = imsg->hdr.id;
 	engine.rows_lost = false;
-	notify_host(NULL, engine.conf.name, "", 0);
+	notify_host(NULL, engine.conf.peer_id, "", 0);
 	mesh_each_peer(engine.mesh, notify_host, NULL);
 	engine_reply_end(imsg->hdr.id, NULL);
 	engine_tick();

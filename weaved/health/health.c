@@ -241,7 +241,7 @@ handle_pipe(void *arg, struct imsg *imsg)
 static void
 configure(const struct imsg_conf *conf)
 {
-	health.peer_id = conf->name;
+	health.peer_id = conf->peer_id;
 }
 
 void

@@ -141,9 +141,9 @@ put_arp(const struct health_packet *packet, uint8_t *out)
 	    .ea_hdr = {htons(ARPHRD_ETHER), htons(ETHERTYPE_IP), ETHER_ADDR_LEN,
 		sizeof(struct in_addr), htons(packet->kind)}};
 
-	peername_put(packet->from.mac, arp.arp_sha);
+	peer_id_put(packet->from.mac, arp.arp_sha);
 	be32enc(arp.arp_spa, packet->from.addr);
-	peername_put(packet->to.mac, arp.arp_tha);
+	peer_id_put(packet->to.mac, arp.arp_tha);
 	be32enc(arp.arp_tpa, packet->to.addr);
 	memcpy(out, &arp, sizeof(arp));
 	return sizeof(arp);
@@ -156,8 +156,8 @@ health_encode(
 	struct ether_header ether;
 	size_t len;
 
-	peername_put(packet->to.mac, ether.ether_dhost);
-	peername_put(packet->from.mac, ether.ether_shost);
+	peer_id_put(packet->to.mac, ether.ether_dhost);
+	peer_id_put(packet->from.mac, ether.ether_shost);
 	if (packet->protocol == 0) {
 		ether.ether_type = htons(ETHERTYPE_ARP);
 		len = put_arp(packet, frame + sizeof(ether));
@@ -252,7 +252,7 @@ health_decode(const uint8_t *frame, size_t len, struct health_packet *packet)
 	frame += sizeof(ether);
 	len -= sizeof(ether);
 	*packet =
-	    (struct health_packet){.from.mac = peername_get(ether.ether_shost)};
+	    (struct health_packet){.from.mac = peer_id_get(ether.ether_shost)};
 	switch (ntohs(ether.ether_type)) {
 	case ETHERTYPE_ARP:
 		return get_arp(frame, len, packet);

@@ -177,7 +177,7 @@ print_build(const struct report *report, FILE *out)
 	prom_family(out, "weaved_node_info", "gauge",
 	    "Name and nickname of this peer.");
 	fputs("weaved_node_info", out);
-	prom_peer_label(out, '{', "peer", status->name);
+	prom_peer_label(out, '{', "peer", status->peer_id);
 	prom_label(out, ',', "nickname", status->nickname);
 	prom_label(out, ',', "protocol", status->protocol);
 	prom_label(out, ',', "encryption", status->encryption ? "yes" : "");

@@ -34,11 +34,11 @@ prom_label(FILE *out, char separator, const char *key, const char *text)
 }
 
 void
-prom_peer_label(FILE *out, char separator, const char *key, uint64_t name)
+prom_peer_label(FILE *out, char separator, const char *key, uint64_t peer_id)
 {
-	char text[PEERNAME_STRLEN];
+	char text[PEER_ID_STRLEN];
 
-	prom_label(out, separator, key, peername_format(name, text));
+	prom_label(out, separator, key, peer_id_format(peer_id, text));
 }
 
 /*

@@ -30,7 +30,8 @@ struct number_family {
 void prom_family(
     FILE *out, const char *name, const char *type, const char *help);
 void prom_label(FILE *out, char separator, const char *key, const char *text);
-void prom_peer_label(FILE *out, char separator, const char *key, uint64_t name);
+void prom_peer_label(
+    FILE *out, char separator, const char *key, uint64_t peer_id);
 void prom_value(FILE *out, double number);
 void prom_single(FILE *out, const char *name, const char *type,
     const char *help, double number);

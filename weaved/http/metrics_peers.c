@@ -194,7 +194,7 @@ peers_collect(const struct report *report)
 /*
  * Only the metric weaved_peer_info has the peers' nicknames, addresses and
  * versions as labels. Queries can join it to the other metrics by the label
- * "peer", which has the peer's name.
+ * "peer", which has the peer's ID.
  */
 static void
 print_peer_info(const struct peers *peers, FILE *out)
@@ -221,9 +221,9 @@ print_peer_info(const struct peers *peers, FILE *out)
 }
 
 static bool
-peer_is_listed(const struct peers *peers, uint64_t name)
+peer_is_listed(const struct peers *peers, uint64_t peer_id)
 {
-	const struct ctl_connection key = {.peer = name};
+	const struct ctl_connection key = {.peer = peer_id};
 
 	return peers->count > 0 &&
 	    bsearch(&key, peers->list, peers->count, sizeof(key),

@@ -523,7 +523,7 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 {
 	const struct ctl_connection *row = host->connection;
 	struct mesh_figures figures = output_mesh_figures(host);
-	char name[PEERNAME_STRLEN], used[16] = "-";
+	char name[PEER_ID_STRLEN], used[16] = "-";
 	const char *const cells[] = {figures.address, used, figures.rtt,
 	    figures.loss, figures.sent, figures.received};
 	const char *why = "";
@@ -534,7 +534,7 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 		why = host->path->why;
 	fprintf(out, "<tr id=\"h%zu\" class=\"%s\" title=\"%s\"><td>",
 	    (size_t)(host - map->hosts), reach_class(host),
-	    peername_format(host->name, name));
+	    peer_id_format(host->peer_id, name));
 	put_escaped(out, host->label);
 	fputs("<td>", out);
 	put_path(out, map, host);

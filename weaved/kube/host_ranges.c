@@ -23,7 +23,7 @@ static struct {
 	struct event *timer;
 	/* "PEER-ID HOST-KEY", for our annotation */
 	char identity[NODE_HOST_SIZE];
-	uint64_t name; /* our peer ID */
+	uint64_t peer_id; /* our peer ID */
 	char *text; /* table last sent to the parent, unless saving it failed */
 	bool parent_answered; /* at least one save has succeeded or failed */
 	struct reason unsaved; /* why the last save failed, or CAUSE_NONE */
@@ -56,14 +56,14 @@ void
 host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
     void (*reconcile)(void))
 {
-	char name[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
+	char name[PEER_ID_STRLEN], key[CTL_HOST_KEY_STRLEN];
 
 	table.nodes = nodes;
 	table.reconcile = reconcile;
 	table.timer = timer_new(child_base(), save_if_changed, NULL);
-	table.name = conf->name;
+	table.peer_id = conf->peer_id;
 	snprintf(table.identity, sizeof(table.identity), "%s %s",
-	    peername_format(conf->name, name),
+	    peer_id_format(conf->peer_id, name),
 	    sodium_bin2base64(key, sizeof(key), conf->host_key,
 		CTL_HOST_KEY_LEN, sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
 	child_on_file(STATE_FILE_RANGES, on_file_loaded, on_file_saved);
@@ -79,7 +79,7 @@ host_ranges_identity(void)
 static const char *
 host_key_text(const struct node_info *node)
 {
-	return node->host + PEERNAME_STRLEN;
+	return node->host + PEER_ID_STRLEN;
 }
 
 /* Returns true if the node's annotation has a valid peer ID and host key. */
@@ -88,11 +88,11 @@ parse_identity(const struct node_info *node, uint64_t *peer)
 {
 	const char *key = host_key_text(node);
 	uint8_t bytes[CTL_HOST_KEY_LEN] = {0};
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	size_t len;
 
 	strlcpy(name, node->host, sizeof(name));
-	if (!peername_parse(name, peer) || *peer == PEERNAME_UNKNOWN)
+	if (!peer_id_parse(name, peer) || *peer == PEER_ID_UNKNOWN)
 		return false;
 	if (sodium_base642bin(bytes, sizeof(bytes), key, strlen(key), NULL,
 		&len, NULL, sodium_base64_VARIANT_ORIGINAL_NO_PADDING) != 0)
@@ -111,7 +111,7 @@ write_node(const struct node_info *node, const char *detail, void *out)
 {
 	const struct subnet all = child_settings()->ipalloc_range;
 	const struct ipnet *cidr = &node->cidrs[0];
-	char net[IPNET_STRLEN], name[PEERNAME_STRLEN];
+	char net[IPNET_STRLEN], name[PEER_ID_STRLEN];
 	char owner[NODE_HOST_SIZE + 1] = "";
 	uint64_t peer;
 
@@ -120,9 +120,9 @@ write_node(const struct node_info *node, const char *detail, void *out)
 		return;
 	if (node == nodes_own(table.nodes))
 		snprintf(owner, sizeof(owner), " %s", table.identity);
-	else if (parse_identity(node, &peer) && peer != table.name)
+	else if (parse_identity(node, &peer) && peer != table.peer_id)
 		snprintf(owner, sizeof(owner), " %s %s",
-		    peername_format(peer, name), host_key_text(node));
+		    peer_id_format(peer, name), host_key_text(node));
 	fprintf(out, "%s%s # %s\n", ipnet_format(cidr, net), owner, node->name);
 	/* With an encryption-scope, frames have the node's addresses, too. */
 	for (size_t i = 0; i < POLICY_OWN_MAX + POLICY_FURTHER_MAX; i++) {

@@ -24,17 +24,17 @@ peer_snapshot_begin(void)
 }
 
 static void
-names_add(struct names *names, uint64_t name)
+names_add(struct names *names, uint64_t peer_id)
 {
 	if (names->n < PEER_SNAPSHOT_MAX)
-		names->list[names->n++] = name;
+		names->list[names->n++] = peer_id;
 }
 
 static bool
-names_have(const struct names *names, uint64_t name)
+names_have(const struct names *names, uint64_t peer_id)
 {
 	for (size_t i = 0; i < names->n; i++)
-		if (names->list[i] == name)
+		if (names->list[i] == peer_id)
 			return true;
 	return false;
 }
@@ -47,7 +47,7 @@ peer_snapshot_row(uint32_t type, const void *data)
 	const struct ctl_ipam *ipam = data;
 
 	if (type == CTL_PEER)
-		names_add(&peer_snapshot.peers, peer->name);
+		names_add(&peer_snapshot.peers, peer->peer_id);
 	else if (type == CTL_IPAM_PEER && owner->addresses > 0)
 		names_add(&peer_snapshot.owners, owner->peer);
 	else if (type == CTL_IPAM)
@@ -80,5 +80,5 @@ uint64_t
 peer_snapshot_owner(void *arg, size_t index)
 {
 	return index < peer_snapshot.owners.n ? peer_snapshot.owners.list[index]
-					      : PEERNAME_UNKNOWN;
+					      : PEER_ID_UNKNOWN;
 }

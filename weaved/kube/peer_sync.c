@@ -89,7 +89,7 @@ struct peer_sync {
 	/* this process has made sure that this host is in the list of peers */
 	bool joined;
 	bool snapshot_done; /* the engine has reported all peers in this pass */
-	uint64_t taking; /* peer whose ranges to take, or PEERNAME_UNKNOWN */
+	uint64_t taking; /* peer whose ranges to take, or PEER_ID_UNKNOWN */
 	char taking_node[NODE_NAME_MAX]; /* node of the peer in "taking" */
 	/*
 	 * the peer in "taking" is certainly gone: its node has left the
@@ -127,7 +127,7 @@ peer_sync_new(struct nodes *nodes, uint64_t own_peer, const char *own_node,
 	strlcpy(peer_sync->own_node, own_node, sizeof(peer_sync->own_node));
 	peer_sync->ops = ops;
 	peer_sync->arg = arg;
-	peer_sync->taking = PEERNAME_UNKNOWN;
+	peer_sync->taking = PEER_ID_UNKNOWN;
 	return peer_sync;
 }
 
@@ -264,7 +264,7 @@ handle_map(struct peer_sync *peer_sync, uint64_t now)
 	bool being_taken_over =
 	    peers_new_owner(peers, peer_sync->own_peer, &new_owner) &&
 	    new_owner != peer_sync->own_peer;
-	bool takeover_finished = peer_sync->taking != PEERNAME_UNKNOWN &&
+	bool takeover_finished = peer_sync->taking != PEER_ID_UNKNOWN &&
 	    peer_sync->taken &&
 	    is_annotated(peers, peer_sync->taking, peer_sync->own_peer);
 	bool must_give_up_ranges =
@@ -382,10 +382,9 @@ is_outsider(const struct peer_sync *peer_sync, uint64_t peer)
 {
 	const char *list = json_string_value(
 	    json_object_get(annotations(peer_sync), OUTSIDERS));
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
-	return list != NULL &&
-	    strstr(list, peername_format(peer, name)) != NULL;
+	return list != NULL && strstr(list, peer_id_format(peer, name)) != NULL;
 }
 
 /*
@@ -399,14 +398,14 @@ static bool
 update_outsiders(struct peer_sync *peer_sync)
 {
 	const struct peer_sync_ops *ops = peer_sync->ops;
-	char list[OUTSIDERS_MAX * PEERNAME_STRLEN + 1] = "";
-	char name[PEERNAME_STRLEN];
+	char list[OUTSIDERS_MAX * PEER_ID_STRLEN + 1] = "";
+	char name[PEER_ID_STRLEN];
 	bool changed = false;
 	size_t len = 0;
 	uint64_t peer;
 
 	for (size_t i = 0; len < sizeof(list) - 1 &&
-	    (peer = ops->owner(peer_sync->arg, i)) != PEERNAME_UNKNOWN;
+	    (peer = ops->owner(peer_sync->arg, i)) != PEER_ID_UNKNOWN;
 	    i++) {
 		const bool was_outsider = is_outsider(peer_sync, peer);
 		const bool outsider =
@@ -416,7 +415,7 @@ update_outsiders(struct peer_sync *peer_sync)
 		changed |= outsider != was_outsider;
 		if (outsider)
 			len += (size_t)snprintf(list + len, sizeof(list) - len,
-			    "%s ", peername_format(peer, name));
+			    "%s ", peer_id_format(peer, name));
 	}
 	return changed &&
 	    json_object_set_new(
@@ -425,7 +424,7 @@ update_outsiders(struct peer_sync *peer_sync)
 
 /*
  * Returns an owner of addresses that is unlisted, unreachable and no outsider,
- * or PEERNAME_UNKNOWN.
+ * or PEER_ID_UNKNOWN.
  */
 static uint64_t
 find_orphan(const struct peer_sync *peer_sync)
@@ -434,7 +433,7 @@ find_orphan(const struct peer_sync *peer_sync)
 	uint64_t peer;
 
 	for (size_t i = 0;
-	    (peer = ops->owner(peer_sync->arg, i)) != PEERNAME_UNKNOWN; i++)
+	    (peer = ops->owner(peer_sync->arg, i)) != PEER_ID_UNKNOWN; i++)
 		if (!peers_has_peer(&peer_sync->peers, peer) &&
 		    !ops->alive(peer_sync->arg, peer) &&
 		    !is_outsider(peer_sync, peer))
@@ -477,7 +476,7 @@ review_owners(struct peer_sync *peer_sync, uint64_t now)
 		put_map(peer_sync, PEER_SYNC_UPDATING, true, now);
 		return;
 	}
-	if ((orphan = find_orphan(peer_sync)) != PEERNAME_UNKNOWN) {
+	if ((orphan = find_orphan(peer_sync)) != PEER_ID_UNKNOWN) {
 		add_orphan_to_list(peer_sync, orphan, now);
 		return;
 	}
@@ -502,7 +501,7 @@ next_peer(struct peer_sync *peer_sync, uint64_t now)
 	    nodes_has(peer_sync->nodes, peer_sync->own_node);
 	struct peers_entry entry;
 
-	peer_sync->taking = PEERNAME_UNKNOWN;
+	peer_sync->taking = PEER_ID_UNKNOWN;
 	peer_sync->taken = false;
 	for (; nodes_are_reliable && peer_sync->peer_index < peers_count(peers);
 	    peer_sync->peer_index++) {
@@ -578,7 +577,7 @@ static void
 take_peer(struct peer_sync *peer_sync, uint64_t now)
 {
 	struct peers *peers = &peer_sync->peers;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	if (!is_annotated(peers, peer_sync->taking, peer_sync->own_peer)) {
 		put_map(peer_sync, PEER_SYNC_ANNOTATING,
@@ -591,7 +590,7 @@ take_peer(struct peer_sync *peer_sync, uint64_t now)
 		ask_node(peer_sync);
 		return;
 	}
-	peername_format(peer_sync->taking, name);
+	peer_id_format(peer_sync->taking, name);
 	if (!peer_sync->ops->owns(peer_sync->arg, peer_sync->taking)) {
 		log_info("the node of peer %s is gone; removed the peer, which "
 			 "owned no addresses, from the cluster's list",

@@ -61,7 +61,7 @@ struct peer_sync_ops {
 	void (*take)(void *arg, uint64_t peer);
 	uint32_t (*random)(void *arg, uint32_t bound);
 	/*
-	 * Returns an owner from the snapshot, or PEERNAME_UNKNOWN after the
+	 * Returns an owner from the snapshot, or PEER_ID_UNKNOWN after the
 	 * last.
 	 */
 	uint64_t (*owner)(void *arg, size_t index);

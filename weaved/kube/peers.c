@@ -6,7 +6,7 @@
 
 #define PREFIX "kube-peers.weave.works/"
 #define LIST_KEY PREFIX "peers"
-#define KEY_SIZE (sizeof(PREFIX) + PEERNAME_STRLEN)
+#define KEY_SIZE (sizeof(PREFIX) + PEER_ID_STRLEN)
 
 static json_t *
 annotations(const struct peers *peers)
@@ -18,9 +18,9 @@ annotations(const struct peers *peers)
 static void
 new_owner_key(uint64_t peer, char key[KEY_SIZE])
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
-	snprintf(key, KEY_SIZE, PREFIX "%s", peername_format(peer, name));
+	snprintf(key, KEY_SIZE, PREFIX "%s", peer_id_format(peer, name));
 	for (char *c = key + sizeof(PREFIX) - 1; *c != '\0'; c++)
 		if (*c == ':')
 			*c = '_';
@@ -126,7 +126,7 @@ peers_get(const struct peers *peers, size_t index, struct peers_entry *entry)
 	return name != NULL && node != NULL &&
 	    strlcpy(entry->node, node, sizeof(entry->node)) <
 	    sizeof(entry->node) &&
-	    node_name_valid(entry->node) && peername_parse(name, &entry->peer);
+	    node_name_valid(entry->node) && peer_id_parse(name, &entry->peer);
 }
 
 static bool
@@ -136,7 +136,7 @@ entry_is(const json_t *object, uint64_t peer)
 	    json_string_value(json_object_get(object, "PeerName"));
 	uint64_t found;
 
-	return name != NULL && peername_parse(name, &found) && found == peer;
+	return name != NULL && peer_id_parse(name, &found) && found == peer;
 }
 
 bool
@@ -173,8 +173,8 @@ peers_new_owner(const struct peers *peers, uint64_t peer, uint64_t *new_owner)
 	/*
 	 * An unreadable name still means that some peer has claimed the ranges.
 	 */
-	if (!peername_parse(text, new_owner))
-		*new_owner = PEERNAME_UNKNOWN;
+	if (!peer_id_parse(text, new_owner))
+		*new_owner = PEER_ID_UNKNOWN;
 	return true;
 }
 
@@ -209,23 +209,23 @@ store(struct peers *peers)
 bool
 peers_add(struct peers *peers, uint64_t peer, const char *node)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	remove_entries(peers, peer);
 	return json_array_append_new(peers->list,
 		   json_pack("{s:s, s:s}", "PeerName",
-		       peername_format(peer, name), "NodeName", node)) == 0 &&
+		       peer_id_format(peer, name), "NodeName", node)) == 0 &&
 	    store(peers);
 }
 
 bool
 peers_set_new_owner(struct peers *peers, uint64_t peer, uint64_t new_owner)
 {
-	char key[KEY_SIZE], name[PEERNAME_STRLEN];
+	char key[KEY_SIZE], name[PEER_ID_STRLEN];
 
 	new_owner_key(peer, key);
 	return json_object_set_new(annotations(peers), key,
-		   json_string(peername_format(new_owner, name))) == 0;
+		   json_string(peer_id_format(new_owner, name))) == 0;
 }
 
 /* Returns true for an annotation by which this peer takes over ranges. */
@@ -241,13 +241,13 @@ bool
 peers_remove(struct peers *peers, uint64_t peer)
 {
 	json_t *object = annotations(peers), *value;
-	char key[KEY_SIZE], name[PEERNAME_STRLEN];
+	char key[KEY_SIZE], name[PEER_ID_STRLEN];
 	const char *annotation;
 	void *next;
 
 	new_owner_key(peer, key);
 	json_object_del(object, key);
-	peername_format(peer, name);
+	peer_id_format(peer, name);
 	json_object_foreach_safe(object, next, annotation, value)
 	{
 		if (names_new_owner(annotation, value, name))

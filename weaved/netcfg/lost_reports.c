@@ -63,9 +63,9 @@ static void
 count_queries(struct nft_batch *batch, const char *chain, const char *set)
 {
 	const struct imsg_conf *conf = lost.conf;
-	char mac[PEERNAME_STRLEN];
+	char mac[PEER_ID_STRLEN];
 
-	peername_format(ctl_daemon_mac(conf->name), mac);
+	peer_id_format(ctl_daemon_mac(conf->peer_id), mac);
 	nft_add_rule(batch, chain,
 	    "ether saddr %s " IGMP_WITH_SOURCE " " COUNT_IN_SET, mac, set);
 	if (conf->set.ip6map.prefix.family != 0)
@@ -78,10 +78,10 @@ static void
 count_reports(struct nft_batch *batch, const char *chain, const char *set)
 {
 	const struct imsg_conf *conf = lost.conf;
-	char mac[PEERNAME_STRLEN], match[64];
+	char mac[PEER_ID_STRLEN], match[64];
 
 	snprintf(match, sizeof(match), "oifname \"%s\" ether saddr != %s",
-	    conf->tap, peername_format(conf->name, mac));
+	    conf->tap, peer_id_format(conf->peer_id, mac));
 	nft_add_rule(
 	    batch, chain, "%s ip protocol igmp " COUNT_IN_SET, match, set);
 	if (conf->set.ip6map.prefix.family != 0)

@@ -15,7 +15,7 @@ parent_fill_conf(struct imsg_conf *message)
 	/* Clear the padding, which would leak the parent's stack to a child. */
 	memset(message, 0, sizeof(*message));
 	memcpy(&message->set, set, sizeof(*set));
-	message->name = parent.name;
+	message->peer_id = parent.peer_id;
 	message->mtu = parent_mtu();
 	message->port_mtu = parent_port_mtu();
 	message->offloads = parent.fds.offloads;

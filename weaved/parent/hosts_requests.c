@@ -10,7 +10,7 @@ static void
 list_own_host(struct pipe *pipe, uint32_t id)
 {
 	struct ctl_host row = {
-	    .name = parent.name, .serial = known_hosts.serial};
+	    .peer_id = parent.peer_id, .serial = known_hosts.serial};
 
 	memcpy(row.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
 	strlcpy(row.nickname, parent.conf->set.nickname, sizeof(row.nickname));
@@ -27,7 +27,7 @@ list_page(struct pipe *pipe, uint32_t id, uint64_t from)
 		struct ctl_host row = known_hosts.all[i];
 
 		row.slot = (uint32_t)i;
-		if (row.name != 0)
+		if (row.peer_id != 0)
 			pipe_row(pipe, id, CTL_HOST, &row, sizeof(row));
 	}
 }

@@ -243,7 +243,7 @@ poll_host(evutil_socket_t fd, short what, void *arg)
 	if (parent.engine_started)
 		parent_warn_stale(false);
 	/* The disk may have been full at the first start. */
-	parent_save_name();
+	parent_save_peer_id();
 	own_key_retry();
 	warn_if_read_only();
 	warn_if_not_forwarding();

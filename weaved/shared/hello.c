@@ -7,7 +7,7 @@
 #define ROLE_AT MAGIC_LEN
 #define NONCE_AT (ROLE_AT + 1)
 #define NAME_AT (NONCE_AT + HELLO_NONCE_LEN)
-#define FLAGS_AT (NAME_AT + PEERNAME_LEN)
+#define FLAGS_AT (NAME_AT + PEER_ID_LEN)
 #define FLAGS_LEN 4
 
 static const uint8_t magic[MAGIC_LEN] = {'W', '3'};
@@ -15,13 +15,13 @@ static const uint8_t magic[MAGIC_LEN] = {'W', '3'};
 _Static_assert(FLAGS_AT + FLAGS_LEN == HELLO_LEN, "layout of HELLO");
 
 void
-hello_put(uint8_t out[HELLO_LEN], enum hello_role role, uint64_t name,
+hello_put(uint8_t out[HELLO_LEN], enum hello_role role, uint64_t peer_id,
     const uint8_t nonce[HELLO_NONCE_LEN])
 {
 	memcpy(out, magic, MAGIC_LEN);
 	out[ROLE_AT] = (uint8_t)role;
 	memcpy(out + NONCE_AT, nonce, HELLO_NONCE_LEN);
-	peername_put(name, out + NAME_AT);
+	peer_id_put(peer_id, out + NAME_AT);
 	memset(out + FLAGS_AT, 0, FLAGS_LEN);
 }
 
@@ -75,6 +75,6 @@ hello_get(const uint8_t *body, size_t len, struct hello *hello)
 	if (!hello_looks_like(body, len) || body[ROLE_AT] > HELLO_RESPONDER)
 		return false;
 	hello->role = body[ROLE_AT];
-	hello->name = peername_get(body + NAME_AT);
+	hello->peer_id = peer_id_get(body + NAME_AT);
 	return true;
 }

@@ -35,11 +35,11 @@ enum hello_role {
 
 struct hello {
 	uint8_t role; /* enum hello_role */
-	uint64_t name;
+	uint64_t peer_id;
 };
 
 /* Writes a HELLO with flags 0 and no tail. */
-void hello_put(uint8_t out[HELLO_LEN], enum hello_role role, uint64_t name,
+void hello_put(uint8_t out[HELLO_LEN], enum hello_role role, uint64_t peer_id,
     const uint8_t nonce[HELLO_NONCE_LEN]);
 /* Sets a flag in our HELLO. */
 void hello_offer(uint8_t hello[HELLO_LEN], uint32_t flag);

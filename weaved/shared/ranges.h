@@ -15,7 +15,7 @@
 
 #define RANGES_MAX 16384
 
-struct range {
+struct host_range {
 	uint32_t first, last;
 	uint64_t peer;
 	uint8_t key[CTL_HOST_KEY_LEN];
@@ -23,7 +23,7 @@ struct range {
 };
 
 struct ranges {
-	struct range *list; /* ascending and disjoint */
+	struct host_range *list; /* ascending and disjoint */
 	size_t n;
 	/* for each kind of fault, the first line that has it, or 0 */
 	uint32_t malformed, overlapping;
@@ -35,8 +35,10 @@ struct ranges {
  */
 bool ranges_parse(struct ranges *ranges, const char *text, size_t len);
 /* Returns NULL if nobody has the address. */
-const struct range *ranges_find(const struct ranges *ranges, uint32_t addr);
+const struct host_range *ranges_find(
+    const struct ranges *ranges, uint32_t addr);
 /* Returns true if the range, which may be NULL, has this owner and host key. */
-bool range_is_of(const struct range *range, uint64_t peer, const uint8_t *key);
+bool range_is_of(
+    const struct host_range *range, uint64_t peer, const uint8_t *key);
 
 #endif

@@ -139,7 +139,7 @@ member_hellos(struct member *member)
 
 	wire_header_put(member->header[0], WIRE_VERSION_NEW, WIRE_VERSION_NEW);
 	randombytes_buf(nonce, sizeof(nonce));
-	hello_put(member->hello[0], HELLO_INITIATOR, member->name, nonce);
+	hello_put(member->hello[0], HELLO_INITIATOR, member->peer_id, nonce);
 	hello_offer(member->hello[0], HELLO_AEGIS);
 	member->hello_len[0] = HELLO_LEN;
 	send(member->fd, member->header[0], WIRE_HEADER_LEN, MSG_NOSIGNAL);
@@ -223,17 +223,17 @@ member_ask(struct member *member)
 {
 	struct cpace_bytes sid = {member->sid, sizeof(member->sid)};
 	struct cpace_bytes prs = {member->prs, sizeof(member->prs)};
-	uint8_t channel[128], names[2][PEERNAME_LEN];
+	uint8_t channel[128], names[2][PEER_ID_LEN];
 	struct hello hello;
 	size_t n = 0;
 
 	ATF_REQUIRE(hello_get(member->hello[1], member->hello_len[1], &hello));
-	peername_put(member->name, names[0]);
-	peername_put(hello.name, names[1]);
+	peer_id_put(member->peer_id, names[0]);
+	peer_id_put(hello.peer_id, names[1]);
 	n += cpace_put(channel + n, sizeof(channel) - n, "weaved/3", 8);
 	for (int i = 0; i < 2; i++)
 		n += cpace_put(
-		    channel + n, sizeof(channel) - n, names[i], PEERNAME_LEN);
+		    channel + n, sizeof(channel) - n, names[i], PEER_ID_LEN);
 	n += cpace_put(channel + n, sizeof(channel) - n, MESH, strlen(MESH));
 	cpace_generator(
 	    member->generator, prs, (struct cpace_bytes){channel, n}, sid);
@@ -290,8 +290,8 @@ member_key(
 static void
 member_features(struct member *member)
 {
-	struct features features = {.name = member->name,
-	    .uid = member->name,
+	struct features features = {.peer_id = member->peer_id,
+	    .uid = member->peer_id,
 	    .conn_id = 7,
 	    .nickname = "member"};
 	uint8_t text[FEATURES_MAX], body[BODY_MAX];
@@ -321,7 +321,7 @@ member_join(struct member *member, struct host *from, const struct host *to,
 	uint8_t reason;
 
 	memset(member, 0, sizeof(*member));
-	ATF_REQUIRE(peername_parse(from->name, &member->name));
+	ATF_REQUIRE(peer_id_parse(from->name, &member->peer_id));
 	member_stretch(member, password);
 	ATF_REQUIRE(member_begin(member, from, to, ""));
 	ATF_REQUIRE_MSG(

@@ -19,7 +19,7 @@
 
 struct member {
 	int fd;
-	uint64_t name;
+	uint64_t peer_id;
 	const char *software; /* the version of weaved to announce, or NULL */
 	/* scalar and share of this peer in the key exchange */
 	uint8_t scalar[MEMBER_KEY];

@@ -45,10 +45,10 @@ ipams_random(struct ipams *ipams, uint32_t bound)
 }
 
 static struct ipam_node *
-node_by_name(struct ipams *ipams, uint64_t name)
+node_by_name(struct ipams *ipams, uint64_t peer_id)
 {
 	for (size_t i = 0; i < ipams->n; i++)
-		if (ipams->nodes[i].conf.name == name)
+		if (ipams->nodes[i].conf.peer_id == peer_id)
 			return &ipams->nodes[i];
 	return NULL;
 }
@@ -70,7 +70,7 @@ post(struct ipam_node *from, uint64_t to, bool gossip, bool broadcast,
 		return;
 	message = &ipams->messages[ipams->nmessages++];
 	*message = (struct ipams_message){
-	    to, from->conf.name, gossip, broadcast, NULL, len};
+	    to, from->conf.peer_id, gossip, broadcast, NULL, len};
 	if (data == NULL)
 		return;
 	message->data = malloc(len);
@@ -98,14 +98,14 @@ op_broadcast(void *arg, uint64_t source)
 	struct ipam_node *node = arg;
 	struct ipams *ipams = node->ipams;
 
-	if (source != node->conf.name) {
+	if (source != node->conf.peer_id) {
 		node->relays++;
 		return;
 	}
 	for (size_t i = 0; i < ipams->n; i++)
 		if (reaches(node, &ipams->nodes[i]))
-			post(node, ipams->nodes[i].conf.name, false, true, NULL,
-			    0);
+			post(node, ipams->nodes[i].conf.peer_id, false, true,
+			    NULL, 0);
 }
 
 static bool
@@ -113,7 +113,7 @@ op_known(void *arg, uint64_t peer)
 {
 	struct ipam_node *node = arg;
 
-	return peer == node->conf.name ||
+	return peer == node->conf.peer_id ||
 	    reaches(node, node_by_name(node->ipams, peer));
 }
 
@@ -195,11 +195,11 @@ op_probe(void *arg, uint32_t addr)
 			continue;
 		if (other != node)
 			ipam_recv_arp(
-			    other->ipam, addr, 0, node->conf.name, false);
+			    other->ipam, addr, 0, node->conf.peer_id, false);
 		for (size_t i = 0; i < other->nports; i++)
 			if (other->ports[i].addr == addr)
 				ipam_recv_arp(node->ipam, addr, i,
-				    other->conf.name, true);
+				    other->conf.peer_id, true);
 	}
 }
 
@@ -231,7 +231,7 @@ ipams_init(struct ipams *ipams, size_t n, uint64_t seed)
 		struct ipam_node *node = &ipams->nodes[i];
 
 		node->ipams = ipams;
-		node->conf.name = UINT64_C(0x0a0000000001) + i;
+		node->conf.peer_id = UINT64_C(0x0a0000000001) + i;
 		snprintf(node->conf.nickname, sizeof(node->conf.nickname),
 		    "host%zu", i + 1);
 		ATF_REQUIRE(subnet_parse("10.32.0.0/24", &node->conf.range));
@@ -267,7 +267,7 @@ ipams_start(struct ipams *ipams, size_t i)
 	ipams_gossip(ipams, i);
 	for (size_t j = 0; j < ipams->n; j++)
 		if (reaches(node, &ipams->nodes[j]))
-			post(&ipams->nodes[j], node->conf.name, true, false,
+			post(&ipams->nodes[j], node->conf.peer_id, true, false,
 			    NULL, 0);
 }
 
@@ -297,8 +297,8 @@ ipams_gossip(struct ipams *ipams, size_t i)
 
 	for (size_t j = 0; j < ipams->n; j++)
 		if (node->ipam != NULL && reaches(node, &ipams->nodes[j]))
-			post(node, ipams->nodes[j].conf.name, true, false, NULL,
-			    0);
+			post(node, ipams->nodes[j].conf.peer_id, true, false,
+			    NULL, 0);
 }
 
 bool
@@ -323,7 +323,7 @@ ipams_deliver(struct ipams *ipams)
 	if (message.gossip || message.broadcast) {
 		data = ipam_gossip(from->ipam, &len);
 		ipam_receive(to->ipam,
-		    message.broadcast ? message.from : PEERNAME_UNKNOWN, data,
+		    message.broadcast ? message.from : PEER_ID_UNKNOWN, data,
 		    len, ipams->now);
 	} else
 		ipam_receive_unicast(to->ipam, message.from, message.data,
@@ -503,7 +503,7 @@ ask(struct ipams *ipams, size_t i, uint64_t peer, const char *name)
 uint32_t
 ipams_owned(struct ipams *ipams, size_t i, size_t j)
 {
-	return ask(ipams, i, ipams->nodes[j].conf.name, NULL).owned;
+	return ask(ipams, i, ipams->nodes[j].conf.peer_id, NULL).owned;
 }
 
 struct ctl_ipam
@@ -615,7 +615,7 @@ ipams_start_seeded(struct ipams *ipams, size_t n)
 		ipams->nodes[i].conf.nseeds = n;
 		for (size_t j = 0; j < n; j++)
 			ipams->nodes[i].conf.seeds[j] =
-			    ipams->nodes[j].conf.name;
+			    ipams->nodes[j].conf.peer_id;
 	}
 	ipams_start_all(ipams);
 }

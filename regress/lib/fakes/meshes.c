@@ -97,8 +97,8 @@ op_describe(struct overlay *overlay, uint32_t conn, struct ctl_connection *row)
 {
 	const struct node *node = (void *)overlay;
 	size_t to =
-	    connection_find(&node->mesh->connections, conn)->features.name -
-	    node->meshes->nodes[0].conf.name;
+	    connection_find(&node->mesh->connections, conn)->features.peer_id -
+	    node->meshes->nodes[0].conf.peer_id;
 
 	strlcpy(row->overlay, "sleeve", sizeof(row->overlay));
 	row->rtt = to < MESHES_MAX ? node->meshes->nodes[to].rtt : 0;
@@ -225,7 +225,7 @@ meshes_init(struct meshes *meshes)
 		node = &meshes->nodes[i];
 		node->meshes = meshes;
 		node->ops = ops;
-		node->conf.name = UINT64_C(0x0a0000000001) + i;
+		node->conf.peer_id = UINT64_C(0x0a0000000001) + i;
 		snprintf(node->conf.nickname, sizeof(node->conf.nickname),
 		    "host%zu", i + 1);
 		node->conf.port = MESHES_PORT;
@@ -265,7 +265,7 @@ node_start(struct meshes *meshes, size_t index)
 	struct node *node = &meshes->nodes[index];
 
 	node->conf.encrypted = node->password != NULL;
-	node->kx3 = kx3_new(node->conf.name, "weave");
+	node->kx3 = kx3_new(node->conf.peer_id, "weave");
 	ATF_REQUIRE(node->kx3 != NULL);
 	node->mesh = mesh_new(&node->conf, node->overlays, node->uid,
 	    &node->ops, node, meshes->now);
@@ -544,7 +544,8 @@ raw_closed(struct meshes *meshes, int fd)
 int
 node_join_raw(struct meshes *meshes, size_t index, uint8_t number)
 {
-	struct features features = {.name = UINT64_C(0x0b0000000000) + number,
+	struct features features = {
+	    .peer_id = UINT64_C(0x0b0000000000) + number,
 	    .uid = meshes->raw_uid,
 	    .conn_id = number,
 	    .has_overlays = true,
@@ -567,15 +568,15 @@ bool
 node_reaches(const struct meshes *meshes, size_t a, size_t b)
 {
 	return mesh_next_hop(meshes->nodes[a].mesh,
-		   meshes->nodes[b].conf.name) != PEERNAME_UNKNOWN;
+		   meshes->nodes[b].conf.peer_id) != PEER_ID_UNKNOWN;
 }
 
 bool
 node_neighbours(const struct meshes *meshes, size_t a, size_t b)
 {
-	uint64_t name = meshes->nodes[b].conf.name;
+	uint64_t peer_id = meshes->nodes[b].conf.peer_id;
 
-	return mesh_next_hop(meshes->nodes[a].mesh, name) == name;
+	return mesh_next_hop(meshes->nodes[a].mesh, peer_id) == peer_id;
 }
 
 bool

@@ -119,7 +119,7 @@ on_next_hop(const struct mesh *mesh, uint64_t peer)
 	const struct node *node = (const void *)mesh;
 
 	if (peer == NAME(node->number))
-		return PEERNAME_UNKNOWN;
+		return PEER_ID_UNKNOWN;
 	return world.line && node->number != 2 ? NAME(2) : peer;
 }
 

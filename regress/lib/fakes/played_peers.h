@@ -48,7 +48,7 @@ setup_with(void (*make_children)(void))
 	write_file(path, "the password that all have now\n");
 	TAILQ_INIT(&parent.targets);
 	parent.conf = &conf;
-	parent.name = NAME(1);
+	parent.peer_id = NAME(1);
 	ATF_REQUIRE((parent.state = state_open(directory, error)) != NULL);
 	ATF_REQUIRE(parent_start_exchanges() && parent_start_esp());
 	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
@@ -79,9 +79,9 @@ make_key(uint8_t number, uint8_t key[KX3_KEY_LEN])
 }
 
 static inline bool
-admits(uint64_t name, uint8_t key)
+admits(uint64_t peer_id, uint8_t key)
 {
-	struct session session = {.peer = NAME(name), .keys.serial = FIRST};
+	struct session session = {.peer = NAME(peer_id), .keys.serial = FIRST};
 
 	make_key(key, session.key);
 	return admission_check(&session, "nick\nname");
@@ -98,12 +98,12 @@ pinned(uint8_t number)
 
 /* Brings a session up. Its id is 0 if it was refused. */
 static inline struct session *
-join(uint64_t name, uint8_t key)
+join(uint64_t peer_id, uint8_t key)
 {
 	struct session *session = sessions_add(parent.sessions);
 	struct imsg_session message = {session->id};
 
-	session->peer = NAME(name);
+	session->peer = NAME(peer_id);
 	session->keys.serial =
 	    keyring_slot(passwords_keyring(keyrings_kind_of_v3()), 0).serial;
 	make_key(key, session->key);

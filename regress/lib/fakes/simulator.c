@@ -444,7 +444,7 @@ sim_init(struct sim *sim, size_t hosts, uint64_t seed)
 		host->due = UINT64_MAX;
 		heap_put(sim, i, host);
 		host->addr = SIM_NET + (uint32_t)i + 1;
-		host->conf.name = UINT64_C(0x0a0000000001) + i;
+		host->conf.peer_id = UINT64_C(0x0a0000000001) + i;
 		snprintf(host->conf.nickname, sizeof(host->conf.nickname),
 		    "host%zu", i + 1);
 		host->conf.port = PORT;
@@ -651,8 +651,8 @@ is_connected(struct sim *sim)
 		from = &sim->hosts[sim->from];
 		to = &sim->hosts[sim->to];
 		if (from != to && from->mesh != NULL && to->mesh != NULL &&
-		    mesh_next_hop(from->mesh, to->conf.name) ==
-			PEERNAME_UNKNOWN)
+		    mesh_next_hop(from->mesh, to->conf.peer_id) ==
+			PEER_ID_UNKNOWN)
 			return false;
 		sim->to = (sim->to + 1) % sim->count;
 		if (sim->to == 0)
@@ -676,16 +676,16 @@ sim_is_formed(struct sim *sim)
 size_t
 sim_hops(const struct sim *sim, size_t from, size_t to)
 {
-	uint64_t name = sim->hosts[to].conf.name, next;
+	uint64_t peer_id = sim->hosts[to].conf.peer_id, next;
 	size_t hops;
 
 	for (hops = 0; from != to && hops < sim->count; hops++) {
 		if (sim->hosts[from].mesh == NULL)
 			return 0;
-		next = mesh_next_hop(sim->hosts[from].mesh, name);
-		if (next == PEERNAME_UNKNOWN)
+		next = mesh_next_hop(sim->hosts[from].mesh, peer_id);
+		if (next == PEER_ID_UNKNOWN)
 			return 0;
-		from = next - sim->hosts[0].conf.name;
+		from = next - sim->hosts[0].conf.peer_id;
 	}
 	return from == to ? hops : 0;
 }

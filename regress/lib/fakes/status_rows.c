@@ -33,15 +33,15 @@ sample_add(struct report *report, uint32_t type, const void *row, size_t len)
 static void
 add_peer(struct report *report, size_t i, size_t hosts)
 {
-	struct ctl_peer peer = {.name = SAMPLE_NAME(i), .self = i == 1};
-	struct ctl_neighbours row = {.peer = peer.name};
+	struct ctl_peer peer = {.peer_id = SAMPLE_NAME(i), .self = i == 1};
+	struct ctl_neighbours row = {.peer = peer.peer_id};
 
 	snprintf(peer.nickname, sizeof(peer.nickname), "host%zu", i);
 	sample_add(report, CTL_PEER, &peer, sizeof(peer));
 	for (size_t far = 1; far <= hosts + 1; far++) {
 		if (!connected(i, far, hosts))
 			continue;
-		row.names[row.count++] = SAMPLE_NAME(far);
+		row.peer_ids[row.count++] = SAMPLE_NAME(far);
 		if (row.count < CTL_NEIGHBOURS_MAX)
 			continue;
 		sample_add(report, CTL_NEIGHBOURS, &row, sizeof(row));
@@ -97,7 +97,7 @@ sample_report(struct report *report, size_t hosts)
 	    .protocol = "hardened",
 	    .protocol_min = 3,
 	    .protocol_max = 3,
-	    .name = SAMPLE_NAME(1),
+	    .peer_id = SAMPLE_NAME(1),
 	    .nickname = "host1",
 	    .encryption = 1,
 	    .peers = (uint32_t)hosts,

@@ -24,11 +24,11 @@ ipam_vectors_addr(const char *text)
 uint64_t
 ipam_vectors_name(const char *text)
 {
-	uint64_t name;
+	uint64_t peer_id;
 
-	if (text == NULL || !peername_parse(text, &name))
+	if (text == NULL || !peer_id_parse(text, &peer_id))
 		errx(1, "not a peer name in vector");
-	return name;
+	return peer_id;
 }
 
 struct ip_range
@@ -94,7 +94,7 @@ proposal_of(const json_t *object, const char *key)
 	const json_t *proposal = vectors_get(object, key);
 
 	return (struct paxos_proposal){.round = vectors_u64(proposal, "round"),
-	    .proposer = {.name = ipam_vectors_name(
+	    .proposer = {.peer_id = ipam_vectors_name(
 			     vectors_text(proposal, "proposer_name")),
 		.uid = vectors_u64(proposal, "proposer_uid")}};
 }
@@ -102,12 +102,12 @@ proposal_of(const json_t *object, const char *key)
 static bool
 proposal_equal(struct paxos_proposal a, struct paxos_proposal b)
 {
-	return a.round == b.round && a.proposer.name == b.proposer.name &&
+	return a.round == b.round && a.proposer.peer_id == b.proposer.peer_id &&
 	    a.proposer.uid == b.proposer.uid;
 }
 
 bool
-ipam_vectors_names_equal(const json_t *list, const uint64_t *names, size_t n)
+ipam_vectors_names_equal(const json_t *list, const uint64_t *peer_ids, size_t n)
 {
 	const json_t *item;
 	size_t i, j;
@@ -116,7 +116,7 @@ ipam_vectors_names_equal(const json_t *list, const uint64_t *names, size_t n)
 		return false;
 	json_array_foreach(list, i, item) {
 		for (j = 0; j < n; j++)
-			if (names[j] ==
+			if (peer_ids[j] ==
 			    ipam_vectors_name(json_string_value(item)))
 				break;
 		if (j == n)
@@ -147,7 +147,7 @@ ipam_vectors_paxos_equal(const json_t *list, const struct paxos_table *table)
 		return false;
 	json_array_foreach(list, i, item) {
 		for (j = 0; j < table->n; j++)
-			if (table->claims[j].node.name ==
+			if (table->claims[j].node.peer_id ==
 				ipam_vectors_name(
 				    vectors_text(item, "node_name")) &&
 			    table->claims[j].node.uid ==

@@ -31,6 +31,6 @@ bool ipam_vectors_paxos_equal(
     const json_t *list, const struct paxos_table *table);
 /* Returns true if names are exactly those in the list, in any order. */
 bool ipam_vectors_names_equal(
-    const json_t *list, const uint64_t *names, size_t n);
+    const json_t *list, const uint64_t *peer_ids, size_t n);
 
 #endif

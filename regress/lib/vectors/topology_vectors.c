@@ -35,18 +35,18 @@ peers_random(void *arg, uint32_t bound)
 uint64_t
 peers_name(const json_t *object, const char *key)
 {
-	uint64_t name;
+	uint64_t peer_id;
 
-	ATF_REQUIRE(peername_parse(vectors_text(object, key), &name));
-	return name;
+	ATF_REQUIRE(peer_id_parse(vectors_text(object, key), &peer_id));
+	return peer_id;
 }
 
 static void
-put_name(struct gob_encoder *enc, uint64_t name)
+put_name(struct gob_encoder *enc, uint64_t peer_id)
 {
-	uint8_t bytes[PEERNAME_LEN];
+	uint8_t bytes[PEER_ID_LEN];
 
-	peername_put(name, bytes);
+	peer_id_put(peer_id, bytes);
 	gob_encode_bytes(enc, bytes, sizeof(bytes));
 }
 
@@ -117,16 +117,17 @@ static void
 set_self(struct topology *topo, const json_t *peer)
 {
 	json_t *conn;
-	uint64_t name;
+	uint64_t peer_id;
 	size_t i;
 
 	json_array_foreach(vectors_get(peer, "connections"), i, conn) {
-		name = peers_name(conn, "remote");
-		ATF_REQUIRE(topology_connect(topo, name,
+		peer_id = peers_name(conn, "remote");
+		ATF_REQUIRE(topology_connect(topo, peer_id,
 		    vectors_text(conn, "remote_tcp_addr"),
 		    is_true(conn, "outbound")));
 		if (is_true(conn, "established"))
-			ATF_REQUIRE(topology_set_established(topo, name, true));
+			ATF_REQUIRE(
+			    topology_set_established(topo, peer_id, true));
 	}
 	while (topology_self(topo)->version < vectors_u64(peer, "version"))
 		topology_set_nickname(topo, vectors_text(peer, "nickname"));
@@ -152,7 +153,7 @@ peers_topology(const json_t *peers, uint64_t self)
 	}
 	ATF_REQUIRE(topo != NULL);
 	payload = peers_payload(peers, &len);
-	ATF_REQUIRE_MSG(topology_merge(topo, PEERNAME_UNKNOWN, payload, len,
+	ATF_REQUIRE_MSG(topology_merge(topo, PEER_ID_UNKNOWN, payload, len,
 			    &update, cause, sizeof(cause)),
 	    "%s", cause);
 	topology_update_free(&update);

@@ -103,7 +103,7 @@ crowd(bool one_address)
 		struct peer *peer = &peers[i];
 
 		memcpy(peer->member.prs, stretched.prs, MEMBER_KEY);
-		peer->member.name = UINT64_C(0x5a0000010000) + i;
+		peer->member.peer_id = UINT64_C(0x5a0000010000) + i;
 		if (one_address)
 			continue;
 		snprintf(peer->source, sizeof(peer->source), "10.77.0.%u",

@@ -58,7 +58,7 @@ TEST_WITH(more_peers_than_shortcuts_are_all_reached, "timeout", "900")
 	for (; waiting > 0; sim_run(&sim, STEP)) {
 		ATF_REQUIRE(sim.now < begun + BACKLOG_WAIT_MAX);
 		for (size_t i = 0; i < HOSTS - 1; i++) {
-			uint64_t peer = sim.hosts[i].conf.name;
+			uint64_t peer = sim.hosts[i].conf.peer_id;
 
 			if (until[i] == 0)
 				continue;

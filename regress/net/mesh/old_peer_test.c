@@ -16,7 +16,7 @@ dialled_by(const char *version)
 	uint8_t reason;
 
 	host_start(pair.a);
-	ATF_REQUIRE(peername_parse(pair.b->name, &peer.name));
+	ATF_REQUIRE(peer_id_parse(pair.b->name, &peer.peer_id));
 	member_stretch(&peer, pair.a->password);
 	ATF_REQUIRE(member_begin(&peer, pair.b, pair.a, ""));
 	ATF_REQUIRE(member_end(&peer, &reason));

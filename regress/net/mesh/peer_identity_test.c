@@ -60,21 +60,21 @@ TEST(first_holder_of_peer_id_stays_connected)
 static uint64_t
 start_on(struct host *host, const char *machine, size_t *addresses)
 {
-	uint64_t name = PEERNAME_UNKNOWN;
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 	json_t *status, *list;
 
 	host->machine = machine;
 	host_start(host);
 	status = host_show(host, "status");
-	peername_parse(json_string_value(json_object_get(
-			   json_object_get(status, "Router"), "Name")),
-	    &name);
+	peer_id_parse(json_string_value(json_object_get(
+			  json_object_get(status, "Router"), "Name")),
+	    &peer_id);
 	json_decref(status);
 	list = host_show(host, "ip list");
 	*addresses = json_array_size(list);
 	json_decref(list);
-	ATF_REQUIRE(name != PEERNAME_UNKNOWN);
-	return name;
+	ATF_REQUIRE(peer_id != PEER_ID_UNKNOWN);
+	return peer_id;
 }
 
 /*
@@ -88,29 +88,29 @@ TEST(state_of_other_machine_is_not_used)
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
 	char buf[256];
-	uint64_t name, copy;
+	uint64_t peer_id, copy;
 	size_t n;
 
 	host_option(host, "name", "%s", "");
 	host_option(host, "ipalloc-range", "10.32.0.0/12");
 	host_option(host, "ipalloc-init", "consensus=1");
-	name = start_on(host, "", &n);
+	peer_id = start_on(host, "", &n);
 	ATF_REQUIRE_EQ(0, host_ctl(host, buf, sizeof(buf), "ip allocate x"));
 	ATF_REQUIRE_EQ(0, host_ctl(host, buf, sizeof(buf), "expose"));
 	host_stop(host);
 
-	ATF_CHECK_EQ(name, start_on(host, MACHINE1, &n));
+	ATF_CHECK_EQ(peer_id, start_on(host, MACHINE1, &n));
 	host_stop(host);
-	ATF_CHECK_EQ(name, start_on(host, "", &n));
+	ATF_CHECK_EQ(peer_id, start_on(host, "", &n));
 	host_stop(host);
-	ATF_CHECK_EQ(name, start_on(host, MACHINE1_CAPITALS, &n));
+	ATF_CHECK_EQ(peer_id, start_on(host, MACHINE1_CAPITALS, &n));
 	ATF_CHECK_EQ(2, n);
 	host_stop(host);
 
 	/* The copy of the machine has just booted, so it has no bridge yet. */
 	net_run(host->ns, "ip link delete weave");
 	copy = start_on(host, MACHINE2, &n);
-	ATF_CHECK(copy != name);
+	ATF_CHECK(copy != peer_id);
 	ATF_CHECK_EQ(0, n);
 	ATF_CHECK(host_log_has(host, "this machine is a copy of"));
 	ATF_CHECK(net_try(host->ns,

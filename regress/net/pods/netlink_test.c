@@ -212,7 +212,7 @@ ignore_address(const struct ctl_expose *address)
  */
 TEST(undeletable_address_stays_exposed)
 {
-	const struct links_conf conf = {.name = 0x020000000001,
+	const struct links_conf conf = {.peer_id = 0x020000000001,
 	    .mtu = 1400,
 	    .bridge = "weave",
 	    .tap = "a",

@@ -46,7 +46,7 @@ begin(void)
 	report = (struct report){0};
 	own_host();
 	new_ipam();
-	ADD(CTL_STATUS, ctl_status, .name = SAMPLE_NAME(1), .port = 6783,
+	ADD(CTL_STATUS, ctl_status, .peer_id = SAMPLE_NAME(1), .port = 6783,
 	    .bridge = "weave", .tap = "tap", .encryption = 1, .mtu = 1376);
 	ADD(CTL_PEER, ctl_peer, SAMPLE_NAME(1), "host1", .self = 1);
 	ADD(CTL_PEER, ctl_peer, SAMPLE_NAME(2), "host2");

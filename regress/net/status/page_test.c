@@ -42,7 +42,7 @@ static void
 add_evil(struct report *report)
 {
 	const struct ctl_peer peer = {
-	    .name = SAMPLE_NAME(666), .nickname = EVIL};
+	    .peer_id = SAMPLE_NAME(666), .nickname = EVIL};
 	const struct ctl_connection failed = {
 	    .state = CTL_FAILED, .address = EVIL, .cause = EVIL};
 
@@ -239,7 +239,7 @@ check_picture(
 static void
 star(struct report *report, size_t hosts, size_t hub)
 {
-	const struct ctl_status status = {.name = SAMPLE_NAME(1),
+	const struct ctl_status status = {.peer_id = SAMPLE_NAME(1),
 	    .nickname = "host1",
 	    .encryption = 1,
 	    .tap = "tap",
@@ -248,31 +248,33 @@ star(struct report *report, size_t hosts, size_t hub)
 	sample_add(report, CTL_STATUS, &status, sizeof(status));
 	for (uint32_t i = 1; i <= hosts; i++) {
 		bool direct = hub == 1 || i == hub;
-		struct ctl_peer peer = {.name = SAMPLE_NAME(i), .self = i == 1};
-		struct ctl_neighbours links = {peer.name};
+		struct ctl_peer peer = {
+		    .peer_id = SAMPLE_NAME(i), .self = i == 1};
+		struct ctl_neighbours links = {peer.peer_id};
 		struct ctl_connection row = {.encrypted = 1,
 		    .has_peer = 1,
-		    .peer = peer.name,
+		    .peer = peer.peer_id,
 		    .cipher = "aegis-256",
 		    .bytes_sent = i * UINT64_C(750000),
 		    .bytes_received = i * UINT64_C(41000)};
-		struct ctl_path path = {peer.name, SAMPLE_NAME(hub), 310000,
+		struct ctl_path path = {peer.peer_id, SAMPLE_NAME(hub), 310000,
 		    12000, CTL_PATH_SEALED, .via_nickname = "host2",
 		    .why =
 			"no UDP packet passes between the hosts, probably because of a firewall"};
 		const struct ctl_ipam_peer owner = {
-		    peer.name, .addresses = 256, .reachable = 1};
+		    peer.peer_id, .addresses = 256, .reachable = 1};
 		const struct ctl_ring_entry entry = {
-		    peer.name, .size = 256, .free = 256 - 7 * i};
+		    peer.peer_id, .size = 256, .free = 256 - 7 * i};
 		const struct ctl_rtt rtt = {
-		    peer.name, 150 * i, direct ? 0 : 12};
+		    peer.peer_id, 150 * i, direct ? 0 : 12};
 
 		snprintf(peer.nickname, sizeof(peer.nickname), "host%u", i);
 		snprintf(
 		    row.address, sizeof(row.address), "10.0.1.%u:6783", 10 + i);
 		for (size_t far = 1; far <= hosts; far++)
 			if (far != i && (i == hub || far == hub))
-				links.names[links.count++] = SAMPLE_NAME(far);
+				links.peer_ids[links.count++] =
+				    SAMPLE_NAME(far);
 		sample_add(report, CTL_PEER, &peer, sizeof(peer));
 		sample_add(report, CTL_NEIGHBOURS, &links, sizeof(links));
 		sample_add(report, CTL_IPAM_PEER, &owner, sizeof(owner));

@@ -9,9 +9,9 @@
 TEST(peer_names_match_vectors)
 {
 	json_t *file = vectors_load("peer_names.json"), *cases, *c;
-	char buf[PEERNAME_STRLEN];
-	uint8_t bytes[PEERNAME_LEN];
-	uint64_t name;
+	char buf[PEER_ID_STRLEN];
+	uint8_t bytes[PEER_ID_LEN];
+	uint64_t peer_id;
 	size_t i;
 
 	cases = vectors_get(file, "parse");
@@ -20,17 +20,17 @@ TEST(peer_names_match_vectors)
 		const char *text = vectors_text(c, "text");
 		bool ok = json_is_true(vectors_get(c, "ok"));
 
-		name = 42;
-		ATF_CHECK_EQ_MSG(peername_parse(text, &name), ok, "%s", text);
+		peer_id = 42;
+		ATF_CHECK_EQ_MSG(peer_id_parse(text, &peer_id), ok, "%s", text);
 		if (!ok) {
-			ATF_CHECK_EQ(name, 42);
+			ATF_CHECK_EQ(peer_id, 42);
 			continue;
 		}
-		ATF_CHECK_EQ_MSG(name, vectors_u64(c, "uint64"), "%s", text);
+		ATF_CHECK_EQ_MSG(peer_id, vectors_u64(c, "uint64"), "%s", text);
 		ATF_CHECK_STREQ(
-		    peername_format(name, buf), vectors_text(c, "canonical"));
-		peername_put(name, bytes);
-		ATF_CHECK_EQ(peername_get(bytes), name);
+		    peer_id_format(peer_id, buf), vectors_text(c, "canonical"));
+		peer_id_put(peer_id, bytes);
+		ATF_CHECK_EQ(peer_id_get(bytes), peer_id);
 	}
 	json_decref(file);
 }
@@ -41,10 +41,10 @@ TEST(malformed_peer_names_are_refused)
 	    "1:2:3:4:5::", "::1:2:3:4:5", "1:", ":1",
 	    "1:2:3:4:5:", "1::2:", "1:::2", "1:2:3:4:5:6:", "1::2:3:4:5", "::g",
 	    " ::1", "1:2:3:4:5:6::"};
-	uint64_t name;
+	uint64_t peer_id;
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		ATF_CHECK_MSG(!peername_parse(bad[i], &name), "%s", bad[i]);
+		ATF_CHECK_MSG(!peer_id_parse(bad[i], &peer_id), "%s", bad[i]);
 }
 
 TEST(ipv4_endpoints_parse_and_format)

@@ -137,10 +137,10 @@ TEST(network_may_have_only_options_that_hold_anyway)
 static void
 check_mac(uint64_t prefix, uint32_t addr, const char *requests)
 {
-	char json[256], mac[PEERNAME_STRLEN];
+	char json[256], mac[PEER_ID_STRLEN];
 
 	snprintf(json, sizeof(json), CREATE("1", "10.32.0.7/12", "%s"),
-	    peername_format(prefix << 32 | addr, mac));
+	    peer_id_format(prefix << 32 | addr, mac));
 	CHECK_HAS(ask("/NetworkDriver.CreateEndpoint", json), "200 {}");
 	CHECK_TEXT(requests, transcript());
 }

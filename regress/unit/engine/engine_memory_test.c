@@ -11,7 +11,8 @@
 TEST(overlay_is_complete_or_not_made)
 {
 	static const struct overlay_ops ops;
-	const struct overlay_conf conf = {.name = 1, .port = 6783, .mtu = 1376};
+	const struct overlay_conf conf = {
+	    .peer_id = 1, .port = 6783, .mtu = 1376};
 
 	ATF_REQUIRE(sodium_init() != -1);
 	EACH_ALLOCATION(nth)

@@ -69,7 +69,7 @@ start(void)
 {
 	int ignored;
 
-	conf = (struct imsg_conf){.name = SELF,
+	conf = (struct imsg_conf){.peer_id = SELF,
 	    .mtu = 1376,
 	    .version_min = 2,
 	    .version_max = 2,
@@ -124,9 +124,10 @@ no_choice(void *arg, uint32_t bound)
 
 /* Sends the record of a peer with connections to one or two others. */
 static void
-send_record(uint64_t name, uint64_t first, uint64_t second)
+send_record(uint64_t peer_id, uint64_t first, uint64_t second)
 {
-	struct topology *topo = topology_new(name, "nick", 5, no_choice, NULL);
+	struct topology *topo =
+	    topology_new(peer_id, "nick", 5, no_choice, NULL);
 	struct gob_encoder enc;
 	size_t from = 0;
 
@@ -134,7 +135,7 @@ send_record(uint64_t name, uint64_t first, uint64_t second)
 	if (second != 0)
 		ATF_REQUIRE(topology_connect(topo, second, "", true));
 	gob_encode_init(&enc, WIRE_BODY_MAX);
-	ATF_REQUIRE(topology_encode(topo, &name, 1, &from, &enc));
+	ATF_REQUIRE(topology_encode(topo, &peer_id, 1, &from, &enc));
 	neighbour_gossips((struct envelope){WIRE_GOSSIP, .channel = "topology",
 			      .source = PEER},
 	    enc.data, enc.len);
@@ -536,7 +537,7 @@ send_removal(uint8_t kind, uint32_t id, uint64_t peer, size_t len)
 	uint8_t data[REMOVAL_LEN] = {kind, CTL_REMOVAL_KEY};
 
 	be32enc(data + 2, id);
-	peername_put(peer, data + 6);
+	peer_id_put(peer, data + 6);
 	neighbour_gossips(
 	    (struct envelope){WIRE_GOSSIP_UNICAST, .channel = REMOVAL,
 		.source = PEER, .destination = SELF},

@@ -27,7 +27,7 @@ TEST(invalid_annotation_leaves_range_without_owner)
 	static const char *const annotations[] = {"00:00:00:00:00:02 " KEY,
 	    "00:00:00:00:00:00 " KEY, "00:00:00:00:00:02 " ZERO,
 	    "00:00:00:00:00:02 EAAA"};
-	static const struct imsg_conf conf = {.name = 1};
+	static const struct imsg_conf conf = {.peer_id = 1};
 	struct nodes *nodes = nodes_new("own");
 
 	ATF_REQUIRE(nodes != NULL && (base = event_base_new()) != NULL);

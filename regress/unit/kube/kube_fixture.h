@@ -123,7 +123,7 @@ start_kube(bool with_policies)
 	strlcpy(settings.nickname, "own", sizeof(settings.nickname));
 	strlcpy(settings.kubernetes_api, "[2001:db8::1]:443",
 	    sizeof(settings.kubernetes_api));
-	conf.name = 1;
+	conf.peer_id = 1;
 	start_child(kube_main);
 	atf_utils_create_file("account", "played");
 	play(&parent, IMSG_KUBE_CA, 0, open("account", O_RDONLY), NULL, 0);

@@ -164,7 +164,7 @@ op_owner(void *arg, size_t index)
 	for (unsigned i = 0; i < NODES; i++)
 		if (m->owners[i] != NOBODY && index-- == 0)
 			return w.members[m->owners[i]].peer;
-	return PEERNAME_UNKNOWN;
+	return PEER_ID_UNKNOWN;
 }
 
 static const struct peer_sync_ops ops = {op_request, op_member,

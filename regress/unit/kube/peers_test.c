@@ -212,7 +212,7 @@ TEST(only_own_annotations_are_removed)
 	 * peer's addresses.
 	 */
 	ATF_CHECK(peers_new_owner(&peers, P1, &new_owner));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, new_owner);
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, new_owner);
 	ATF_CHECK(!peers_new_owner(&peers, P2, &new_owner));
 	ATF_CHECK(peers_new_owner(&peers, P3, &new_owner));
 	ATF_CHECK_EQ(P1, new_owner);

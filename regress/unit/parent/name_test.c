@@ -37,10 +37,10 @@ choose(uint64_t of_bridge)
 	char error[CONF_ERROR_MAX];
 
 	bridge = of_bridge;
-	ATF_REQUIRE_MSG(parent_choose_name(error), "%s", error);
-	ATF_CHECK(parent.name != PEERNAME_UNKNOWN &&
-	    peername_is_unicast(parent.name));
-	return parent.name;
+	ATF_REQUIRE_MSG(parent_choose_peer_id(error), "%s", error);
+	ATF_CHECK(parent.peer_id != PEER_ID_UNKNOWN &&
+	    peer_id_is_unicast(parent.peer_id));
+	return parent.peer_id;
 }
 
 TEST(setting_comes_before_saved_id_and_bridge)
@@ -48,7 +48,7 @@ TEST(setting_comes_before_saved_id_and_bridge)
 	open_state();
 	ATF_CHECK_EQ(SAVED, choose(SAVED));
 	ATF_CHECK_EQ(SAVED, choose(BRIDGE));
-	conf.set.name = GIVEN;
+	conf.set.peer_id = GIVEN;
 	ATF_CHECK_EQ(GIVEN, choose(BRIDGE));
 	ATF_CHECK(!found(CAUSE_STATE_QUARANTINED));
 }
@@ -72,10 +72,10 @@ TEST(failed_save_is_logged_once_and_repeated)
 	sync_error = EIO;
 	choose(BRIDGE);
 	ATF_CHECK(logged("cannot save the peer name"));
-	parent_save_name();
+	parent_save_peer_id();
 	sync_error = 0;
-	parent_save_name();
-	ATF_CHECK_EQ(BRIDGE, state_load_name(parent.state));
+	parent_save_peer_id();
+	ATF_CHECK_EQ(BRIDGE, state_load_peer_id(parent.state));
 	ATF_CHECK(!logged("cannot save"));
 }
 
@@ -88,5 +88,5 @@ TEST(copied_machine_does_not_start_beside_the_files_of_the_original)
 	choose(SAVED);
 	give_uuid('b');
 	sync_error = EIO;
-	ATF_CHECK(!parent_choose_name(error));
+	ATF_CHECK(!parent_choose_peer_id(error));
 }

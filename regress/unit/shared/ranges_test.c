@@ -24,7 +24,7 @@ parse(const char *text)
 static uint64_t
 owner(const char *text)
 {
-	const struct range *range;
+	const struct host_range *range;
 	uint32_t addr;
 
 	ATF_REQUIRE(ipv4_parse(text, &addr));

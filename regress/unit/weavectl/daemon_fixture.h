@@ -98,7 +98,7 @@ daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
     void *arg, char *error)
 {
 	const struct ctl_hosts *hosts = data;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	played.requests[type]++;
 	if (type == played.refuses ||
@@ -108,7 +108,7 @@ daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
 	if (type == CTL_SHOW)
 		send_parts(((const struct ctl_show *)data)->parts, row, arg);
 	else if (type == CTL_HOSTS && hosts->forget != 0)
-		record("unpin", peername_format(hosts->forget, name));
+		record("unpin", peer_id_format(hosts->forget, name));
 	else if (type == CTL_HOSTS && hosts->from == 0)
 		send_rows(CTL_HOST, row, arg);
 	else if (type == CTL_RMPEER)
@@ -117,7 +117,7 @@ daemon_answer(uint32_t type, const void *data, size_t len, ctlclient_row row,
 		record(type == CTL_CONNECT ? "dial" : "forget", data);
 	else if (type == CTL_REMOVAL) {
 		memcpy(&played.removal, data, len);
-		record("remove", peername_format(played.removal.peer, name));
+		record("remove", peer_id_format(played.removal.peer, name));
 	}
 	return 0;
 }
@@ -201,7 +201,7 @@ run(const char **words)
 static inline void
 begin(void)
 {
-	ADD(CTL_STATUS, ctl_status, .name = SAMPLE_NAME(1), .port = 6783,
+	ADD(CTL_STATUS, ctl_status, .peer_id = SAMPLE_NAME(1), .port = 6783,
 	    .bridge = "no-such-bridge");
 	ADD(CTL_HOST, ctl_host, SAMPLE_NAME(1), .state = CTL_HOST_OWN,
 	    .nickname = "host1");

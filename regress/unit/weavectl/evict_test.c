@@ -71,7 +71,7 @@ evicted(void)
 
 	memset(digits, 0, sizeof(digits));
 	for (size_t i = 0; i < sent.count; i++)
-		digits[i] = (char)('0' + (sent.names[i] & 0xf));
+		digits[i] = (char)('0' + (sent.peer_ids[i] & 0xf));
 	return digits;
 }
 

@@ -65,7 +65,7 @@
 #define CONNECTION_NONCE_KEY_LEN 32
 /* if fewer bytes than this wait for the peer, more gossip is encoded */
 #define CONNECTION_OUTPUT_LOW 65536
-#define CONNECTION_STRLEN (ENDPOINT_STRLEN + PEERNAME_STRLEN + 200)
+#define CONNECTION_STRLEN (ENDPOINT_STRLEN + PEER_ID_STRLEN + 200)
 
 enum connection_state {
 	/* waits until the peer has said which protocol versions it supports */
@@ -144,7 +144,7 @@ struct connection {
 	 * mesh->nonce_key
 	 */
 	const uint8_t *nonce_key;
-	uint64_t name; /* our own name */
+	uint64_t peer_id; /* our own name */
 	uint8_t version_min;
 	uint8_t version_max;
 	/* agreed protocol version, or 0 if there is none yet */
@@ -243,7 +243,7 @@ struct connection {
 	 * The mesh sets the fields below when the peer's features have arrived.
 	 */
 	struct features features; /* features of the peer */
-	/* random UID of the process that had this peer's name before, or 0 */
+	/* random UID of the process that had this peer's ID before, or 0 */
 	uint64_t uid_before;
 	bool added; /* the connection is in our own topology record */
 	/*

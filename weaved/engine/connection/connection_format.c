@@ -15,18 +15,18 @@ connection_escape(char *out, size_t size, const char *text)
 const char *
 connection_format(const struct connection *conn, char buf[CONNECTION_STRLEN])
 {
-	char at[ENDPOINT_STRLEN], name[PEERNAME_STRLEN], nick[160];
+	char at[ENDPOINT_STRLEN], name[PEER_ID_STRLEN], nick[160];
 
 	if (conn->shortcut)
 		strlcpy(at, "shortcut", sizeof(at));
 	else
 		endpoint_format(conn->remote, at);
-	if (conn->features.name == PEERNAME_UNKNOWN) {
+	if (conn->features.peer_id == PEER_ID_UNKNOWN) {
 		snprintf(buf, CONNECTION_STRLEN, "->[%s]", at);
 		return buf;
 	}
 	connection_escape(nick, sizeof(nick), conn->features.nickname);
 	snprintf(buf, CONNECTION_STRLEN, "->[%s|%s(%s)]", at,
-	    peername_format(conn->features.name, name), nick);
+	    peer_id_format(conn->features.peer_id, name), nick);
 	return buf;
 }

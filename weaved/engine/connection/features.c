@@ -188,8 +188,8 @@ parse_values(const struct values *values, struct features *features,
 		return refuse(cause, size,
 		    "peer name flavour \"%.64s\" where we use mac",
 		    values->text[KEY_FLAVOUR]);
-	if (!peername_parse(values->text[KEY_NAME], &features->name) ||
-	    features->name == PEERNAME_UNKNOWN)
+	if (!peer_id_parse(values->text[KEY_NAME], &features->peer_id) ||
+	    features->peer_id == PEER_ID_UNKNOWN)
 		return refuse(cause, size, "bad peer name \"%.64s\"",
 		    values->text[KEY_NAME]);
 	if (!parse_number(
@@ -259,11 +259,11 @@ count_keys(const struct features *features)
 static void
 put_map(struct gob_encoder *enc, const struct features *features)
 {
-	char name[PEERNAME_STRLEN], range[IPNET_STRLEN];
+	char name[PEER_ID_STRLEN], range[IPNET_STRLEN];
 
 	gob_encode_count(enc, count_keys(features));
 	put_text(enc, KEY_FLAVOUR, "mac");
-	put_text(enc, KEY_NAME, peername_format(features->name, name));
+	put_text(enc, KEY_NAME, peer_id_format(features->peer_id, name));
 	put_text(enc, KEY_NICKNAME, features->nickname);
 	put_number(enc, KEY_UID, features->uid);
 	put_number(enc, KEY_CONN_ID, features->conn_id);

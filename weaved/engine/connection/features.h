@@ -1,5 +1,5 @@
 /*
- * The features map: a peer's name and what it supports, sent at the end of the
+ * The features map: a peer's ID and what it supports, sent at the end of the
  * handshake (protocol-weave.md 1.4).
  */
 #ifndef ENGINE_CONNECTION_FEATURES_H
@@ -22,7 +22,7 @@
 #define SHORT_ID_MAX 4095
 
 struct features {
-	uint64_t name;
+	uint64_t peer_id;
 	uint64_t uid;
 	/* the connection's UID is the XOR of both sides' conn_id */
 	uint64_t conn_id;
@@ -59,7 +59,7 @@ features_weaved(const struct features *features)
 }
 
 /*
- * Decodes and checks a features map (protocol-weave.md 1.4). A peer name
+ * Decodes and checks a features map (protocol-weave.md 1.4). A peer ID
  * of 0 is refused, and bytes after the map are ignored. On failure, returns
  * false and writes the reason to the buffer "cause", in printable form.
  */

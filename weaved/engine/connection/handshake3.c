@@ -102,16 +102,16 @@ peer_role(const struct handshake3 *hs)
 }
 
 void
-handshake3_init(struct handshake3 *hs, bool outbound, uint64_t name,
+handshake3_init(struct handshake3 *hs, bool outbound, uint64_t peer_id,
     const uint8_t header[KX3_HEADER_LEN], const uint8_t nonce[HELLO_NONCE_LEN])
 {
 	size_t own = outbound ? HELLO_INITIATOR : HELLO_RESPONDER;
 
 	memset(hs, 0, sizeof(*hs));
 	hs->outbound = outbound;
-	hs->name = name;
+	hs->peer_id = peer_id;
 	memcpy(hs->header[own], header, KX3_HEADER_LEN);
-	hello_put(hs->hello[own], (enum hello_role)own, name, nonce);
+	hello_put(hs->hello[own], (enum hello_role)own, peer_id, nonce);
 	hs->hello_len[own] = HELLO_LEN;
 }
 
@@ -237,8 +237,8 @@ do_hello(struct handshake3 *hs, const uint8_t *data, size_t len)
 		return close_with(hs, HANDSHAKE3_MALFORMED);
 	memcpy(hs->hello[theirs], data, len);
 	hs->hello_len[theirs] = (uint16_t)len;
-	hs->peer = hello.name;
-	if (hello.name == hs->name)
+	hs->peer = hello.peer_id;
+	if (hello.peer_id == hs->peer_id)
 		return reject_with(hs, HANDSHAKE3_NAME);
 	hs->state = hs->outbound ? HANDSHAKE3_STARTING : HANDSHAKE3_SHARE_WAIT;
 	return hs->outbound ? HANDSHAKE3_ASK_START : 0;

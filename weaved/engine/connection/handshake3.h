@@ -134,7 +134,7 @@ struct handshake3 {
 	enum handshake3_state state;
 	enum handshake3_reason reason;
 	bool outbound;
-	uint64_t name; /* our own name */
+	uint64_t peer_id; /* our own name */
 	uint64_t peer; /* name of the peer, known after its HELLO */
 	/* protocol headers of both sides, as in struct imsg_kx3_start */
 	uint8_t header[2][KX3_HEADER_LEN];
@@ -147,7 +147,7 @@ struct handshake3 {
 };
 
 /* nonce must be fresh and random. "header" is our own protocol header. */
-void handshake3_init(struct handshake3 *hs, bool outbound, uint64_t name,
+void handshake3_init(struct handshake3 *hs, bool outbound, uint64_t peer_id,
     const uint8_t header[KX3_HEADER_LEN], const uint8_t nonce[HELLO_NONCE_LEN]);
 /*
  * Sets this flag of hello.h in our HELLO. Call this before the first event.

@@ -23,8 +23,8 @@ due_compare(const struct connection *a, const struct connection *b)
 int
 neighbour_compare(const struct connection *a, const struct connection *b)
 {
-	return (a->features.name > b->features.name) -
-	    (a->features.name < b->features.name);
+	return (a->features.peer_id > b->features.peer_id) -
+	    (a->features.peer_id < b->features.peer_id);
 }
 
 struct connection *
@@ -43,8 +43,8 @@ connection_to(const struct neighbour_tree *tree, uint64_t peer)
 {
 	struct connection *conn = RB_ROOT(tree);
 
-	while (conn != NULL && conn->features.name != peer)
-		conn = peer < conn->features.name ? RB_LEFT(conn, by_peer)
-						  : RB_RIGHT(conn, by_peer);
+	while (conn != NULL && conn->features.peer_id != peer)
+		conn = peer < conn->features.peer_id ? RB_LEFT(conn, by_peer)
+						     : RB_RIGHT(conn, by_peer);
 	return conn;
 }

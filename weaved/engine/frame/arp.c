@@ -63,9 +63,9 @@ arp_encode_probe(uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr)
 {
 	memset(data, 0, ARP_LEN);
 	memset(data, 0xff, FRAME_MAC);
-	peername_put(mac, data + FRAME_MAC);
+	peer_id_put(mac, data + FRAME_MAC);
 	memcpy(data + AT_TYPE, request_head, sizeof(request_head));
-	peername_put(mac, data + AT_TYPE + sizeof(request_head));
+	peer_id_put(mac, data + AT_TYPE + sizeof(request_head));
 	be32enc(data + TARGET, addr);
 }
 
@@ -74,6 +74,6 @@ arp_encode_announcement(
     uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr, uint64_t owner)
 {
 	arp_encode_probe(data, mac, addr);
-	peername_put(owner, data + SENDER - FRAME_MAC);
+	peer_id_put(owner, data + SENDER - FRAME_MAC);
 	be32enc(data + SENDER, addr);
 }

@@ -153,7 +153,7 @@ ipv6_put_link_local(uint8_t *out, const uint8_t *mac)
  */
 static void
 put_answer_headers(
-    const struct frame *frame, uint64_t name, size_t len, uint8_t *out)
+    const struct frame *frame, uint64_t peer_id, size_t len, uint8_t *out)
 {
 	const uint8_t *from = frame->data + FRAME_ETHERNET;
 	uint8_t *ip = out + FRAME_ETHERNET, *mac = out + FRAME_MAC;
@@ -170,13 +170,13 @@ put_answer_headers(
 	memcpy(ip + INET_IPV6_SOURCE, from + INET_IPV6_DEST, ADDR_LEN);
 	memcpy(ip + INET_IPV6_DEST, from + INET_IPV6_SOURCE, ADDR_LEN);
 	if (ipv6_is_multicast(frame)) {
-		peername_put(name, mac);
+		peer_id_put(peer_id, mac);
 		ipv6_put_link_local(ip + INET_IPV6_SOURCE, mac);
 	}
 }
 
 size_t
-ipv6_make_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
+ipv6_make_too_big(const struct frame *frame, uint32_t mtu, uint64_t peer_id,
     uint64_t *ratelimit, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX])
 {
 	const uint8_t *from = find_ip(frame);
@@ -191,7 +191,7 @@ ipv6_make_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
 		(uint64_t)(IPV6_ERROR_BURST - 1) * IPV6_ERROR_PAUSE, now))
 		return 0;
 	len = MIN(ICMP_HEADER + chain.len, IPV6_MTU_MIN - INET_IPV6);
-	put_answer_headers(frame, name, len, out);
+	put_answer_headers(frame, peer_id, len, out);
 	memset(icmp, 0, ICMP_HEADER);
 	icmp[0] = ICMP6_PACKET_TOO_BIG;
 	be32enc(icmp + offsetof(struct icmp6_hdr, icmp6_mtu), mtu);

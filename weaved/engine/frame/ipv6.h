@@ -23,8 +23,9 @@ void ipv6_put_link_local(uint8_t *out, const uint8_t *mac);
  * forbids an answer, or if the rate limit *ratelimit (common/ratelimit.h) is
  * used up.
  */
-size_t ipv6_make_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
-    uint64_t *ratelimit, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX]);
+size_t ipv6_make_too_big(const struct frame *frame, uint32_t mtu,
+    uint64_t peer_id, uint64_t *ratelimit, uint64_t now,
+    uint8_t out[IPV6_TOO_BIG_MAX]);
 
 /*
  * Only a packet's source should fragment it. But IPv6 lets no source go below

@@ -29,7 +29,7 @@ bool
 locate_due(struct locate *locate, const struct frame *frame, uint64_t *age,
     uint64_t now)
 {
-	uint64_t mac = peername_get(frame->data);
+	uint64_t mac = peer_id_get(frame->data);
 	struct search *search =
 	    &locate->searches[(mac * GOLDEN_RATIO) >> (64 - LOCATE_BITS)];
 
@@ -116,7 +116,7 @@ locate_encode(enum locate_probe kind, const struct frame *frame, uint64_t from,
 
 	memset(out, 0, LOCATE_LEN_MAX);
 	memcpy(out, frame->data, FRAME_MAC);
-	peername_put(from, out + FRAME_MAC);
+	peer_id_put(from, out + FRAME_MAC);
 	if (kind == LOCATE_QUERY) {
 		memcpy(out + MACS_LEN, query, sizeof(query));
 		return MACS_LEN + sizeof(query);

@@ -65,7 +65,7 @@ struct gob_field {
 	 * For gob_decode_object() and gob_encode_object(): offset and size of
 	 * the value in our own structure, as GOB_AT() gives them. In our
 	 * structure, the value is a bool (GOB_BOOL), an int64_t (GOB_INT), an
-	 * unsigned integer (GOB_UINT), a peer's name as uint64_t (GOB_BYTES), a
+	 * unsigned integer (GOB_UINT), a peer's ID as uint64_t (GOB_BYTES), a
 	 * char array (GOB_STRING) or another structure (GOB_STRUCT).
 	 */
 	size_t offset;

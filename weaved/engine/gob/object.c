@@ -3,7 +3,7 @@
  * their fields.
  *
  * A field's offset and size locate its C member. GOB_BYTES always stands for a
- * peer's name, held in a uint64_t, and GOB_STRING for an array of char. A field
+ * peer's ID, held in a uint64_t, and GOB_STRING for an array of char. A field
  * with its own read() or write() function bypasses these rules.
  */
 #include <string.h>
@@ -30,7 +30,7 @@ read_number(struct gob_decoder *dec, const struct gob_field *field, void *at)
 }
 
 /*
- * A peer's name should have six bytes. Weave Net accepts a name of any length
+ * A peer's ID should have six bytes. Weave Net accepts a name of any length
  * and converts it to a number. So do we, but we keep only the lowest 48 bits.
  */
 static bool
@@ -38,15 +38,15 @@ read_name_or_text(
     struct gob_decoder *dec, const struct gob_field *field, void *at)
 {
 	const uint8_t *bytes;
-	uint64_t name = 0;
+	uint64_t peer_id = 0;
 	size_t len;
 
 	if (!gob_decode_bytes(dec, &bytes, &len))
 		return false;
 	if (field->schema->kind == GOB_BYTES) {
 		for (size_t i = 0; i < len; i++)
-			name = name << 8 | bytes[i];
-		*(uint64_t *)at = name & PEERNAME_MAX;
+			peer_id = peer_id << 8 | bytes[i];
+		*(uint64_t *)at = peer_id & PEER_ID_MAX;
 		return true;
 	}
 	if (len >= field->size)
@@ -124,7 +124,7 @@ static void
 write_field(
     struct gob_encoder *enc, const struct gob_field *field, const void *at)
 {
-	uint8_t name[PEERNAME_LEN];
+	uint8_t peer_id[PEER_ID_LEN];
 
 	switch (field->schema->kind) {
 	case GOB_BOOL:
@@ -137,8 +137,8 @@ write_field(
 		gob_encode_uint(enc, number_at(field, at));
 		break;
 	case GOB_BYTES:
-		peername_put(*(const uint64_t *)at, name);
-		gob_encode_bytes(enc, name, sizeof(name));
+		peer_id_put(*(const uint64_t *)at, peer_id);
+		gob_encode_bytes(enc, peer_id, sizeof(peer_id));
 		break;
 	case GOB_STRING:
 		gob_encode_text(enc, at);

@@ -13,7 +13,8 @@
 static bool
 may_adopt(const struct ipam *ipam)
 {
-	const uint32_t owned = ring_count_owned(&ipam->ring, ipam->conf.name);
+	const uint32_t owned =
+	    ring_count_owned(&ipam->ring, ipam->conf.peer_id);
 	const bool is_node = ipam->conf.nodes != 0;
 
 	if (owned == 0 || owned == ipam->universe.end - ipam->universe.start)
@@ -33,11 +34,11 @@ split_brain_evaluate(struct ipam *ipam, uint64_t now)
 		 "mesh, and now uses the mesh's division");
 	ring_free(&ipam->ring);
 	ipam->ring = ipam->split_brain.ring;
-	ipam->ring.peer = ipam->conf.name;
+	ipam->ring.peer = ipam->conf.peer_id;
 	ipam->split_brain.ring = (struct ring){0};
 	ipam->counters.repairs++;
 	ipam_ring_changed(ipam, now);
-	ipam_announce(ipam, ipam->conf.name, true);
+	ipam_announce(ipam, ipam->conf.peer_id, true);
 }
 
 void

@@ -45,9 +45,9 @@ init_empty(struct ipam *ipam, const struct ipam_conf *conf, uint64_t now)
 	ipam->next_tick = now + IPAM_TICK_MS;
 	ipam->retry_at = ipam->reclaim_at = UINT64_MAX;
 	ipam->started = now;
-	ring_init(&ipam->ring, ipam->universe, conf->name);
+	ring_init(&ipam->ring, ipam->universe, conf->peer_id);
 	space_init(&ipam->space);
-	paxos_init(&ipam->paxos, conf->name, conf->uid);
+	paxos_init(&ipam->paxos, conf->peer_id, conf->uid);
 	owners_init(&ipam->owners);
 	TAILQ_INIT(&ipam->waiting);
 	TAILQ_INIT(&ipam->decided);
@@ -89,7 +89,7 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 		ipam->conf.init = IPAM_INIT_OBSERVER;
 	ipam->owning = ring_owners(&ipam->ring, &ipam->nowning);
 	ports_start(ipam, now);
-	nicknames_set(ipam, conf->name, conf->nickname);
+	nicknames_set(ipam, conf->peer_id, conf->nickname);
 	ipam->synced = conf->host_ranges;
 	if (!ipam_publish_first(ipam) ||
 	    (conf->host_ranges && !ipam_assign(ipam, NULL, 0, now))) {
@@ -154,7 +154,7 @@ load(struct ipam *ipam, const uint8_t *data, size_t len, const char **damaged)
 		    "IPAM: ignoring the saved state, because it belongs to "
 		    "another ipalloc-range");
 		ipam->conf.damaged = false;
-	} else if (store.name == ipam->conf.name) {
+	} else if (store.peer_id == ipam->conf.peer_id) {
 		if (!adopt_store(ipam, &store))
 			*damaged =
 			    "it belongs to another peer or range of addresses";
@@ -206,7 +206,7 @@ adopt_store(struct ipam *ipam, struct store *store)
 	if (has_ring &&
 	    (state->ring.start != ipam->universe.start ||
 		state->ring.end != ipam->universe.end ||
-		state->ring.peer != ipam->conf.name))
+		state->ring.peer != ipam->conf.peer_id))
 		return false;
 	ipam->nicknames = state->nicknames;
 	ipam->nnicknames = state->nnicknames;
@@ -264,7 +264,7 @@ ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now)
 	if (strcmp(ipam->conf.nickname, nickname) == 0)
 		return;
 	strlcpy(ipam->conf.nickname, nickname, sizeof(ipam->conf.nickname));
-	nicknames_set(ipam, ipam->conf.name, nickname);
+	nicknames_set(ipam, ipam->conf.peer_id, nickname);
 	ipam_changed(ipam);
 	ipam_commit(ipam, now);
 }
@@ -298,7 +298,7 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 	struct ipam_unicast unicast;
 	const char *error;
 
-	if (source == ipam->conf.name)
+	if (source == ipam->conf.peer_id)
 		return;
 	if ((error = ipam_unicast_decode(&unicast, data, len)) != NULL) {
 		ipam_bad_message(ipam, source, error, now);
@@ -326,7 +326,7 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 
 /*
  * Merges a peer's state into ours (protocol-weave.md 10.3). Returns true
- * if the state has a ring that fits ours. "source" is PEERNAME_UNKNOWN for
+ * if the state has a ring that fits ours. "source" is PEER_ID_UNKNOWN for
  * gossip. The first of these cases applies:
  *
  *   the peer has a ring      merge it
@@ -339,7 +339,7 @@ merge_state(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
     uint64_t now)
 {
 	for (size_t i = 0; i < state->nnicknames; i++)
-		if (state->nicknames[i].peer != ipam->conf.name)
+		if (state->nicknames[i].peer != ipam->conf.peer_id)
 			nicknames_set(ipam, state->nicknames[i].peer,
 			    state->nicknames[i].text);
 	if (state->has_ring) {
@@ -359,7 +359,7 @@ merge_state(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 		if (!ipam->conf.damaged)
 			end_ring_wait(ipam, now);
 		election_receive(ipam, &state->paxos, now);
-	} else if (source != PEERNAME_UNKNOWN &&
+	} else if (source != PEER_ID_UNKNOWN &&
 	    ipam->conf.init == IPAM_INIT_CONSENSUS)
 		ipam_establish(ipam, now);
 	return false;

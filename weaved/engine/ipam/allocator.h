@@ -44,7 +44,7 @@ enum ipam_init {
 };
 
 struct ipam_conf {
-	uint64_t name; /* this host's peer ID */
+	uint64_t peer_id; /* this host's peer ID */
 	char nickname[NICKNAME_MAX];
 	/*
 	 * random id of this host's process, used when the peers agree on the
@@ -100,7 +100,7 @@ struct ipam_answer {
 	/*
 	 * after ipam_rmpeer(), the peer whose addresses we took; after
 	 * ipam_reset(), the peer that has confirmed that it got our addresses,
-	 * or PEERNAME_UNKNOWN if "count" addresses may be left without an owner
+	 * or PEER_ID_UNKNOWN if "count" addresses may be left without an owner
 	 */
 	uint64_t peer;
 	uint32_t count; /* number of addresses transferred or released */
@@ -250,7 +250,7 @@ uint64_t ipam_tick(struct ipam *ipam, uint64_t now);
 
 /*
  * ipam_receive() handles a broadcast from the peer "source", or gossip, for
- * which "source" is PEERNAME_UNKNOWN. ipam_receive_unicast() handles a unicast
+ * which "source" is PEER_ID_UNKNOWN. ipam_receive_unicast() handles a unicast
  * from the peer "source".
  */
 void ipam_receive(struct ipam *ipam, uint64_t source, const uint8_t *data,
@@ -336,7 +336,7 @@ void ipam_reset(struct ipam *ipam, uint32_t request, uint64_t now);
 void ipam_cancel(struct ipam *ipam, uint32_t request, uint64_t now);
 void ipam_cancel_all(struct ipam *ipam, uint64_t now);
 
-/* Returns the peer that owns the address, or PEERNAME_UNKNOWN. */
+/* Returns the peer that owns the address, or PEER_ID_UNKNOWN. */
 uint64_t ipam_owner(const struct ipam *ipam, uint32_t addr);
 /* Returns the addresses that we own. */
 const struct space *ipam_space(const struct ipam *ipam);

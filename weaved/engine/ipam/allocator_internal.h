@@ -141,7 +141,7 @@ struct transfer {
 	uint32_t before; /* number of addresses that "to" owned */
 	uint64_t asked; /* when these peers were asked for their rings, ms */
 	struct transfer_peer {
-		uint64_t name;
+		uint64_t peer_id;
 		bool answered;
 		uint8_t repeats; /* how often the peer was asked again */
 	} peers[TRANSFER_PEERS_MAX];
@@ -159,7 +159,7 @@ struct suspect {
 };
 
 struct conflict {
-	/* the peer that caused the conflict, or PEERNAME_UNKNOWN */
+	/* the peer that caused the conflict, or PEER_ID_UNKNOWN */
 	uint64_t peer;
 	/*
 	 * times of the first and last occurrence, ms; last is 0 if the entry is

@@ -77,7 +77,7 @@ all_unreachable(const struct ipam *ipam)
 	for (size_t i = 0; i < ipam->ring.nentries; i++) {
 		uint64_t peer = ipam->ring.entries[i].peer;
 
-		if (peer == ipam->conf.name ||
+		if (peer == ipam->conf.peer_id ||
 		    ipam->ops->known(ipam->arg, peer))
 			return false;
 	}
@@ -112,7 +112,7 @@ show_ipam(const struct ipam *ipam, ipam_emit emit, void *arg)
 	row.known = (uint32_t)ipam->paxos.known.n;
 	row.elector = ipam->conf.init != IPAM_INIT_OBSERVER;
 	row.total = ipam->universe.end - ipam->universe.start;
-	row.owned = ring_count_owned(&ipam->ring, ipam->conf.name);
+	row.owned = ring_count_owned(&ipam->ring, ipam->conf.peer_id);
 	row.active = (uint32_t)ipam->owners.n;
 	row.pending_allocates = (uint32_t)count_waiting(ipam, REQUEST_ALLOCATE);
 	row.pending_claims = (uint32_t)count_waiting(ipam, REQUEST_CLAIM);
@@ -174,7 +174,7 @@ show_peer(const struct ipam *ipam, const struct share *share, ipam_emit emit,
 
 	row.peer = share->peer;
 	row.addresses = share->addresses;
-	row.self = share->peer == ipam->conf.name;
+	row.self = share->peer == ipam->conf.peer_id;
 	row.reachable = row.self || ipam->ops->known(ipam->arg, share->peer);
 	escape(row.nickname, sizeof(row.nickname),
 	    ipam_nickname(ipam, share->peer));
@@ -191,11 +191,11 @@ show_peers(const struct ipam *ipam, ipam_emit emit, void *arg)
 	if ((list = list_shares(ipam, &n)) == NULL)
 		return;
 	for (size_t i = 0; i < n; i++)
-		if (list[i].peer == ipam->conf.name)
+		if (list[i].peer == ipam->conf.peer_id)
 			show_peer(ipam, &list[i], emit, arg);
 	for (size_t i = 0; i < n; i++)
-		if (list[i].peer != ipam->conf.name &&
-		    list[i].peer != PEERNAME_UNKNOWN)
+		if (list[i].peer != ipam->conf.peer_id &&
+		    list[i].peer != PEER_ID_UNKNOWN)
 			show_peer(ipam, &list[i], emit, arg);
 	free(list);
 }

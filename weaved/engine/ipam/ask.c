@@ -99,7 +99,7 @@ ipam_count_offered(const struct ipam *ipam)
 	uint64_t sum = 0;
 
 	for (size_t i = 0; i < ipam->ring.nentries; i++)
-		if (ipam->ring.entries[i].peer != ipam->conf.name &&
+		if (ipam->ring.entries[i].peer != ipam->conf.peer_id &&
 		    entry_overlaps(
 			&ipam->ring, i, ipam_subnet_range(ipam->conf.subnet)))
 			sum += ipam->ring.entries[i].free;
@@ -133,7 +133,7 @@ count_reachable_free(const struct ipam *ipam, struct subnet subnet)
 	for (size_t i = 0; i < ipam->ring.nentries; i++) {
 		const struct ring_entry *entry = &ipam->ring.entries[i];
 
-		if (entry->peer != ipam->conf.name &&
+		if (entry->peer != ipam->conf.peer_id &&
 		    entry_overlaps(&ipam->ring, i, ipam_subnet_range(subnet)) &&
 		    ipam->ops->known(ipam->arg, entry->peer))
 			sum += entry->free;
@@ -215,7 +215,7 @@ list_candidates(
 	for (size_t i = 0; i < ipam->ring.nentries; i++) {
 		const struct ring_entry *entry = &ipam->ring.entries[i];
 
-		if (entry->free == 0 || entry->peer == ipam->conf.name ||
+		if (entry->free == 0 || entry->peer == ipam->conf.peer_id ||
 		    !entry_overlaps(&ipam->ring, i, range) ||
 		    ipam_has_denied(ipam, entry->peer, range))
 			continue;

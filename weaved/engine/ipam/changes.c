@@ -61,7 +61,7 @@ ipam_sync_space(struct ipam *ipam)
 
 	if (ranges == NULL)
 		return false;
-	n = ring_owned(&ipam->ring, ipam->conf.name, ranges, max);
+	n = ring_owned(&ipam->ring, ipam->conf.peer_id, ranges, max);
 	ok = space_set_owned(&ipam->space, ranges, n);
 	free(ranges);
 	for (owner = owners_first(&ipam->owners, NULL); ok && owner != NULL;

@@ -114,7 +114,7 @@ claim_unrecorded(struct ipam *ipam, struct request *request, uint64_t now)
 
 	if (!ipam_has_ring(ipam))
 		request_await_ring(ipam, request);
-	else if (peer != ipam->conf.name)
+	else if (peer != ipam->conf.peer_id)
 		claim_from_peer(ipam, request, peer, now);
 	else if (space_claim(&ipam->space, request->addr))
 		record_claim(ipam, request, true, now);

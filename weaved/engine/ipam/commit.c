@@ -79,7 +79,7 @@ ipam_gossip(const struct ipam *ipam, size_t *len)
 static void
 save(struct ipam *ipam)
 {
-	struct store store = {.name = ipam->conf.name,
+	struct store store = {.peer_id = ipam->conf.peer_id,
 	    .uid = ipam->paxos.self.uid,
 	    .range = ipam->universe,
 	    .state = state_of(ipam),
@@ -96,7 +96,7 @@ save(struct ipam *ipam)
 		if (!ring_copy(&store.state.ring, &ipam->ring))
 			return;
 		ring_transfer(&store.state.ring, transfer->from, transfer->to);
-		if (transfer->from == ipam->conf.name)
+		if (transfer->from == ipam->conf.peer_id)
 			owners_init(&store.owners);
 	}
 	if (encode_state(&store.state, &ipam->unpublished))
@@ -181,7 +181,7 @@ ipam_commit(struct ipam *ipam, uint64_t now)
 	 * ask for them otherwise.
 	 */
 	if (count_full(&ipam->ring) < full)
-		ipam_announce(ipam, ipam->conf.name, true);
+		ipam_announce(ipam, ipam->conf.peer_id, true);
 	if (ipam->saving == 0 && ipam->saved != ipam->generation &&
 	    now >= ipam->save_next)
 		save(ipam);

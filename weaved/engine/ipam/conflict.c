@@ -246,7 +246,7 @@ conflict_merge(
 	 * The ring's own "peer" field names its sender. "source" may differ,
 	 * because a relay sends its own ring under the original source.
 	 */
-	const uint64_t sender = theirs->peer & PEERNAME_MAX;
+	const uint64_t sender = theirs->peer & PEER_ID_MAX;
 	const bool comparable = theirs->start == ipam->ring.start &&
 	    theirs->end == ipam->ring.end && ring_check(theirs) == NULL;
 	const bool split_brain =
@@ -260,7 +260,7 @@ conflict_merge(
 	merged = error == NULL;
 	if (!merged)
 		record_ring_conflict(ipam,
-		    source == PEERNAME_UNKNOWN ? sender : source, theirs, error,
+		    source == PEER_ID_UNKNOWN ? sender : source, theirs, error,
 		    now);
 	if (split_brain)
 		split_brain_record(ipam, sender, theirs, now);
@@ -275,7 +275,7 @@ conflict_merge(
 	if (changed || tied)
 		ipam_ring_changed(ipam, now);
 	if (tied)
-		ipam_announce(ipam, ipam->conf.name, true);
+		ipam_announce(ipam, ipam->conf.peer_id, true);
 	return merged;
 }
 

@@ -93,7 +93,7 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 	ipam_announce(ipam, to, false);
 	if ((announcement = unsaved_for(ipam, to)) != NULL)
 		announcement->wanted = range;
-	ipam_announce(ipam, ipam->conf.name, true);
+	ipam_announce(ipam, ipam->conf.peer_id, true);
 	return true;
 }
 
@@ -110,7 +110,7 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 	 * We are leaving. Send no ring, so that the peer does not choose us as
 	 * its successor.
 	 */
-	if (ipam->left || ipam->transfer.from == ipam->conf.name) {
+	if (ipam->left || ipam->transfer.from == ipam->conf.peer_id) {
 		deny(ipam, peer, range);
 		return;
 	}

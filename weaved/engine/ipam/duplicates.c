@@ -85,7 +85,7 @@ ipam_recv_arp(
 		add_suspect(ipam, addr);
 	else if ((suspect = find(ipam, addr)) == NULL)
 		return;
-	else if (peer == ipam->conf.name)
+	else if (peer == ipam->conf.peer_id)
 		suspect->here = true;
 	else {
 		suspect->there = true;
@@ -100,7 +100,7 @@ describe(
 {
 	const struct owner *owner =
 	    owners_find_addr(&ipam->owners, suspect->addr);
-	char addr[IPV4_STRLEN], mac[PEERNAME_STRLEN], peer[IPAM_PEER_TEXT];
+	char addr[IPV4_STRLEN], mac[PEER_ID_STRLEN], peer[IPAM_PEER_TEXT];
 	const char *id = owner != NULL ? owner->id : "a pod", *kind = "";
 
 	/* Replace internal ids by words that an operator understands. */
@@ -111,7 +111,7 @@ describe(
 		kind = "the port ";
 	}
 	reason_set(why, CAUSE_ADDRESS_TWICE, ipv4_format(suspect->addr, addr),
-	    DETAIL("%s%.96s", kind, id), peername_format(suspect->mac, mac),
+	    DETAIL("%s%.96s", kind, id), peer_id_format(suspect->mac, mac),
 	    DETAIL("%.96s",
 		ipam_peer_text(ipam, suspect->peer, peer, sizeof(peer))));
 }

@@ -22,7 +22,7 @@ ipam_ring_changed(struct ipam *ipam, uint64_t now)
 	ipam->establishing = ipam->lost = false;
 	ipam->changed_at = now;
 	paxos_free(&ipam->paxos);
-	paxos_init(&ipam->paxos, ipam->conf.name, ipam->paxos.self.uid);
+	paxos_init(&ipam->paxos, ipam->conf.peer_id, ipam->paxos.self.uid);
 	if (!ipam_sync_space(ipam))
 		log_error("IPAM: no memory for the addresses of this host");
 	nicknames_prune(ipam);
@@ -45,7 +45,7 @@ election_create_ring(
 	}
 	log_info("IPAM: divided the addresses among %zu peers", n);
 	ipam_ring_changed(ipam, now);
-	ipam_announce(ipam, ipam->conf.name, true);
+	ipam_announce(ipam, ipam->conf.peer_id, true);
 }
 
 /* Creates the first ring if the election has reached consensus. */
@@ -77,7 +77,7 @@ election_propose(struct ipam *ipam, uint64_t now)
 		ipam_changed(ipam);
 		create_agreed_ring(ipam, now);
 	}
-	ipam_announce(ipam, ipam->conf.name, true);
+	ipam_announce(ipam, ipam->conf.peer_id, true);
 }
 
 /*
@@ -112,15 +112,15 @@ void
 ipam_bad_message(
     struct ipam *ipam, uint64_t source, const char *why, uint64_t now)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	uint32_t suppressed;
 
 	ipam->counters.bad_messages++;
 	if (log_limit_pass(&ipam->log_bad, now, &suppressed))
 		log_warn("IPAM: ignored an invalid message from %s: %s (%u "
 			 "similar lines left out)",
-		    source == PEERNAME_UNKNOWN ? "a connected peer"
-					       : peername_format(source, name),
+		    source == PEER_ID_UNKNOWN ? "a connected peer"
+					      : peer_id_format(source, name),
 		    why, suppressed);
 }
 
@@ -133,7 +133,7 @@ election_receive(
 	if (ipam->conf.init != IPAM_INIT_CONSENSUS)
 		return;
 	if ((learnt = paxos_update(&ipam->paxos, theirs)) == -1) {
-		ipam_bad_message(ipam, PEERNAME_UNKNOWN,
+		ipam_bad_message(ipam, PEER_ID_UNKNOWN,
 		    "too many peers want to share the addresses", now);
 		return;
 	}
@@ -141,6 +141,6 @@ election_receive(
 		return;
 	ipam_changed(ipam);
 	if (paxos_think(&ipam->paxos) == 1)
-		ipam_announce(ipam, ipam->conf.name, true);
+		ipam_announce(ipam, ipam->conf.peer_id, true);
 	create_agreed_ring(ipam, now);
 }

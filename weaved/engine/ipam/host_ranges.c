@@ -1,7 +1,7 @@
 /*
  * With the setting host-ranges, the peers do not share a ring. Each host builds
  * its own ring from the configured ranges, and neither saves it nor sends it to
- * others. Unassigned addresses belong to PEERNAME_UNKNOWN.
+ * others. Unassigned addresses belong to PEER_ID_UNKNOWN.
  */
 #include <sys/param.h>
 
@@ -16,7 +16,7 @@ append(struct ring *ring, uint32_t token, uint64_t peer)
 
 /*
  * Replaces the ring by one made from the list, which must be in ascending
- * order. Each gap gets an entry of PEERNAME_UNKNOWN. Returns false, and changes
+ * order. Each gap gets an entry of PEER_ID_UNKNOWN. Returns false, and changes
  * nothing, if the ring cannot be built.
  */
 bool
@@ -27,19 +27,18 @@ ipam_assign(
 	struct ring ring;
 	bool ok = true;
 
-	ring_init(&ring, ipam->universe, ipam->conf.name);
+	ring_init(&ring, ipam->universe, ipam->conf.peer_id);
 	for (size_t i = 0; i < n && ok; i++) {
 		uint32_t start = MAX(list[i].range.start, ring.start);
 		uint32_t end = MIN(list[i].range.end, ring.end);
 
 		if (start >= end)
 			continue;
-		ok = (start == next || append(&ring, next, PEERNAME_UNKNOWN)) &&
+		ok = (start == next || append(&ring, next, PEER_ID_UNKNOWN)) &&
 		    append(&ring, start, list[i].peer);
 		next = end;
 	}
-	if (!ok ||
-	    (next < ring.end && !append(&ring, next, PEERNAME_UNKNOWN))) {
+	if (!ok || (next < ring.end && !append(&ring, next, PEER_ID_UNKNOWN))) {
 		ring_free(&ring);
 		return false;
 	}

@@ -24,8 +24,8 @@
  */
 #define U32(structure, field) \
 	GOB_AT(structure, field), UINT32_MAX, "a number has more than 32 bits"
-#define NAME(structure, field)                  \
-	GOB_AT(structure, field), PEERNAME_MAX, \
+#define NAME(structure, field)                 \
+	GOB_AT(structure, field), PEER_ID_MAX, \
 	    "a peer name has more than 48 bits"
 
 static gob_read read_value, read_seeds, read_entries, read_nicknames,
@@ -34,7 +34,7 @@ static gob_write write_value, write_seeds, write_entries, write_nicknames,
     write_paxos, write_ring;
 
 static const struct gob_field node_fields[] = {
-    {"Name", &gob_uint, NAME(paxos_node, name)},
+    {"Name", &gob_uint, NAME(paxos_node, peer_id)},
     {"UID", &gob_uint, GOB_AT(paxos_node, uid)}};
 static const struct gob_schema node_schema =
     SCHEMA_STRUCT("NodeID", node_fields);
@@ -113,24 +113,24 @@ static const struct gob_schema range_schema =
     SCHEMA_STRUCT("Range", range_fields);
 
 static bool
-read_name(struct gob_decoder *dec, uint64_t *name)
+read_name(struct gob_decoder *dec, uint64_t *peer_id)
 {
-	return gob_decode_uint(dec, name) &&
-	    (*name <= PEERNAME_MAX ||
+	return gob_decode_uint(dec, peer_id) &&
+	    (*peer_id <= PEER_ID_MAX ||
 		gob_decode_refuse(dec, "a peer name has more than 48 bits"));
 }
 
 static bool
 read_value(struct gob_decoder *dec, const struct gob_ref *ref, void *claims)
 {
-	uint64_t count, name;
+	uint64_t count, peer_id;
 
 	if (!gob_decode_count(dec, &count))
 		return false;
 	for (; count > 0; count--) {
-		if (!read_name(dec, &name))
+		if (!read_name(dec, &peer_id))
 			return false;
-		if (!paxos_claims_append(claims, name))
+		if (!paxos_claims_append(claims, peer_id))
 			return gob_decode_refuse(
 			    dec, "too many peers want to share the addresses");
 	}
@@ -140,14 +140,14 @@ read_value(struct gob_decoder *dec, const struct gob_ref *ref, void *claims)
 static bool
 read_seeds(struct gob_decoder *dec, const struct gob_ref *ref, void *ring)
 {
-	uint64_t count, name;
+	uint64_t count, peer_id;
 
 	if (!gob_decode_count(dec, &count))
 		return false;
 	for (; count > 0; count--) {
-		if (!read_name(dec, &name))
+		if (!read_name(dec, &peer_id))
 			return false;
-		if (!ring_append_seed(ring, name))
+		if (!ring_append_seed(ring, peer_id))
 			return gob_decode_refuse(
 			    dec, "too many peers share the addresses");
 	}
@@ -345,11 +345,11 @@ ipam_unicast_free(struct ipam_unicast *unicast)
 }
 
 static void
-write_names(struct gob_encoder *enc, const uint64_t *names, size_t n)
+write_names(struct gob_encoder *enc, const uint64_t *peer_ids, size_t n)
 {
 	gob_encode_count(enc, n);
 	for (size_t i = 0; i < n; i++)
-		gob_encode_uint(enc, names[i]);
+		gob_encode_uint(enc, peer_ids[i]);
 }
 
 static void

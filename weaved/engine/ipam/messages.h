@@ -6,7 +6,7 @@
  * They also refuse the message in these cases:
  * - A list in it has more elements than RING_ENTRIES_MAX, RING_SEEDS_MAX,
  *   PAXOS_NODES_MAX or MESH_PEERS_MAX allows.
- * - A peer name has more than 48 bits, or another number has more than the 32
+ * - A peer ID has more than 48 bits, or another number has more than the 32
  *   bits that are specified for it.
  * - It has two nicknames for one peer, or two claims of one peer in the
  *   election of the first ring.

@@ -21,11 +21,11 @@ ipam_nickname(const struct ipam *ipam, uint64_t peer)
 const char *
 ipam_peer_text(const struct ipam *ipam, uint64_t peer, char *buf, size_t size)
 {
-	char name[PEERNAME_STRLEN], nickname[NICKNAME_MAX];
+	char name[PEER_ID_STRLEN], nickname[NICKNAME_MAX];
 
 	encode_text(nickname, sizeof(nickname), ipam_nickname(ipam, peer),
 	    VIS_CSTYLE | VIS_NL | VIS_TAB);
-	snprintf(buf, size, "%s(%s)", peername_format(peer, name), nickname);
+	snprintf(buf, size, "%s(%s)", peer_id_format(peer, name), nickname);
 	return buf;
 }
 
@@ -59,15 +59,15 @@ name_compare(const void *a, const void *b)
 
 /* Returns true if the peer is among the n sorted names. */
 static bool
-is_listed(const uint64_t *names, size_t n, uint64_t peer)
+is_listed(const uint64_t *peer_ids, size_t n, uint64_t peer)
 {
-	return bsearch(&peer, names, n, sizeof(peer), name_compare) != NULL;
+	return bsearch(&peer, peer_ids, n, sizeof(peer), name_compare) != NULL;
 }
 
 bool
 ipam_is_other_peer(const struct ipam *ipam, uint64_t peer)
 {
-	return peer != PEERNAME_UNKNOWN && peer != ipam->conf.name;
+	return peer != PEER_ID_UNKNOWN && peer != ipam->conf.peer_id;
 }
 
 void
@@ -81,7 +81,7 @@ nicknames_prune(struct ipam *ipam)
 	for (size_t i = 0; i < ipam->nnicknames; i++) {
 		uint64_t peer = ipam->nicknames[i].peer;
 
-		if (peer == ipam->conf.name ||
+		if (peer == ipam->conf.peer_id ||
 		    ipam->ops->known(ipam->arg, peer) ||
 		    is_listed(owning, n, peer))
 			ipam->nicknames[kept++] = ipam->nicknames[i];
@@ -105,7 +105,7 @@ ipam_peer_gone(struct ipam *ipam, uint64_t peer)
 		return;
 	}
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer ||
-	    peer == ipam->conf.name)
+	    peer == ipam->conf.peer_id)
 		return;
 	ipam->nnicknames--;
 	memmove(ipam->nicknames + i, ipam->nicknames + i + 1,

@@ -23,8 +23,8 @@ static size_t origin_count(const struct paxos *, const struct paxos_proposal *);
 static int
 node_compare(const struct paxos_node *a, const struct paxos_node *b)
 {
-	if (a->name != b->name)
-		return a->name < b->name ? -1 : 1;
+	if (a->peer_id != b->peer_id)
+		return a->peer_id < b->peer_id ? -1 : 1;
 	return (a->uid > b->uid) - (a->uid < b->uid);
 }
 
@@ -84,12 +84,12 @@ paxos_table_append(struct paxos_table *table)
 }
 
 bool
-paxos_claims_append(struct paxos_claims *claims, uint64_t name)
+paxos_claims_append(struct paxos_claims *claims, uint64_t peer_id)
 {
 	if (!ARRAY_RESERVE(claims->value, claims->value_size,
 		claims->nvalue + 1, PAXOS_NODES_MAX))
 		return false;
-	claims->value[claims->nvalue++] = name;
+	claims->value[claims->nvalue++] = peer_id;
 	return true;
 }
 
@@ -107,10 +107,10 @@ paxos_table_sort(struct paxos_table *table)
 }
 
 void
-paxos_init(struct paxos *paxos, uint64_t name, uint64_t uid)
+paxos_init(struct paxos *paxos, uint64_t peer_id, uint64_t uid)
 {
 	memset(paxos, 0, sizeof(*paxos));
-	paxos->self = (struct paxos_node){name, uid};
+	paxos->self = (struct paxos_node){peer_id, uid};
 }
 
 void
@@ -347,11 +347,11 @@ propose_members(const struct paxos *paxos, struct paxos_claims *own)
 {
 	own->nvalue = 0;
 	for (size_t i = 0; i < paxos->known.n; i++) {
-		uint64_t name = paxos->known.claims[i].node.name;
+		uint64_t peer_id = paxos->known.claims[i].node.peer_id;
 
-		if (own->nvalue > 0 && own->value[own->nvalue - 1] == name)
+		if (own->nvalue > 0 && own->value[own->nvalue - 1] == peer_id)
 			continue;
-		if (!paxos_claims_append(own, name))
+		if (!paxos_claims_append(own, peer_id))
 			return false;
 	}
 	own->origin = own->promise;

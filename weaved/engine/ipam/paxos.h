@@ -17,7 +17,7 @@
 #define PAXOS_NODES_MAX 1024
 
 struct paxos_node {
-	uint64_t name;
+	uint64_t peer_id;
 	uint64_t uid;
 };
 
@@ -59,14 +59,14 @@ void paxos_table_free(struct paxos_table *table);
  * table is full or memory is short.
  */
 struct paxos_claims *paxos_table_append(struct paxos_table *table);
-bool paxos_claims_append(struct paxos_claims *claims, uint64_t name);
+bool paxos_claims_append(struct paxos_claims *claims, uint64_t peer_id);
 /*
  * Sorts the table. Call this once all claims are in it. Returns false if the
  * table has two claims of one host.
  */
 bool paxos_table_sort(struct paxos_table *table);
 
-void paxos_init(struct paxos *paxos, uint64_t name, uint64_t uid);
+void paxos_init(struct paxos *paxos, uint64_t peer_id, uint64_t uid);
 void paxos_free(struct paxos *paxos);
 /* Returns the smallest number that is more than half of members. */
 size_t paxos_quorum(size_t members);

@@ -90,7 +90,7 @@ conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 	    owner != NULL && asked < RECLAIMS_NEW;
 	    owner = owners_next(owner, NULL)) {
 		if (!conflict_contested(ipam, owner)) {
-			owner->asked = PEERNAME_UNKNOWN;
+			owner->asked = PEER_ID_UNKNOWN;
 			continue;
 		}
 		if (owner->asked == ring_owner(&ipam->ring, owner->addr))
@@ -107,7 +107,7 @@ conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 		asked++;
 		if (request_back(ipam, owner))
 			continue;
-		owner->asked = PEERNAME_UNKNOWN;
+		owner->asked = PEER_ID_UNKNOWN;
 		if (now < ipam->changed_at + IPAM_TICK_MS)
 			ipam->reclaim_at = now + RETRY_MS;
 	}

@@ -82,7 +82,8 @@ release_undo(struct ipam *ipam, struct request *request)
 
 	for (owner = owners_first(&request->released, NULL); owner != NULL;
 	    owner = owners_next(owner, NULL)) {
-		if (ring_owner(&ipam->ring, owner->addr) == ipam->conf.name &&
+		if (ring_owner(&ipam->ring, owner->addr) ==
+			ipam->conf.peer_id &&
 		    !space_claim(&ipam->space, owner->addr))
 			continue;
 		owners_add(&ipam->owners, owner->id, owner->addr, owner->len);
@@ -106,6 +107,6 @@ release_done(struct ipam *ipam, const struct request *request)
 	for (owner = owners_first(&request->released, NULL); owner != NULL;
 	    owner = owners_next(owner, NULL))
 		ipam->ops->released(ipam->arg, owner->id, owner->addr,
-		    ring_owner(&ipam->ring, owner->addr) == PEERNAME_UNKNOWN &&
+		    ring_owner(&ipam->ring, owner->addr) == PEER_ID_UNKNOWN &&
 			owners_find_addr(&ipam->owners, owner->addr) != NULL);
 }

@@ -684,7 +684,7 @@ ring_owner(const struct ring *ring, uint32_t addr)
 	size_t i;
 
 	if (ring->nentries == 0 || addr < ring->start || addr >= ring->end)
-		return PEERNAME_UNKNOWN;
+		return PEER_ID_UNKNOWN;
 	i = find_entry(ring, addr);
 	if (!has_token_at(ring, i, addr))
 		i = previous_index(ring, i);

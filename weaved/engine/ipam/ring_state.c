@@ -102,7 +102,7 @@ conflict_contested(const struct ipam *ipam, const struct owner *owner)
 {
 	uint64_t peer = ring_owner(&ipam->ring, owner->addr);
 
-	return peer != PEERNAME_UNKNOWN && peer != ipam->conf.name;
+	return peer != PEER_ID_UNKNOWN && peer != ipam->conf.peer_id;
 }
 
 bool
@@ -110,5 +110,5 @@ host_ranges_is_outside(const struct ipam *ipam, uint32_t addr)
 {
 	return ipam->conf.host_ranges && ipam->space.owned.n > 0 &&
 	    addr >= ipam->universe.start && addr < ipam->universe.end &&
-	    ring_owner(&ipam->ring, addr) != ipam->conf.name;
+	    ring_owner(&ipam->ring, addr) != ipam->conf.peer_id;
 }

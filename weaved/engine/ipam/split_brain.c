@@ -39,7 +39,7 @@ score(const struct ipam *ipam, const struct ring *ring, size_t scores[SCORES])
 	scores[SCORE_USED] = is_shared_or_used(ring);
 	scores[SCORE_REACHABLE] = 0;
 	for (size_t i = 0; i < scores[SCORE_OWNERS]; i++)
-		scores[SCORE_REACHABLE] += owners[i] == ipam->conf.name ||
+		scores[SCORE_REACHABLE] += owners[i] == ipam->conf.peer_id ||
 		    ipam->ops->known(ipam->arg, owners[i]);
 	free(owners);
 }

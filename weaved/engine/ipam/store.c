@@ -91,7 +91,7 @@ store_encode(const struct store *store, size_t *len)
 	gob_encode_raw(&state, PORTS_END, PORTS_END_LEN);
 	gob_encode_raw(&enc, MAGIC, MAGIC_LEN);
 	gob_encode_raw(&enc, zero_hash, sizeof(zero_hash));
-	bytes_put_uint(&enc, store->name, 8);
+	bytes_put_uint(&enc, store->peer_id, 8);
 	bytes_put_uint(&enc, store->range.start, 4);
 	bytes_put_uint(&enc, store->range.end, 4);
 	bytes_put_uint(&enc, store->uid, 8);
@@ -194,7 +194,7 @@ read_body(struct store *store, struct reading *in)
 	const char *error;
 	size_t len;
 
-	store->name = bytes_take_uint(in, 8);
+	store->peer_id = bytes_take_uint(in, 8);
 	store->range.start = (uint32_t)bytes_take_uint(in, 4);
 	store->range.end = (uint32_t)bytes_take_uint(in, 4);
 	store->uid = bytes_take_uint(in, 8);

@@ -32,7 +32,7 @@
 #define STORE_MAX (24u << 20)
 
 struct store {
-	uint64_t name; /* the peer that wrote the file */
+	uint64_t peer_id; /* the peer that wrote the file */
 	/*
 	 * UID under which this host took part in the election that divides the
 	 * ring

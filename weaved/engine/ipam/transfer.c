@@ -49,7 +49,7 @@ find_peer(const struct ipam *ipam, const char *text, uint64_t *peer)
 {
 	size_t found = 0, gone = 0;
 
-	if (peername_parse(text, peer))
+	if (peer_id_parse(text, peer))
 		return CAUSE_NONE;
 	for (size_t i = 0; i < ipam->nnicknames; i++) {
 		const struct ipam_nickname *nickname = &ipam->nicknames[i];
@@ -71,7 +71,7 @@ find_peer(const struct ipam *ipam, const char *text, uint64_t *peer)
 static enum cause
 check_removal(const struct ipam *ipam, uint64_t peer)
 {
-	if (peer == ipam->conf.name)
+	if (peer == ipam->conf.peer_id)
 		return CAUSE_IPAM_SELF;
 	if (ipam->ops->runs(ipam->arg, peer))
 		return CAUSE_IPAM_ALIVE;
@@ -84,7 +84,7 @@ ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
 {
 	struct request *request;
 	struct reason why;
-	uint64_t peer = PEERNAME_UNKNOWN;
+	uint64_t peer = PEER_ID_UNKNOWN;
 
 	reason_set_cause(&why,
 	    ipam->conf.host_ranges ? CAUSE_IPAM_ASSIGNED
@@ -109,7 +109,7 @@ ipam_reset(struct ipam *ipam, uint32_t id, uint64_t now)
 	    ipam, REQUEST_TRANSFER, id, "-", now + TRANSFER_WAIT_MS);
 
 	if (request != NULL)
-		request->peer = ipam->conf.name;
+		request->peer = ipam->conf.peer_id;
 	ipam_commit(ipam, now);
 }
 
@@ -137,10 +137,10 @@ ask(struct ipam *ipam, uint64_t peer)
 	struct transfer *transfer = &ipam->transfer;
 
 	for (size_t i = 0; i < transfer->npeers; i++)
-		if (transfer->peers[i].name == peer)
+		if (transfer->peers[i].peer_id == peer)
 			return;
-	if (transfer->npeers == TRANSFER_PEERS_MAX || peer == ipam->conf.name ||
-	    !ipam->ops->runs(ipam->arg, peer))
+	if (transfer->npeers == TRANSFER_PEERS_MAX ||
+	    peer == ipam->conf.peer_id || !ipam->ops->runs(ipam->arg, peer))
 		return;
 	if (request_ring(ipam, peer))
 		transfer->peers[transfer->npeers++] =
@@ -175,7 +175,7 @@ transfer_received(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
 	for (size_t i = 0; i < transfer->npeers; i++) {
 		struct transfer_peer *asked = &transfer->peers[i];
 
-		if (asked->name != peer || asked->answered)
+		if (asked->peer_id != peer || asked->answered)
 			continue;
 		asked->answered = transfer->step != TRANSFER_CONFIRMING ||
 		    ring_count_owned(theirs, transfer->from) == 0;
@@ -186,14 +186,14 @@ transfer_received(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
 	}
 }
 
-/* Returns the first listed peer that has answered, or PEERNAME_UNKNOWN. */
+/* Returns the first listed peer that has answered, or PEER_ID_UNKNOWN. */
 static uint64_t
 choose_successor(const struct ipam *ipam)
 {
 	for (size_t i = 0; i < ipam->transfer.npeers; i++)
 		if (ipam->transfer.peers[i].answered)
-			return ipam->transfer.peers[i].name;
-	return PEERNAME_UNKNOWN;
+			return ipam->transfer.peers[i].peer_id;
+	return PEER_ID_UNKNOWN;
 }
 
 /* Returns until when we wait for the peers' rings; 0 if all have answered. */
@@ -235,17 +235,17 @@ static void
 end_asking(struct ipam *ipam)
 {
 	struct transfer *transfer = &ipam->transfer;
-	const bool leaves = transfer->from == ipam->conf.name;
+	const bool leaves = transfer->from == ipam->conf.peer_id;
 
-	transfer->to = leaves ? choose_successor(ipam) : ipam->conf.name;
+	transfer->to = leaves ? choose_successor(ipam) : ipam->conf.peer_id;
 	transfer->count = ring_count_owned(&ipam->ring, transfer->from);
 	if (leaves &&
-	    (transfer->to == PEERNAME_UNKNOWN || transfer->count == 0)) {
+	    (transfer->to == PEER_ID_UNKNOWN || transfer->count == 0)) {
 		bool shared;
 
 		leave(ipam);
 		shared = ipam_knows_of_peers(ipam) && !ipam->conf.host_ranges;
-		finish(ipam, PEERNAME_UNKNOWN, shared ? transfer->count : 0);
+		finish(ipam, PEER_ID_UNKNOWN, shared ? transfer->count : 0);
 	} else if (transfer->count == 0)
 		finish(ipam, transfer->from, 0);
 	else if (!leaves && ipam->ops->runs(ipam->arg, transfer->from))
@@ -286,8 +286,8 @@ transfer_commit(struct ipam *ipam, uint64_t now)
 	if (transfer->step != TRANSFER_WRITTEN)
 		return;
 	transfer->step = TRANSFER_CONFIRMING;
-	ipam->ops->broadcast(ipam->arg, ipam->conf.name);
-	if (transfer->from == ipam->conf.name) {
+	ipam->ops->broadcast(ipam->arg, ipam->conf.peer_id);
+	if (transfer->from == ipam->conf.peer_id) {
 		leave(ipam);
 		transfer->npeers = 0;
 		transfer->asked = now;
@@ -307,11 +307,12 @@ static void
 end_confirming(struct ipam *ipam)
 {
 	const struct transfer *transfer = &ipam->transfer;
-	const uint32_t owned = ring_count_owned(&ipam->ring, ipam->conf.name);
-	uint64_t successor = PEERNAME_UNKNOWN;
+	const uint32_t owned =
+	    ring_count_owned(&ipam->ring, ipam->conf.peer_id);
+	uint64_t successor = PEER_ID_UNKNOWN;
 	uint32_t gained = 0;
 
-	if (transfer->from == ipam->conf.name) {
+	if (transfer->from == ipam->conf.peer_id) {
 		if (owned == 0)
 			successor = choose_successor(ipam);
 		finish(ipam, successor, transfer->count);
@@ -352,7 +353,7 @@ begin_asking(struct ipam *ipam, enum cause wait, uint64_t now)
 		 * is exempt: if its peers are all gone, rmpeer is the way to
 		 * end its wait.
 		 */
-		if (request->peer != ipam->conf.name && wait != CAUSE_NONE &&
+		if (request->peer != ipam->conf.peer_id && wait != CAUSE_NONE &&
 		    wait != CAUSE_IPAM_RESTORED) {
 			reason_set_cause(&request->reason, wait);
 			continue;

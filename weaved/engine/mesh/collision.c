@@ -1,6 +1,6 @@
 /*
  * Collisions that need a liveness check: a new connection competes with an old
- * one for a peer's name (rules 6 to 8 in neighbours.c), or for a slot below the
+ * one for a peer's ID (rules 6 to 8 in neighbours.c), or for a slot below the
  * connection limit. The new connection waits while the old one's peer is
  * probed. If that peer stays silent, the old connection ends.
  *
@@ -137,7 +137,7 @@ count_witnesses(const struct mesh *mesh, const struct connection *conn)
 	for (peer = topology_first(mesh->topology); peer != NULL;
 	    peer = topology_next(peer)) {
 		const struct topology_conn *link =
-		    topology_conn_find(peer, conn->features.name);
+		    topology_conn_find(peer, conn->features.peer_id);
 
 		if (peer != topology_self(mesh->topology) && link != NULL &&
 		    link->established && endpoint_parse(link->addr, &at) &&
@@ -259,7 +259,7 @@ collision_recv_name_twice(struct mesh *mesh, struct connection *conn,
 		return false;
 	}
 	set_collision(mesh, conn->local.addr, other, reason, now);
-	neighbour_record_failure(mesh, other, PEERNAME_UNKNOWN, reason, now);
+	neighbour_record_failure(mesh, other, PEER_ID_UNKNOWN, reason, now);
 	return true;
 }
 
@@ -322,7 +322,8 @@ collision_find_sheddable(const struct mesh *mesh, size_t count)
 			}
 		}
 		if (best == NULL ||
-		    topology_is_redundant(mesh->topology, best->features.name))
+		    topology_is_redundant(
+			mesh->topology, best->features.peer_id))
 			return best;
 		below = most_conns;
 	}
@@ -339,13 +340,13 @@ shed_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 {
 	uint32_t wire_limit = htobe32((uint32_t)discovery_limit(mesh));
 	const struct topology_peer *peer =
-	    topology_find(mesh->topology, conn->features.name);
+	    topology_find(mesh->topology, conn->features.peer_id);
 	size_t count = peer == NULL ? 0 : peer->nconns;
 	struct connection *sheddable;
 
 	if (mesh->nneighbours > discovery_limit(mesh))
 		return false;
-	if (!topology_reaches(mesh->topology, conn->features.name))
+	if (!topology_reaches(mesh->topology, conn->features.peer_id))
 		count = 0;
 	if (count >= discovery_goal(mesh) ||
 	    (sheddable = collision_find_sheddable(mesh, count)) == NULL)

@@ -96,13 +96,14 @@ static bool
 dials_first(uint64_t self, uint64_t peer)
 {
 	static const uint8_t key[crypto_shorthash_KEYBYTES];
-	uint64_t names[2] = {
+	uint64_t peer_ids[2] = {
 	    self < peer ? self : peer, self < peer ? peer : self};
 	uint8_t hash[crypto_shorthash_BYTES];
 
-	names[0] = htole64(names[0]);
-	names[1] = htole64(names[1]);
-	crypto_shorthash(hash, (const uint8_t *)names, sizeof(names), key);
+	peer_ids[0] = htole64(peer_ids[0]);
+	peer_ids[1] = htole64(peer_ids[1]);
+	crypto_shorthash(
+	    hash, (const uint8_t *)peer_ids, sizeof(peer_ids), key);
 	return (hash[0] & 1) == (self < peer);
 }
 
@@ -122,7 +123,7 @@ dial_delay(const struct mesh *mesh, const struct topology_peer *peer)
 	if (discovery_is_crowded(mesh))
 		return peer->nconns < discovery_limit(mesh) ? wait
 							    : wait + FULL_WAIT;
-	return dials_first(mesh->conf.name, peer->name)
+	return dials_first(mesh->conf.peer_id, peer->peer_id)
 	    ? wait
 	    : spread + HEAD_START + wait;
 }
@@ -179,7 +180,7 @@ add_peer_addresses(
 		if (other == NULL ||
 		    (!crowded && (other->held > 0) != by_neighbours))
 			continue;
-		conn = topology_conn_find(other, peer->name);
+		conn = topology_conn_find(other, peer->peer_id);
 		if (conn != NULL)
 			add_address(mesh, conn, wait);
 	}
@@ -197,8 +198,9 @@ add_placeholder_address(struct mesh *mesh, const struct topology_peer *peer)
 	for (size_t i = 0; i < self->nconns; i++) {
 		const struct topology_peer *near =
 		    topology_find(mesh->topology, self->conns[i].peer);
-		const struct topology_conn *conn =
-		    near == NULL ? NULL : topology_conn_find(near, peer->name);
+		const struct topology_conn *conn = near == NULL
+		    ? NULL
+		    : topology_conn_find(near, peer->peer_id);
 
 		if (conn == NULL)
 			continue;

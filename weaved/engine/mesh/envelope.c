@@ -14,11 +14,11 @@ next_value(struct gob_decoder *dec, const struct gob_schema *schema)
 }
 
 static bool
-next_name(struct gob_decoder *dec, uint64_t *name, struct envelope *env)
+next_name(struct gob_decoder *dec, uint64_t *peer_id, struct envelope *env)
 {
-	if (!next_value(dec, &gob_uint) || !gob_decode_uint(dec, name))
+	if (!next_value(dec, &gob_uint) || !gob_decode_uint(dec, peer_id))
 		return false;
-	env->invalid |= *name > PEERNAME_MAX;
+	env->invalid |= *peer_id > PEER_ID_MAX;
 	return true;
 }
 

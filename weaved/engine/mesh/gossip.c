@@ -11,7 +11,7 @@
  *               channel, "our own", from struct mesh_channel
  *   all others  blobs, the bytes of whole messages; send_blob() sends them
  *
- * A "source" or "except" of 0 is PEERNAME_UNKNOWN, and means none.
+ * A "source" or "except" of 0 is PEER_ID_UNKNOWN, and means none.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -118,7 +118,8 @@ item_add(struct gossip_item *item, const struct payload *payload)
 	size_t before = item->names.count;
 
 	if (payload->blob == NULL) {
-		nameset_add_all(&item->names, payload->names, payload->nnames);
+		nameset_add_all(
+		    &item->names, payload->peer_ids, payload->nnames);
 		return (item->names.count - before) * sizeof(uint64_t);
 	}
 	link = malloc(sizeof(*link));
@@ -347,7 +348,7 @@ defer(struct mesh *mesh, struct channel *channel, uint8_t tag, uint64_t source,
 	item = item_find(&gossip->deferred, channel, tag, source, except);
 	/* Merged updates from different neighbours are news to each of them. */
 	if (item != NULL && item->except != except)
-		item->except = PEERNAME_UNKNOWN;
+		item->except = PEER_ID_UNKNOWN;
 	if (item == NULL) {
 		item = item_new(channel, tag, source, except);
 		if (item == NULL)
@@ -366,7 +367,7 @@ static void
 pass_deferred(struct mesh *mesh, struct gossip_item *item)
 {
 	struct payload payload = {
-	    .names = item->names.names, .nnames = item->names.count};
+	    .peer_ids = item->names.peer_ids, .nnames = item->names.count};
 	struct blob_link *link;
 
 	if (TAILQ_EMPTY(&item->blobs)) {
@@ -400,7 +401,7 @@ gossip_send_records(
     struct mesh *mesh, const struct nameset *names, uint64_t except)
 {
 	struct payload payload = {
-	    .names = names->names, .nnames = names->count};
+	    .peer_ids = names->peer_ids, .nnames = names->count};
 
 	gossip_pass_on(
 	    mesh, &mesh->gossip.topology, WIRE_GOSSIP, 0, except, &payload);
@@ -409,7 +410,8 @@ gossip_send_records(
 void
 gossip_send_self(struct mesh *mesh, struct connection *conn)
 {
-	const struct payload payload = {.names = &mesh->conf.name, .nnames = 1};
+	const struct payload payload = {
+	    .peer_ids = &mesh->conf.peer_id, .nnames = 1};
 
 	if (conn->has_delta)
 		gossip_delta_self(mesh, conn);
@@ -422,17 +424,17 @@ void
 gossip_send_all(struct mesh *mesh, struct connection *conn)
 {
 	struct payload payload = {0};
-	uint64_t *names = NULL;
+	uint64_t *peer_ids = NULL;
 
 	if (conn->has_delta)
 		gossip_delta_digest(mesh, conn);
 	else
-		names = topology_names(mesh->topology, &payload.nnames);
-	payload.names = names;
-	if (names != NULL)
+		peer_ids = topology_peer_ids(mesh->topology, &payload.nnames);
+	payload.peer_ids = peer_ids;
+	if (peer_ids != NULL)
 		enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP, 0,
 		    &payload);
-	free(names);
+	free(peer_ids);
 	gossip_dns_send(mesh, conn);
 	if (mesh->gossip.local.local)
 		enqueue(mesh, conn, &mesh->gossip.local, WIRE_GOSSIP, 0,
@@ -449,13 +451,13 @@ send_periodic_topology(struct mesh *mesh, uint64_t now)
 {
 	uint64_t changes = topology_changes(mesh->topology);
 	struct payload payload;
-	uint64_t hops[FANOUT_MAX], *names;
+	uint64_t hops[FANOUT_MAX], *peer_ids;
 	size_t n;
 
-	names = topology_names(mesh->topology, &payload.nnames);
-	if (names == NULL)
+	peer_ids = topology_peer_ids(mesh->topology, &payload.nnames);
+	if (peer_ids == NULL)
 		return;
-	payload.names = names;
+	payload.peer_ids = peer_ids;
 	payload.blob = NULL;
 	n = routes_random_neighbours(
 	    mesh->routes, 0, random_below, NULL, hops, FANOUT_MAX);
@@ -474,7 +476,7 @@ send_periodic_topology(struct mesh *mesh, uint64_t now)
 			enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP,
 			    0, &payload);
 	}
-	free(names);
+	free(peer_ids);
 }
 
 uint64_t
@@ -513,7 +515,7 @@ gossip_put_names(struct mesh *mesh, struct connection *conn, uint64_t source,
 		return;
 	if (conn != NULL)
 		enqueue(mesh, conn, channel, WIRE_GOSSIP, 0, &payload);
-	else if (source == PEERNAME_UNKNOWN)
+	else if (source == PEER_ID_UNKNOWN)
 		gossip_pass_on(mesh, channel, WIRE_GOSSIP, 0, except, &payload);
 	else
 		gossip_pass_on(
@@ -530,8 +532,8 @@ gossip_broadcast_data(
 	if (payload.blob == NULL)
 		return;
 	mesh->urgent = true;
-	gossip_pass_on(
-	    mesh, channel, WIRE_GOSSIP_BROADCAST, mesh->conf.name, 0, &payload);
+	gossip_pass_on(mesh, channel, WIRE_GOSSIP_BROADCAST, mesh->conf.peer_id,
+	    0, &payload);
 	gossip_blob_release(payload.blob);
 }
 
@@ -546,7 +548,7 @@ gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
     const uint8_t *data, size_t len)
 {
 	struct envelope env = {.tag = WIRE_GOSSIP_UNICAST,
-	    .source = mesh->conf.name,
+	    .source = mesh->conf.peer_id,
 	    .destination = peer,
 	    .data = data,
 	    .len = len};
@@ -644,20 +646,20 @@ encode_topology(struct mesh *mesh, const struct nameset *names, bool delta)
 
 	if (encoded->changes == topology_changes(mesh->topology) &&
 	    names->count > 0 && encoded->names.count == names->count &&
-	    memcmp(encoded->names.names, names->names,
-		names->count * sizeof(*names->names)) == 0)
+	    memcmp(encoded->names.peer_ids, names->peer_ids,
+		names->count * sizeof(*names->peer_ids)) == 0)
 		return encoded;
 	encoded_forget(encoded);
 	gob_encode_init(&encoded->enc, WIRE_BODY_MAX);
 	if (delta) {
 		gob_encode_raw(&encoded->enc, &kind, sizeof(kind));
-		ok = delta_encode(mesh->topology, names->names, names->count,
+		ok = delta_encode(mesh->topology, names->peer_ids, names->count,
 		    &encoded->done, false, &encoded->enc);
 	} else {
-		ok = topology_encode(mesh->topology, names->names, names->count,
-		    &encoded->done, &encoded->enc);
+		ok = topology_encode(mesh->topology, names->peer_ids,
+		    names->count, &encoded->done, &encoded->enc);
 	}
-	nameset_add_all(&encoded->names, names->names, names->count);
+	nameset_add_all(&encoded->names, names->peer_ids, names->count);
 	encoded->changes = topology_changes(mesh->topology);
 	if (ok && encoded->names.count == names->count)
 		return encoded;
@@ -682,7 +684,7 @@ send_records(
 		connection_send(
 		    conn, WIRE_DELTA, encoded->enc.data, encoded->enc.len);
 	else if (encoded != NULL)
-		send_envelope(conn, item, mesh->conf.name, encoded->enc.data,
+		send_envelope(conn, item, mesh->conf.peer_id, encoded->enc.data,
 		    encoded->enc.len);
 	nameset_drop(&item->names, done);
 	conn->queued -= done * sizeof(uint64_t);
@@ -704,7 +706,7 @@ send_state(
 		gossip->state =
 		    gossip->ops->gossip(gossip->arg, &gossip->state_len);
 	if (gossip->state != NULL)
-		send_envelope(conn, item, mesh->conf.name, gossip->state,
+		send_envelope(conn, item, mesh->conf.peer_id, gossip->state,
 		    gossip->state_len);
 	if (!gossip->passing)
 		gossip->state = NULL;
@@ -720,7 +722,7 @@ send_blob(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
 	if (link == NULL)
 		return true;
 	send_envelope(
-	    conn, item, mesh->conf.name, link->blob->data, link->blob->len);
+	    conn, item, mesh->conf.peer_id, link->blob->data, link->blob->len);
 	TAILQ_REMOVE(&item->blobs, link, entry);
 	conn->queued -= link->blob->len + sizeof(*link);
 	gossip_blob_release(link->blob);

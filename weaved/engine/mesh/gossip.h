@@ -83,7 +83,7 @@ struct gossip_item {
 	uint64_t source; /* source of a broadcast, otherwise 0 */
 	/*
 	 * for deferred gossip: the peer that must not get it, or
-	 * PEERNAME_UNKNOWN
+	 * PEER_ID_UNKNOWN
 	 */
 	uint64_t except;
 	/* for the topology channel: names of the peers whose records to send */

@@ -15,7 +15,7 @@
  *
  * Request and reply begin with a peer ID, "after", for answers that need
  * several messages. A request asks only about higher IDs. A reply gives the
- * last ID that it covers, or PEERNAME_UNKNOWN (0) if it is complete.
+ * last ID that it covers, or PEER_ID_UNKNOWN (0) if it is complete.
  */
 #include <sys/param.h>
 
@@ -91,7 +91,7 @@ gossip_delta_self(struct mesh *mesh, struct connection *conn)
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	gob_encode_raw(&enc, &kind, sizeof(kind));
 	if (delta_encode(
-		mesh->topology, &mesh->conf.name, 1, &from, true, &enc))
+		mesh->topology, &mesh->conf.peer_id, 1, &from, true, &enc))
 		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
 	gob_encode_free(&enc);
 }
@@ -101,10 +101,10 @@ static void
 send_request(
     struct mesh *mesh, struct connection *conn, uint64_t after, uint64_t now)
 {
-	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REQUEST};
+	uint8_t head[1 + PEER_ID_LEN] = {DELTA_REQUEST};
 	struct gob_encoder enc;
 
-	peername_put(after, head + 1);
+	peer_id_put(after, head + 1);
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	gob_encode_raw(&enc, head, sizeof(head));
 	if (delta_list(mesh->topology, &enc))
@@ -132,7 +132,7 @@ set_ahead(struct mesh *mesh, struct connection *conn)
 static bool
 restart_changes_digest(struct mesh *mesh, struct connection *conn)
 {
-	if (restart_keeps(mesh, conn->features.name))
+	if (restart_keeps(mesh, conn->features.peer_id))
 		return true;
 	return mesh->restarts.quiet && neighbour_of(conn)->kept_us &&
 	    conn->peer_record->nconns > 0;
@@ -188,7 +188,7 @@ gossip_delta_tick(struct mesh *mesh, uint64_t now)
 	 * asking the others.
 	 */
 	set_ahead(mesh, conn);
-	send_request(mesh, conn, PEERNAME_UNKNOWN, now);
+	send_request(mesh, conn, PEER_ID_UNKNOWN, now);
 	return gossip->ask_again;
 }
 
@@ -204,17 +204,17 @@ recv_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
 	struct nameset names;
 
 	reason_set(reason, CAUSE_BAD_TOPOLOGY, "");
-	if (!delta_merge(mesh->topology, conn->features.name, data, len,
+	if (!delta_merge(mesh->topology, conn->features.peer_id, data, len,
 		&update, &neighbour_of(conn)->wants, reason->detail,
 		sizeof(reason->detail)))
 		return false;
 	if (neighbour_of(conn)->wants.list != NULL)
 		set_ahead(mesh, conn);
 	gossip_learnt(mesh, &update, now);
-	names.names = update.fresh;
+	names.peer_ids = update.fresh;
 	names.count = update.nfresh;
 	if (names.count > 0)
-		gossip_send_records(mesh, &names, conn->features.name);
+		gossip_send_records(mesh, &names, conn->features.peer_id);
 	topology_update_free(&update);
 	return true;
 }
@@ -239,24 +239,24 @@ static bool
 send_reply(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REPLY};
+	uint8_t head[1 + PEER_ID_LEN] = {DELTA_REPLY};
 	struct gob_encoder enc;
 	uint64_t after;
 	bool ok;
 
-	if (len < PEERNAME_LEN)
+	if (len < PEER_ID_LEN)
 		return false;
 	if (connection_pending(conn) > GOSSIP_PASS_OUTPUT ||
 	    !ratelimit_take(
 		&conn->answers_ratelimit, ANSWER_PAUSE, ANSWER_CREDIT, now))
 		return true;
-	after = peername_get(body);
+	after = peer_id_get(body);
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	gob_encode_raw(&enc, head, sizeof(head));
-	ok = delta_answer(mesh->topology, body + PEERNAME_LEN,
-	    len - PEERNAME_LEN, &after, &enc);
+	ok = delta_answer(mesh->topology, body + PEER_ID_LEN, len - PEER_ID_LEN,
+	    &after, &enc);
 	if (ok) {
-		peername_put(after, enc.data + 1);
+		peer_id_put(after, enc.data + 1);
 		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
 	}
 	gob_encode_free(&enc);
@@ -275,15 +275,15 @@ recv_reply(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 {
 	uint64_t after;
 
-	if (len < PEERNAME_LEN)
+	if (len < PEER_ID_LEN)
 		return false;
-	after = peername_get(body);
-	if (after == PEERNAME_UNKNOWN) {
+	after = peer_id_get(body);
+	if (after == PEER_ID_UNKNOWN) {
 		neighbour_of(conn)->has_digest = false;
 		delta_wants_free(&neighbour_of(conn)->wants);
 	}
-	if (!recv_records(mesh, conn, body + PEERNAME_LEN, len - PEERNAME_LEN,
-		reason, now))
+	if (!recv_records(
+		mesh, conn, body + PEER_ID_LEN, len - PEER_ID_LEN, reason, now))
 		return false;
 	if (conn->id != mesh->gossip.asked)
 		return true;

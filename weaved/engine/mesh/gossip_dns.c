@@ -29,7 +29,7 @@ send_names(void *arg, const uint8_t *data, size_t len)
 	const struct recipient *to = arg;
 
 	gossip_put_names(
-	    to->mesh, to->conn, PEERNAME_UNKNOWN, PEERNAME_UNKNOWN, data, len);
+	    to->mesh, to->conn, PEER_ID_UNKNOWN, PEER_ID_UNKNOWN, data, len);
 }
 
 void
@@ -47,7 +47,7 @@ gossip_dns_is_skewed(const struct mesh *mesh, const struct connection *conn)
 	if (features_weaved(&conn->features))
 		return false;
 	for (size_t i = 0; i < GOSSIP_SKEWED_MAX; i++)
-		if (mesh->gossip.skewed[i] == conn->features.name)
+		if (mesh->gossip.skewed[i] == conn->features.peer_id)
 			return true;
 	return false;
 }
@@ -61,9 +61,9 @@ gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
     const struct envelope *env, uint64_t now)
 {
 	struct gossip *gossip = &mesh->gossip;
-	uint64_t peer = conn->features.name;
+	uint64_t peer = conn->features.peer_id;
 	const uint64_t source =
-	    env->tag == WIRE_GOSSIP_BROADCAST ? env->source : PEERNAME_UNKNOWN;
+	    env->tag == WIRE_GOSSIP_BROADCAST ? env->source : PEER_ID_UNKNOWN;
 	const bool is_router = !features_weaved(&conn->features);
 	const bool clock_agrees =
 	    gossip->names->receive(source, peer, env->data, env->len, now);
@@ -71,7 +71,7 @@ gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
 	if (clock_agrees) {
 		for (size_t i = 0; i < GOSSIP_SKEWED_MAX; i++)
 			if (gossip->skewed[i] == peer)
-				gossip->skewed[i] = PEERNAME_UNKNOWN;
+				gossip->skewed[i] = PEER_ID_UNKNOWN;
 	} else if (is_router && !gossip_dns_is_skewed(mesh, conn))
 		gossip->skewed[gossip->nskewed++ % GOSSIP_SKEWED_MAX] = peer;
 }

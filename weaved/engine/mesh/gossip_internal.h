@@ -15,7 +15,7 @@
  * in "blob".
  */
 struct payload {
-	const uint64_t *names;
+	const uint64_t *peer_ids;
 	size_t nnames;
 	struct blob *blob;
 };

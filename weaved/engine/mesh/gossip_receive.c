@@ -49,7 +49,8 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	 * Do not pass our own broadcast on when it comes back, because it would
 	 * circulate for ever.
 	 */
-	if (env.tag == WIRE_GOSSIP_BROADCAST && env.source == mesh->conf.name)
+	if (env.tag == WIRE_GOSSIP_BROADCAST &&
+	    env.source == mesh->conf.peer_id)
 		return true;
 	channel = gossip_find_or_add_channel(mesh, env.channel);
 	if (channel == NULL)
@@ -64,7 +65,7 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	if (channel->local) /* ops->receive() informs other peers if needed */
 		mesh->gossip.ops->receive(mesh->gossip.arg,
 		    env.tag == WIRE_GOSSIP_BROADCAST ? env.source
-						     : PEERNAME_UNKNOWN,
+						     : PEER_ID_UNKNOWN,
 		    env.data, env.len, now);
 	else if (channel == &mesh->gossip.channels[GOSSIP_NAMES] &&
 	    mesh->gossip.names != NULL)
@@ -92,7 +93,7 @@ gossip_learnt(
 		    mesh->nneighbours + 1 < topology_count(mesh->topology);
 	}
 	if (topology_resolve_short_id(mesh->topology) || update->self_raised)
-		mesh_announce(mesh, PEERNAME_UNKNOWN, now);
+		mesh_announce(mesh, PEER_ID_UNKNOWN, now);
 	/*
 	 * These peers have restarted, but their new records have lower versions
 	 * than their old ones. Announce the old records, so that each peer
@@ -112,9 +113,9 @@ relay(struct mesh *mesh, struct channel *channel, const struct envelope *env,
 {
 	if (env->tag == WIRE_GOSSIP_BROADCAST)
 		gossip_pass_on(mesh, channel, env->tag, env->source,
-		    PEERNAME_UNKNOWN, payload);
+		    PEER_ID_UNKNOWN, payload);
 	else
-		gossip_pass_on(mesh, channel, env->tag, PEERNAME_UNKNOWN,
+		gossip_pass_on(mesh, channel, env->tag, PEER_ID_UNKNOWN,
 		    env->source, payload);
 }
 
@@ -129,11 +130,11 @@ receive_topology(struct mesh *mesh, const struct connection *conn,
 	if (!broadcast && topology_is_noop(mesh->topology, env->data, env->len))
 		return true;
 	reason_set(reason, CAUSE_BAD_TOPOLOGY, "");
-	if (!topology_merge(mesh->topology, conn->features.name, env->data,
+	if (!topology_merge(mesh->topology, conn->features.peer_id, env->data,
 		env->len, &update, reason->detail, sizeof(reason->detail)))
 		return false;
 	gossip_learnt(mesh, &update, now);
-	payload.names = broadcast ? update.named : update.fresh;
+	payload.peer_ids = broadcast ? update.named : update.fresh;
 	payload.nnames = broadcast ? update.nnamed : update.nfresh;
 	if (payload.nnames > 0)
 		relay(mesh, &mesh->gossip.topology, env, &payload);
@@ -159,7 +160,7 @@ relay_once(struct mesh *mesh, struct connection *conn, struct channel *channel,
 		return;
 	}
 	if (surrogate_test_and_add(mesh->gossip.seen, channel->name,
-		broadcast ? env->source : PEERNAME_UNKNOWN, env->data, env->len,
+		broadcast ? env->source : PEER_ID_UNKNOWN, env->data, env->len,
 		now))
 		return;
 	ratelimit_spend(&conn->relay_ratelimit, GOSSIP_PASS_PAUSE, now);
@@ -216,7 +217,7 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 	struct connection *next =
 	    path_next_hop_conn(&mesh->paths, env->destination, conn);
 	const char *why = "this host has no route to that peer";
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	uint32_t suppressed;
 
 	/*
@@ -225,7 +226,7 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 	 */
 	if (!parse_safe_unicast(body, len, env)) {
 		why = "malformed";
-	} else if (env->destination == mesh->conf.name) {
+	} else if (env->destination == mesh->conf.peer_id) {
 		deliver_unicast(mesh, env, now);
 		return;
 	} else if (next != NULL &&
@@ -239,5 +240,5 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 	if (log_limit_pass(&mesh->log_gossip, now, &suppressed))
 		log_warn("dropped a message that another peer sent to %s: %s "
 			 "(%u similar lines left out)",
-		    peername_format(env->destination, name), why, suppressed);
+		    peer_id_format(env->destination, name), why, suppressed);
 }

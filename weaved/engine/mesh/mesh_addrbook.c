@@ -58,8 +58,8 @@ mesh_addrbook_record(struct mesh *mesh, struct connection *conn)
 		if (ipaddr_equal(offered->at[i].addr, at.addr))
 			at.port = offered->at[i].port;
 	if (!mesh->conf.kubernetes && ipaddr_is_dialable(at.addr))
-		addrbook_record(
-		    &mesh->addrbook, conn->features.name, at, is_absent, mesh);
+		addrbook_record(&mesh->addrbook, conn->features.peer_id, at,
+		    is_absent, mesh);
 }
 
 void
@@ -83,7 +83,7 @@ bool
 mesh_is_outsider(struct mesh *mesh, struct connection *conn, uint64_t peer,
     struct reason *reason)
 {
-	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN];
+	char name[PEER_ID_STRLEN], at[ENDPOINT_STRLEN];
 
 	if (!conn->outbound || conn->shortcut ||
 	    dialer_may_introduce(mesh->dialer, conn->dial, peer) ||
@@ -94,7 +94,7 @@ mesh_is_outsider(struct mesh *mesh, struct connection *conn, uint64_t peer,
 	    addrbook_find(&mesh->addrbook, peer) != NULL)
 		return false;
 	reason_set(reason, CAUSE_NAME_UNKNOWN,
-	    DETAIL("%s at %s", peername_format(peer, name),
+	    DETAIL("%s at %s", peer_id_format(peer, name),
 		endpoint_format(conn->remote, at)));
 	return true;
 }

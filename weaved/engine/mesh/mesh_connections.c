@@ -83,7 +83,7 @@ mesh_connection_new(struct mesh *mesh, int fd, struct endpoint local,
 	conn->listen_first = mesh->conf.listen_first ||
 	    (!outbound && mesh->passwords.version2[1] != 0);
 	conn->nonce_key = mesh->nonce_key;
-	conn->name = mesh->conf.name;
+	conn->peer_id = mesh->conf.peer_id;
 	conn->version_min = mesh->conf.version_min;
 	conn->version_max = mesh->conf.version_max;
 	memcpy(conn->host_key, mesh->conf.host_key, sizeof(conn->host_key));

@@ -14,11 +14,11 @@ mesh_flows_send(struct mesh *mesh, const struct imsg_flows_copy *message)
 
 	mesh->urgent = true;
 	for (; peer != NULL; peer = topology_next(peer))
-		if (peer->name != mesh->conf.name &&
+		if (peer->peer_id != mesh->conf.peer_id &&
 		    message->len <= sizeof(message->data) &&
 		    strncmp(peer->nickname, message->node,
 			sizeof(message->node)) == 0 &&
-		    gossip_unicast(mesh, FLOWS_CHANNEL, peer->name,
+		    gossip_unicast(mesh, FLOWS_CHANNEL, peer->peer_id,
 			message->data, message->len))
 			return;
 }

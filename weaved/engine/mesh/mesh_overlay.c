@@ -79,7 +79,7 @@ mesh_overlay_probe(
 	found->peer_rx_count = 0;
 	connection_probe(found, now);
 	if (found->shortcut)
-		path_probe(&mesh->paths, found->features.name, now);
+		path_probe(&mesh->paths, found->features.peer_id, now);
 	return connection_silent(found, now + CONNECTION_PROBE - SILENT_AFTER);
 }
 
@@ -120,7 +120,7 @@ uint64_t
 mesh_next_hop(const struct mesh *mesh, uint64_t peer)
 {
 	if (nameset_has(&mesh->evicted_peers, peer))
-		return PEERNAME_UNKNOWN;
+		return PEER_ID_UNKNOWN;
 	return routes_unicast(mesh->routes, ROUTES_ESTABLISHED, peer);
 }
 
@@ -149,9 +149,9 @@ mesh_any_relayed(const struct mesh *mesh, uint64_t source,
 
 	for (; from != NULL && peer != NULL; peer = topology_next(peer))
 		if (peer != from &&
-		    !(announces_established(from, peer->name) &&
+		    !(announces_established(from, peer->peer_id) &&
 			announces_established(peer, source)) &&
-		    test(arg, peer->name))
+		    test(arg, peer->peer_id))
 			return true;
 	return false;
 }

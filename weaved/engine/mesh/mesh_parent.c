@@ -65,7 +65,7 @@ mesh_reauth(struct mesh *mesh, uint32_t id, uint64_t now)
 void
 mesh_each_peer(const struct mesh *mesh,
     void (*emit)(
-	void *arg, uint64_t name, const char *nickname, uint32_t version),
+	void *arg, uint64_t peer_id, const char *nickname, uint32_t version),
     void *arg)
 {
 	const struct topology_peer *peer;
@@ -73,10 +73,10 @@ mesh_each_peer(const struct mesh *mesh,
 
 	for (peer = topology_first(mesh->topology); peer != NULL;
 	    peer = topology_next(peer)) {
-		if (peer->name == mesh->conf.name)
+		if (peer->peer_id == mesh->conf.peer_id)
 			continue;
-		conn = mesh_connection_to(mesh, peer->name);
-		emit(arg, peer->name, peer->nickname,
+		conn = mesh_connection_to(mesh, peer->peer_id);
+		emit(arg, peer->peer_id, peer->nickname,
 		    conn == NULL ? 0 : conn->version);
 	}
 }
@@ -94,7 +94,7 @@ redial_previous(struct mesh *mesh, struct endpoint at, uint64_t now)
 	if (mesh->redials >= REDIALS_FREE)
 		wait = (mesh->redials - REDIALS_FREE) * REDIALS_PAUSE;
 	dialer_redial(mesh->dialer, at,
-	    entry != NULL ? entry->peer : PEERNAME_UNKNOWN, wait, now);
+	    entry != NULL ? entry->peer : PEER_ID_UNKNOWN, wait, now);
 	mesh->redials++;
 	mesh->restarts.begun = now;
 	/* Pod traffic is interrupted, so dial immediately. */

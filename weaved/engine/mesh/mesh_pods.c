@@ -28,5 +28,5 @@ mesh_pod_receive(struct mesh *mesh, const struct connection *conn,
 		return;
 	strlcpy(pod.node, peer->nickname, sizeof(pod.node));
 	mesh->ops->pod_address(
-	    env->source, conn->features.name == env->source, &pod);
+	    env->source, conn->features.peer_id == env->source, &pod);
 }

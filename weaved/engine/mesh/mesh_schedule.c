@@ -83,8 +83,8 @@ void
 mesh_announce(struct mesh *mesh, uint64_t peer, uint64_t now)
 {
 	mesh->urgent = true;
-	nameset_add(&mesh->update, mesh->conf.name);
-	if (peer != PEERNAME_UNKNOWN)
+	nameset_add(&mesh->update, mesh->conf.peer_id);
+	if (peer != PEER_ID_UNKNOWN)
 		nameset_add(&mesh->update, peer);
 	if (mesh->update_due != 0)
 		return;

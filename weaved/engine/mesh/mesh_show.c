@@ -84,7 +84,7 @@ mesh_show_status(
 	    sizeof(status->protocol));
 	status->protocol_min = mesh->conf.version_min;
 	status->protocol_max = mesh->conf.version_max;
-	status->name = mesh->conf.name;
+	status->peer_id = mesh->conf.peer_id;
 	connection_escape(
 	    status->nickname, sizeof(status->nickname), mesh->conf.nickname);
 	status->port = mesh->conf.port;
@@ -172,7 +172,7 @@ describe_keys(const struct show *show, const struct connection *conn,
 static void
 show_connection(const struct show *show, const struct connection *conn)
 {
-	struct ctl_software software = {conn->features.name};
+	struct ctl_software software = {conn->features.peer_id};
 	struct ctl_connection row;
 	struct reason reason;
 
@@ -184,7 +184,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	    dialer_is_target(show->mesh->dialer, conn->remote);
 	row.has_peer = 1;
 	endpoint_format(conn->remote, row.address);
-	row.peer = conn->features.name;
+	row.peer = conn->features.peer_id;
 	connection_escape(
 	    row.nickname, sizeof(row.nickname), conn->features.nickname);
 	row.version = conn->version;
@@ -233,7 +233,7 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	strlcpy(row.address, from->address, sizeof(row.address));
 	strlcpy(row.overlay, "none", sizeof(row.overlay));
 	row.age = from->age;
-	row.peer = from->peer != PEERNAME_UNKNOWN ? from->peer : from->expected;
+	row.peer = from->peer != PEER_ID_UNKNOWN ? from->peer : from->expected;
 	row.retry_in = from->retry_in;
 	emit_connection(show, &row, from->reason);
 }
@@ -249,7 +249,7 @@ failure_is_listed(
 {
 	const bool stopped =
 	    cause_topic(failure->reason.cause) == TOPIC_PASSWORD &&
-	    failure->peer == PEERNAME_UNKNOWN &&
+	    failure->peer == PEER_ID_UNKNOWN &&
 	    now >
 		failure->at + REDIAL_SLACK + 2 * (failure->at - failure->first);
 
@@ -326,9 +326,9 @@ show_paths(const struct show *show)
 
 	for (peer = topology_first(show->mesh->topology); peer != NULL;
 	    peer = topology_next(peer)) {
-		if (peer->name == show->mesh->conf.name)
+		if (peer->peer_id == show->mesh->conf.peer_id)
 			continue;
-		path_describe(&show->mesh->paths, peer->name, &row);
+		path_describe(&show->mesh->paths, peer->peer_id, &row);
 		show->emit(show->arg, CTL_PATH, &row, sizeof(row));
 		if (path_describe_rtt(
 			&show->mesh->paths, &row, &rtt, show->now))
@@ -357,13 +357,13 @@ show_peer(const struct show *show, const struct topology_peer *peer)
 	struct ctl_peer row;
 
 	memset(&row, 0, sizeof(row));
-	row.name = peer->name;
+	row.peer_id = peer->peer_id;
 	connection_escape(row.nickname, sizeof(row.nickname), peer->nickname);
 	row.uid = peer->uid;
 	row.version = peer->version;
 	row.short_id = peer->short_id;
 	row.has_short_id = peer->has_short_id;
-	row.self = peer->name == show->mesh->conf.name;
+	row.self = peer->peer_id == show->mesh->conf.peer_id;
 	show->emit(show->arg, CTL_PEER, &row, sizeof(row));
 }
 
@@ -392,12 +392,12 @@ show_peer_connections(const struct show *show, const struct topology_peer *peer)
 static void
 show_neighbours(const struct show *show, const struct topology_peer *peer)
 {
-	struct ctl_neighbours row = {.peer = peer->name};
+	struct ctl_neighbours row = {.peer = peer->peer_id};
 
 	for (size_t i = 0; i < peer->nconns; i++) {
 		if (!peer->conns[i].established)
 			continue;
-		row.names[row.count++] = peer->conns[i].peer;
+		row.peer_ids[row.count++] = peer->conns[i].peer;
 		if (row.count < CTL_NEIGHBOURS_MAX)
 			continue;
 		show->emit(show->arg, CTL_NEIGHBOURS, &row, sizeof(row));
@@ -477,13 +477,13 @@ show_routes(const struct show *show)
 	for (peer = topology_first(show->mesh->topology); peer != NULL;
 	    peer = topology_next(peer)) {
 		show_unicast(
-		    show, peer->name, ROUTES_ESTABLISHED, CTL_ROUTE_UNICAST);
+		    show, peer->peer_id, ROUTES_ESTABLISHED, CTL_ROUTE_UNICAST);
 		show_unicast(
-		    show, peer->name, ROUTES_ALL, CTL_ROUTE_UNICAST_ALL);
+		    show, peer->peer_id, ROUTES_ALL, CTL_ROUTE_UNICAST_ALL);
+		show_broadcast(show, peer->peer_id, ROUTES_ESTABLISHED,
+		    CTL_ROUTE_BROADCAST);
 		show_broadcast(
-		    show, peer->name, ROUTES_ESTABLISHED, CTL_ROUTE_BROADCAST);
-		show_broadcast(
-		    show, peer->name, ROUTES_ALL, CTL_ROUTE_BROADCAST_ALL);
+		    show, peer->peer_id, ROUTES_ALL, CTL_ROUTE_BROADCAST_ALL);
 	}
 }
 
@@ -552,7 +552,7 @@ static void
 show_by_tcp(const struct show *show)
 {
 	struct neighbour_tree tree = show->mesh->neighbours;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	struct connection *conn;
 	struct reason warning;
 	struct ctl_path path;
@@ -561,11 +561,12 @@ show_by_tcp(const struct show *show)
 	RB_FOREACH(conn, neighbour_tree, &tree) {
 		if (!conn->by_tcp || n == WARNINGS_MAX)
 			continue;
-		path_describe(&show->mesh->paths, conn->features.name, &path);
+		path_describe(
+		    &show->mesh->paths, conn->features.peer_id, &path);
 		if (path.kind != CTL_PATH_TCP)
 			continue;
 		reason_set(&warning, CAUSE_BY_TCP,
-		    DETAIL("%s(%s)", peername_format(path.peer, name),
+		    DETAIL("%s(%s)", peer_id_format(path.peer, name),
 			path.nickname),
 		    DETAIL("%u", show->mesh->conf.port));
 		show->found(show->arg, &warning);
@@ -579,7 +580,7 @@ show_losses(const struct show *show)
 {
 	struct connection_tree tree = show->mesh->connections;
 	const struct paths *paths = &show->mesh->paths;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	struct connection *conn;
 	struct estimates estimates;
 	struct reason warning;
@@ -593,7 +594,7 @@ show_losses(const struct show *show)
 		    estimates.active == 0 ||
 		    show->now > estimates.active + IN_USE)
 			continue;
-		path_describe(paths, conn->features.name, &path);
+		path_describe(paths, conn->features.peer_id, &path);
 		direct = path.kind == CTL_PATH_DIRECT;
 		used = direct ? &estimates.direct : &estimates.fallback;
 		lossy = estimate_keeps_losing(used) ||
@@ -605,7 +606,7 @@ show_losses(const struct show *show)
 			continue;
 		n++;
 		reason_set(&warning, CAUSE_PATH_LOSES,
-		    DETAIL("%s(%s)", peername_format(path.peer, name),
+		    DETAIL("%s(%s)", peer_id_format(path.peer, name),
 			path.nickname));
 		show->found(show->arg, &warning);
 	}
@@ -640,7 +641,7 @@ static void
 show_blocked(const struct show *show)
 {
 	const struct topology_peer *peer = topology_first(show->mesh->topology);
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	struct reason warning;
 	struct ctl_path path;
 
@@ -648,13 +649,13 @@ show_blocked(const struct show *show)
 		return;
 	for (size_t n = 0; peer != NULL && n < WARNINGS_MAX;
 	    peer = topology_next(peer)) {
-		if (peer->name == show->mesh->conf.name)
+		if (peer->peer_id == show->mesh->conf.peer_id)
 			continue;
-		path_describe(&show->mesh->paths, peer->name, &path);
+		path_describe(&show->mesh->paths, peer->peer_id, &path);
 		if (path.kind != CTL_PATH_BLOCKED)
 			continue;
 		reason_set(&warning, CAUSE_SEALED_ONLY,
-		    DETAIL("%s(%s)", peername_format(path.peer, name),
+		    DETAIL("%s(%s)", peer_id_format(path.peer, name),
 			path.nickname),
 		    path.why);
 		show->found(show->arg, &warning);
@@ -755,13 +756,13 @@ show_skewed(const struct show *show)
 {
 	struct neighbour_tree tree = show->mesh->neighbours;
 	struct connection *conn;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	RB_FOREACH(conn, neighbour_tree, &tree)
 		if (gossip_dns_is_skewed(show->mesh, conn))
 			show->found(show->arg,
 			    REASON(NAMES_CLOCK,
-				peername_format(conn->features.name, name)));
+				peer_id_format(conn->features.peer_id, name)));
 }
 
 void

@@ -164,7 +164,7 @@ tick_connections(struct mesh *mesh, uint64_t now)
 static uint64_t
 tick_collect(struct mesh *mesh, uint64_t now)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	uint32_t suppressed;
 	uint64_t *removed;
 	size_t n;
@@ -178,10 +178,10 @@ tick_collect(struct mesh *mesh, uint64_t now)
 		mesh_forget_peers(mesh, removed, n);
 		if (log_limit_pass(&mesh->log_removed, now, &suppressed))
 			log_info("Removed unreachable peer %s (and %zu others)",
-			    peername_format(removed[0], name), n - 1);
+			    peer_id_format(removed[0], name), n - 1);
 		mesh_routes_changed(mesh, now);
 		if (topology_resolve_short_id(mesh->topology))
-			mesh_announce(mesh, PEERNAME_UNKNOWN, now);
+			mesh_announce(mesh, PEER_ID_UNKNOWN, now);
 	}
 	free(removed);
 	return UINT64_MAX;
@@ -222,7 +222,7 @@ tick_update(struct mesh *mesh, uint64_t now)
 		return mesh->update_due;
 	mesh->update_due = 0;
 	ratelimit_spend(&mesh->update_ratelimit, MESH_UPDATE_PAUSE, now);
-	gossip_send_records(mesh, &mesh->update, PEERNAME_UNKNOWN);
+	gossip_send_records(mesh, &mesh->update, PEER_ID_UNKNOWN);
 	nameset_free(&mesh->update);
 	return UINT64_MAX;
 }
@@ -250,7 +250,7 @@ list_connections(const struct mesh *mesh, size_t *count)
 		held[*count].remote = conn->remote;
 		held[*count].outbound = conn->outbound;
 		if (conn->added)
-			held[*count].peer = conn->features.name;
+			held[*count].peer = conn->features.peer_id;
 		if (conn->established)
 			held[*count].local = conn->local.addr;
 		(*count)++;

@@ -6,47 +6,47 @@
 #include "weaved/engine/mesh/nameset.h"
 
 void
-nameset_add(struct nameset *set, uint64_t name)
+nameset_add(struct nameset *set, uint64_t peer_id)
 {
-	size_t at = ARRAY_LOWER_BOUND(set->names, set->count, name);
+	size_t at = ARRAY_LOWER_BOUND(set->peer_ids, set->count, peer_id);
 
-	if ((at < set->count && set->names[at] == name) ||
-	    !ARRAY_RESERVE(set->names, set->size, set->count + 1, SIZE_MAX))
+	if ((at < set->count && set->peer_ids[at] == peer_id) ||
+	    !ARRAY_RESERVE(set->peer_ids, set->size, set->count + 1, SIZE_MAX))
 		return;
-	memmove(set->names + at + 1, set->names + at,
-	    (set->count - at) * sizeof(*set->names));
-	set->names[at] = name;
+	memmove(set->peer_ids + at + 1, set->peer_ids + at,
+	    (set->count - at) * sizeof(*set->peer_ids));
+	set->peer_ids[at] = peer_id;
 	set->count++;
 }
 
 void
-nameset_add_all(struct nameset *set, const uint64_t *names, size_t count)
+nameset_add_all(struct nameset *set, const uint64_t *peer_ids, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		nameset_add(set, names[i]);
+		nameset_add(set, peer_ids[i]);
 }
 
 void
-nameset_remove(struct nameset *set, uint64_t name)
+nameset_remove(struct nameset *set, uint64_t peer_id)
 {
-	size_t at = ARRAY_LOWER_BOUND(set->names, set->count, name);
+	size_t at = ARRAY_LOWER_BOUND(set->peer_ids, set->count, peer_id);
 
-	if (nameset_has(set, name))
-		memmove(set->names + at, set->names + at + 1,
-		    (--set->count - at) * sizeof(*set->names));
+	if (nameset_has(set, peer_id))
+		memmove(set->peer_ids + at, set->peer_ids + at + 1,
+		    (--set->count - at) * sizeof(*set->peer_ids));
 }
 
 void
 nameset_drop(struct nameset *set, size_t count)
 {
 	set->count -= count;
-	memmove(
-	    set->names, set->names + count, set->count * sizeof(*set->names));
+	memmove(set->peer_ids, set->peer_ids + count,
+	    set->count * sizeof(*set->peer_ids));
 }
 
 void
 nameset_free(struct nameset *set)
 {
-	free(set->names);
+	free(set->peer_ids);
 	memset(set, 0, sizeof(*set));
 }

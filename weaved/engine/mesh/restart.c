@@ -131,12 +131,13 @@ may_keep(const struct mesh *mesh, const struct connection *conn)
 
 	if (discovery_spread(mesh) == 0 || conn->by_tcp ||
 	    conn->announced_suspicion != CAUSE_NONE ||
-	    mesh_next_hop(mesh, peer->name) != peer->name)
+	    mesh_next_hop(mesh, peer->peer_id) != peer->peer_id)
 		return false;
 	for (size_t i = 0; i < peer->nconns; i++) {
 		uint64_t far = peer->conns[i].peer;
 
-		if (far != mesh->conf.name && mesh_next_hop(mesh, far) != far)
+		if (far != mesh->conf.peer_id &&
+		    mesh_next_hop(mesh, far) != far)
 			return false;
 	}
 	return true;
@@ -145,7 +146,7 @@ may_keep(const struct mesh *mesh, const struct connection *conn)
 bool
 restart_left(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	const uint64_t peer = conn->features.name;
+	const uint64_t peer = conn->features.peer_id;
 	const uint64_t until = neighbour_of(conn)->grace_until;
 	struct awaited *awaited = find(mesh, peer);
 	bool kept = restart_keeps(mesh, peer);
@@ -189,7 +190,7 @@ withdraw(struct mesh *mesh, struct awaited *awaited, uint64_t now)
 		topology_set_established(mesh->topology, awaited->peer, false);
 	}
 	mesh_routes_changed(mesh, now);
-	mesh_announce(mesh, PEERNAME_UNKNOWN, now);
+	mesh_announce(mesh, PEER_ID_UNKNOWN, now);
 	mesh_wake(mesh);
 }
 
@@ -209,7 +210,7 @@ stop_waiting_at(struct mesh *mesh, struct endpoint at, uint64_t now)
 bool
 restart_joins(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	struct awaited *awaited = find(mesh, conn->features.name);
+	struct awaited *awaited = find(mesh, conn->features.peer_id);
 
 	if (awaited == NULL) {
 		stop_waiting_at(
@@ -225,7 +226,7 @@ restart_joins(struct mesh *mesh, struct connection *conn, uint64_t now)
 void
 restart_send_ack(struct mesh *mesh, struct connection *conn)
 {
-	const struct awaited *awaited = find(mesh, conn->features.name);
+	const struct awaited *awaited = find(mesh, conn->features.peer_id);
 	uint8_t body[2] = {DELTA_RESTART_ACK};
 
 	if (awaited == NULL || !conn->has_delta)
@@ -251,7 +252,7 @@ end_quiet(struct mesh *mesh, uint64_t now)
 	mesh->restarts.quiet = false;
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
 		gossip_send_self(mesh, conn);
-	mesh_announce(mesh, PEERNAME_UNKNOWN, now);
+	mesh_announce(mesh, PEER_ID_UNKNOWN, now);
 }
 
 bool
@@ -264,7 +265,7 @@ restart_established(struct mesh *mesh, struct connection *conn, uint64_t now)
 	 */
 	if (!neighbour_of(conn)->kept_us)
 		end_quiet(mesh, now);
-	return restart_keeps(mesh, conn->features.name);
+	return restart_keeps(mesh, conn->features.peer_id);
 }
 
 static bool

@@ -23,7 +23,7 @@ void surrogate_free(struct surrogate *sur);
  * Returns true if this data was seen on this channel within SURROGATE_LIFE.
  * Otherwise remembers it, in place of the oldest entry if the table is full.
  * For a broadcast, "source" is the peer that first sent it; for other gossip,
- * it is PEERNAME_UNKNOWN. Also returns true if there is no memory, because data
+ * it is PEER_ID_UNKNOWN. Also returns true if there is no memory, because data
  * that is not remembered would circulate forever.
  */
 bool surrogate_test_and_add(struct surrogate *sur, const char *channel,

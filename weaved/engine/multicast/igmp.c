@@ -284,8 +284,8 @@ put_ethernet(uint8_t *out, uint64_t to, uint64_t from, uint16_t type)
 {
 	struct ether_header ether = {.ether_type = htons(type)};
 
-	peername_put(to, ether.ether_dhost);
-	peername_put(from, ether.ether_shost);
+	peer_id_put(to, ether.ether_dhost);
+	peer_id_put(from, ether.ether_shost);
 	return mempcpy(out, &ether, sizeof(ether));
 }
 

@@ -195,19 +195,19 @@ add_to_batch(struct lane *lane, struct packet *packet, size_t len,
 {
 	uint8_t *data = packet_pull(packet, len);
 	struct sleeve_datagram *datagram;
-	uint64_t name;
+	uint64_t peer_id;
 
-	if (len < PEERNAME_LEN) {
+	if (len < PEER_ID_LEN) {
 		lane->drop[DROP_TRUNCATED]++;
 		return;
 	}
-	name = peername_get(data);
-	if (lane->nbatch == PACKET_DATAGRAMS || name != lane->batch_name)
+	peer_id = peer_id_get(data);
+	if (lane->nbatch == PACKET_DATAGRAMS || peer_id != lane->batch_name)
 		process_batch(lane, now);
-	lane->batch_name = name;
+	lane->batch_name = peer_id;
 	datagram = &lane->batch[lane->nbatch++];
-	*datagram = (struct sleeve_datagram){.data = data + PEERNAME_LEN,
-	    .len = len - PEERNAME_LEN,
+	*datagram = (struct sleeve_datagram){.data = data + PEER_ID_LEN,
+	    .len = len - PEER_ID_LEN,
 	    .from = *from,
 	    .to = packet->local,
 	    .ecn = packet->ecn,

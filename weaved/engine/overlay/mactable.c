@@ -253,10 +253,9 @@ mactable_learn(
 
 	if (entry == NULL) {
 		mac_insert(table, mac, peer, now);
-		return PEERNAME_UNKNOWN;
+		return PEER_ID_UNKNOWN;
 	}
-	before =
-	    mac_expired(table, entry, now) ? PEERNAME_UNKNOWN : entry->peer;
+	before = mac_expired(table, entry, now) ? PEER_ID_UNKNOWN : entry->peer;
 	mac_refresh(table, entry, now);
 	if (entry->peer != peer) {
 		entry->peer = peer;
@@ -288,7 +287,7 @@ mactable_lookup(struct mactable *table, const uint8_t mac[6], uint64_t now)
 	const struct mac_entry *entry = mac_find(table, mac);
 
 	if (entry == NULL || mac_expired(table, entry, now))
-		return PEERNAME_UNKNOWN;
+		return PEER_ID_UNKNOWN;
 	return entry->peer;
 }
 

@@ -50,7 +50,7 @@ void mactable_renew_mirror(struct mactable *table);
 /*
  * Records that a frame with this source came from "peer". As in a bridge, the
  * address moves at once. Returns the peer that had it before, or
- * PEERNAME_UNKNOWN.
+ * PEER_ID_UNKNOWN.
  */
 uint64_t mactable_learn(
     struct mactable *table, const uint8_t mac[6], uint64_t peer, uint64_t now);
@@ -61,7 +61,7 @@ uint64_t mactable_learn(
  */
 bool mactable_spend_flood_credit(
     struct mactable *table, const uint8_t mac[6], uint64_t us, uint64_t now);
-/* Returns PEERNAME_UNKNOWN if mac is not known. */
+/* Returns PEER_ID_UNKNOWN if mac is not known. */
 uint64_t mactable_lookup(
     struct mactable *table, const uint8_t mac[6], uint64_t now);
 /* Removes the entries of these peers, which must be in ascending order. */

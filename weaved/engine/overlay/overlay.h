@@ -32,7 +32,7 @@ struct lane;
 struct overlay;
 
 struct overlay_conf {
-	uint64_t name; /* this host's peer ID */
+	uint64_t peer_id; /* this host's peer ID */
 	uint16_t port; /* port of the UDP sockets */
 	uint32_t mtu; /* MTU of the bridge and the pods */
 	uint32_t offloads; /* OFFLOAD_* flags that the descriptors support */
@@ -84,7 +84,7 @@ struct overlay_ops {
 	    const struct mesh *mesh, uint64_t source, const uint64_t **hops);
 	/*
 	 * Returns the peer that owns this IPv4 address of a pod, or
-	 * PEERNAME_UNKNOWN. May be NULL.
+	 * PEER_ID_UNKNOWN. May be NULL.
 	 */
 	uint64_t (*address_owner)(uint32_t addr);
 	/* See forward.recv_arp. May be NULL. */

@@ -19,12 +19,12 @@ bench_op_send(
 	struct overlay *overlay = arg;
 	struct frame frame = {.data = data,
 	    .len = len,
-	    .first = overlay->conf.name,
+	    .first = overlay->conf.peer_id,
 	    .last = peer};
 	uint64_t hop = overlay_route_next_hop(overlay, peer);
 
 	frame_decode(&frame);
-	if (hop == PEERNAME_UNKNOWN)
+	if (hop == PEER_ID_UNKNOWN)
 		overlay_drop(overlay, DROP_NO_ROUTE);
 	else
 		overlay_route_send(overlay, hop, &frame, now);

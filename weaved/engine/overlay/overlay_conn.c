@@ -125,7 +125,7 @@ static struct sleeve *
 make_sleeve(struct overlay *overlay, struct overlay_conn *conn,
     const struct mesh_link *link)
 {
-	struct sleeve_conf conf = {.ours = overlay->conf.name,
+	struct sleeve_conf conf = {.ours = overlay->conf.peer_id,
 	    .peer = link->peer,
 	    .uid = link->uid,
 	    .outbound = link->outbound,
@@ -185,7 +185,7 @@ overlay_prepare(
 	conn->sealed_only = link->sealed_only;
 	conn->offers = link->extended && link->version == WIRE_VERSION_NEW;
 	conn->due = UINT64_MAX;
-	conn->holder.name = link->peer;
+	conn->holder.peer_id = link->peer;
 	/*
 	 * Accept the host key only with encryption; otherwise anybody could
 	 * send as its owner.
@@ -504,5 +504,5 @@ on_answer(void *arg, struct frame *frame, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 
-	forward_remote(&conn->overlay->forward, PEERNAME_UNKNOWN, frame, now);
+	forward_remote(&conn->overlay->forward, PEER_ID_UNKNOWN, frame, now);
 }

@@ -162,7 +162,7 @@ update_table(struct overlay *overlay, uint64_t now)
 		owner_changed |= owner != fast->owners[id];
 		fast->owners[id] = owner;
 	}
-	self = overlay->ops->short_id(overlay->mesh, overlay->conf.name);
+	self = overlay->ops->short_id(overlay->mesh, overlay->conf.peer_id);
 	if (owner_changed) {
 		/* FAST_IDS means no id, which stops the kernel's forwarding. */
 		fast->table->self = FAST_IDS;
@@ -346,7 +346,7 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	struct overlay *overlay = conn->overlay;
 	uint32_t to_id = overlay->ops->short_id(overlay->mesh, conn->peer);
 	uint32_t from_id =
-	    overlay->ops->short_id(overlay->mesh, overlay->conf.name);
+	    overlay->ops->short_id(overlay->mesh, overlay->conf.peer_id);
 	struct sleeve_result result = {0};
 	struct packet *packet;
 	uint8_t *frame;
@@ -383,9 +383,9 @@ static void
 explain_failure(const struct overlay_conn *conn, struct reason *why)
 {
 	const struct overlay *overlay = conn->overlay;
-	char peer[PEERNAME_STRLEN];
+	char peer[PEER_ID_STRLEN];
 
-	peername_format(conn->peer, peer);
+	peer_id_format(conn->peer, peer);
 	if (overlay->ops->short_id(overlay->mesh, conn->peer) >= FAST_IDS)
 		reason_set(why, CAUSE_FAST_ID, peer);
 	else if (conn->fastdp.mtu_exceeded)
@@ -424,12 +424,12 @@ overlay_fast_problem(
 static void
 track_failure(struct overlay_conn *conn, uint64_t now)
 {
-	char text[CAUSE_TEXT_MAX], peer[PEERNAME_STRLEN];
+	char text[CAUSE_TEXT_MAX], peer[PEER_ID_STRLEN];
 	struct reason why;
 
 	if (conn->fast_works && conn->fast_warned)
 		log_info("the fast path to %s works again",
-		    peername_format(conn->peer, peer));
+		    peer_id_format(conn->peer, peer));
 	if (conn->fast_works)
 		conn->fast_warned = false;
 	if (conn->fast_warned || !conn->overlay->fast->on ||
@@ -597,7 +597,7 @@ recv_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 	frame.len = packet->len;
 	frame.first = fast->owners[first_id];
 	frame.last = fast->owners[last_id];
-	if (frame.first == PEERNAME_UNKNOWN || frame.last == PEERNAME_UNKNOWN) {
+	if (frame.first == PEER_ID_UNKNOWN || frame.last == PEER_ID_UNKNOWN) {
 		overlay_drop(overlay, DROP_UNKNOWN_PEER);
 		return;
 	}

@@ -88,7 +88,7 @@ overlay_catch_loop(
 	bool tcp;
 
 	if (frame->len < FRAME_ETHERNET ||
-	    peername_get(frame->data + FRAME_MAC) != overlay->conf.name)
+	    peer_id_get(frame->data + FRAME_MAC) != overlay->conf.peer_id)
 		return false;
 	if (!read_endpoints(frame, &protocol, &from, &to))
 		return false;
@@ -112,17 +112,17 @@ answer_too_big(struct overlay *overlay, const struct frame *frame, uint64_t now)
 	uint8_t out[IPV6_TOO_BIG_MAX];
 	uint32_t mtu = overlay->conf.mtu;
 	struct frame error = {
-	    .data = out, .first = overlay->conf.name, .last = frame->first};
+	    .data = out, .first = overlay->conf.peer_id, .last = frame->first};
 	bool group = ipv6_is_multicast(frame);
 
 	if (!group &&
 	    mactable_lookup(overlay->macs, frame->data, now) !=
-		overlay->conf.name)
+		overlay->conf.peer_id)
 		return false;
 	if (frame->df && frame_answerable(frame))
 		error.len = frame_make_too_big(frame, mtu, out);
 	else
-		error.len = ipv6_make_too_big(frame, mtu, overlay->conf.name,
+		error.len = ipv6_make_too_big(frame, mtu, overlay->conf.peer_id,
 		    &overlay->too_big_ratelimit, now, out);
 	if (error.len == 0)
 		return false;
@@ -140,7 +140,7 @@ static void
 write_fragments(
     struct overlay *overlay, struct frame frame, uint8_t *copy, uint8_t *out)
 {
-	uint32_t id = (uint32_t)overlay->conf.name + overlay->next_ip_id++;
+	uint32_t id = (uint32_t)overlay->conf.peer_id + overlay->next_ip_id++;
 	uint32_t mtu = overlay->least_mtu;
 	size_t offset = 0, len;
 

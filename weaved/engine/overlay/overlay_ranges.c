@@ -133,12 +133,12 @@ read_ends(
 static inline bool
 owns(const struct overlay *overlay, struct range_holder *host, uint32_t addr)
 {
-	const struct range *range = host->range;
+	const struct host_range *range = host->range;
 
 	if (range != NULL && addr >= range->first && addr <= range->last)
 		return true;
 	range = ranges_find(&overlay->ranged.table, addr);
-	if (!range_is_of(range, host->name, host->key))
+	if (!range_is_of(range, host->peer_id, host->key))
 		return false;
 	host->range = range;
 	return true;
@@ -152,8 +152,8 @@ ranged_bind(const struct overlay *overlay, struct range_holder *host)
 	host->range = NULL;
 	host->listed = false;
 	for (size_t i = 0; i < table->n && host->range == NULL; i++) {
-		host->listed |= table->list[i].peer == host->name;
-		if (range_is_of(&table->list[i], host->name, host->key))
+		host->listed |= table->list[i].peer == host->peer_id;
+		if (range_is_of(&table->list[i], host->peer_id, host->key))
 			host->range = &table->list[i];
 	}
 }
@@ -165,7 +165,7 @@ overlay_set_ranges(struct overlay *overlay, const struct ranges *table)
 
 	free(overlay->ranged.table.list);
 	overlay->ranged.table = *table;
-	overlay->ranged.own.name = overlay->conf.name;
+	overlay->ranged.own.peer_id = overlay->conf.peer_id;
 	memcpy(
 	    overlay->ranged.own.key, overlay->conf.host_key, CTL_HOST_KEY_LEN);
 	ranged_bind(overlay, &overlay->ranged.own);
@@ -192,11 +192,11 @@ ranged_admit(struct overlay_conn *conn, const struct frame *frame, uint64_t now)
 	 * A frame with our peer ID as its source is forged; if we relayed it,
 	 * peers would take it for ours.
 	 */
-	if (frame->first == overlay->conf.name)
+	if (frame->first == overlay->conf.peer_id)
 		return false;
 	if (forward_is_outer_frame(frame))
 		return true;
-	if (frame->first != conn->peer || frame->last != overlay->conf.name)
+	if (frame->first != conn->peer || frame->last != overlay->conf.peer_id)
 		return false;
 	dest = read_ends(overlay, frame, &ends);
 	if (dest == DEST_NONE)
@@ -220,7 +220,7 @@ send_to(struct overlay_conn *conn, struct frame *frame, uint64_t now)
 	uint64_t hop = overlay_route_next_hop(conn->overlay, conn->peer);
 
 	frame->last = conn->peer;
-	if (hop == PEERNAME_UNKNOWN)
+	if (hop == PEER_ID_UNKNOWN)
 		overlay_drop(conn->overlay, DROP_NO_ROUTE);
 	else
 		overlay_route_send(conn->overlay, hop, frame, now);
@@ -263,8 +263,8 @@ drop_ownerless(struct overlay *overlay, uint32_t addr, uint64_t now)
  * connection must have the host key of that range.
  */
 static void
-send_to_peer(struct overlay *overlay, uint64_t peer, const struct range *range,
-    struct frame *frame, uint64_t now)
+send_to_peer(struct overlay *overlay, uint64_t peer,
+    const struct host_range *range, struct frame *frame, uint64_t now)
 {
 	struct overlay_conn *conn = overlay_conn_of_peer(overlay, peer);
 
@@ -284,8 +284,8 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = arg;
 	struct range_holder *own = &overlay->ranged.own;
-	const struct range *range = NULL;
-	uint64_t peer = PEERNAME_UNKNOWN;
+	const struct host_range *range = NULL;
+	uint64_t peer = PEER_ID_UNKNOWN;
 	struct ends ends = {0};
 	enum dest dest = read_ends(overlay, frame, &ends);
 
@@ -315,9 +315,9 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 		range = ranges_find(&overlay->ranged.table, ends.to);
 	if (range != NULL)
 		peer = range->peer;
-	if (peer == PEERNAME_UNKNOWN)
+	if (peer == PEER_ID_UNKNOWN)
 		drop_ownerless(overlay, ends.to, now);
-	else if (peer == overlay->conf.name)
+	else if (peer == overlay->conf.peer_id)
 		overlay_drop(overlay, DROP_LOCAL_LOCAL);
 	else
 		send_to_peer(overlay, peer, range, frame, now);
@@ -333,24 +333,24 @@ overlay_ranges_problems(
 
 	if (now < drop->until &&
 	    ranges_find(&overlay->ranged.table, drop->addr) == NULL)
-		report(CAUSE_RANGES_NO_OWNER, host->name, drop->addr);
+		report(CAUSE_RANGES_NO_OWNER, host->peer_id, drop->addr);
 	if (host->range == NULL)
 		report(
 		    host->listed ? CAUSE_RANGES_OTHER_KEY : CAUSE_RANGES_NONE,
-		    host->name, 0);
+		    host->peer_id, 0);
 	else if (now < host->dropped.until &&
 	    !owns(overlay, host, host->dropped.addr))
-		report(
-		    CAUSE_RANGES_LOCAL_SOURCE, host->name, host->dropped.addr);
+		report(CAUSE_RANGES_LOCAL_SOURCE, host->peer_id,
+		    host->dropped.addr);
 	OVERLAY_FOREACH(conn, overlay, by_peer) {
 		host = &conn->holder;
 		if (host->range == NULL && host->listed)
-			report(CAUSE_RANGES_OTHER_KEY, host->name, 0);
+			report(CAUSE_RANGES_OTHER_KEY, host->peer_id, 0);
 		else if (now < host->dropped.until &&
 		    !owns(overlay, host, host->dropped.addr))
-			report(CAUSE_RANGES_SOURCE, host->name,
+			report(CAUSE_RANGES_SOURCE, host->peer_id,
 			    host->dropped.addr);
 		else if (host->range == NULL)
-			report(CAUSE_RANGES_UNLISTED, host->name, 0);
+			report(CAUSE_RANGES_UNLISTED, host->peer_id, 0);
 	}
 }

@@ -172,10 +172,10 @@ overlay_flap_problem(
     const struct overlay *overlay, struct reason *why, uint64_t now)
 {
 	const struct forward_flap *flap = &overlay->forward.flap;
-	char mac[PEERNAME_STRLEN];
+	char mac[PEER_ID_STRLEN];
 
 	reason_set(why, CAUSE_NONE);
 	if (flap->moves >= FORWARD_FLAP_MOVES && now < flap->until)
 		reason_set(
-		    why, CAUSE_MAC_FLAPS, peername_format(flap->mac, mac));
+		    why, CAUSE_MAC_FLAPS, peer_id_format(flap->mac, mac));
 }

@@ -457,7 +457,7 @@ overlay_socket_send_deferred(struct lane *lane)
 
 		if (out->has_key)
 			sleeve_cipher_seal(&out->sealing, out->packet,
-			    lane->overlay->conf.name);
+			    lane->overlay->conf.peer_id);
 		/* After a failure, later packets wait, to keep the order. */
 		if (all_sent)
 			all_sent = socket_send_outgoing(out);

@@ -552,7 +552,7 @@ sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 void
 sleeve_mtu_search_ended(struct sleeve *sleeve, uint64_t now)
 {
-	char peer[PEERNAME_STRLEN];
+	char peer[PEER_ID_STRLEN];
 	uint32_t suppressed;
 
 	/*
@@ -567,7 +567,7 @@ sleeve_mtu_search_ended(struct sleeve *sleeve, uint64_t now)
 	 */
 	if (log_limit_pass(&sleeve->mtu_limit, now, &suppressed))
 		log_info("sleeve: effective MTU towards %s verified at %u",
-		    peername_format(sleeve->conf.peer, peer), sleeve->pmtu.mtu);
+		    peer_id_format(sleeve->conf.peer, peer), sleeve->pmtu.mtu);
 }
 
 /* Handles SLEEVE_MTU_VERIFIED, which answers a port test or an MTU test. */

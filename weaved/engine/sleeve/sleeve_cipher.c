@@ -151,9 +151,9 @@ sleeve_cipher_reserve(struct sleeve_cipher *cipher, unsigned count, bool df,
 
 void
 sleeve_cipher_seal(
-    struct sleeve_sealing *sealing, struct packet *packet, uint64_t name)
+    struct sleeve_sealing *sealing, struct packet *packet, uint64_t peer_id)
 {
-	sleeve_packet_seal(packet, name, &sealing->key, sealing->seqdf);
+	sleeve_packet_seal(packet, peer_id, &sealing->key, sealing->seqdf);
 	cipher_key_wipe(&sealing->key);
 }
 

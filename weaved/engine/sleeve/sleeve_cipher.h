@@ -99,7 +99,7 @@ bool sleeve_cipher_reserve(struct sleeve_cipher *cipher, unsigned count,
     bool df, struct sleeve_sealing *sealing);
 /* Encrypts as sleeve_packet_seal() does, and wipes *sealing. */
 void sleeve_cipher_seal(
-    struct sleeve_sealing *sealing, struct packet *packet, uint64_t name);
+    struct sleeve_sealing *sealing, struct packet *packet, uint64_t peer_id);
 
 /*
  * The three steps to decrypt at most PACKET_DATAGRAMS datagrams. The first

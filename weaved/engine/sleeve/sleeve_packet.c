@@ -15,9 +15,9 @@
 #include "weaved/engine/cipher/cipher_attribute.h"
 
 #define SEQ_LEN 8
-#define AT_FRAME_LEN (2 * PEERNAME_LEN) /* offset in the header of a frame */
+#define AT_FRAME_LEN (2 * PEER_ID_LEN) /* offset in the header of a frame */
 
-_Static_assert(SLEEVE_SEALED_HEADER == PEERNAME_LEN + SEQ_LEN + CIPHER_TAG_LEN,
+_Static_assert(SLEEVE_SEALED_HEADER == PEER_ID_LEN + SEQ_LEN + CIPHER_TAG_LEN,
     "header of an encrypted packet");
 
 /* Returns the text of the datagram that is being filled. */
@@ -50,8 +50,8 @@ sleeve_packet_add(
 	p = packet_append(packet, SLEEVE_FRAME_HEADER + len);
 	if (p == NULL)
 		return NULL;
-	peername_put(first, p);
-	peername_put(last, p + PEERNAME_LEN);
+	peer_id_put(first, p);
+	peer_id_put(last, p + PEER_ID_LEN);
 	be16enc(p + AT_FRAME_LEN, (uint16_t)len);
 	return p + SLEEVE_FRAME_HEADER;
 }
@@ -74,16 +74,16 @@ sleeve_packet_defer(struct packet *packet, const uint8_t *payload, size_t len)
 }
 
 void
-sleeve_packet_plain(struct packet *packet, uint64_t name)
+sleeve_packet_plain(struct packet *packet, uint64_t peer_id)
 {
 	uint8_t *p = packet->data;
 
 	for (unsigned i = 0; i < packet->count; p += packet->lens[i++])
-		peername_put(name, p);
+		peer_id_put(peer_id, p);
 }
 
 void
-sleeve_packet_seal(struct packet *packet, uint64_t name,
+sleeve_packet_seal(struct packet *packet, uint64_t peer_id,
     const struct cipher_key *key, uint64_t seqdf)
 {
 	struct cipher_packet batch[PACKET_DATAGRAMS] UNINITIALIZED;
@@ -91,8 +91,8 @@ sleeve_packet_seal(struct packet *packet, uint64_t name,
 	uint64_t field;
 
 	for (unsigned i = 0; i < packet->count; p += packet->lens[i++]) {
-		seq = p + PEERNAME_LEN;
-		peername_put(name, p);
+		seq = p + PEER_ID_LEN;
+		peer_id_put(peer_id, p);
 		field = htobe64(seqdf);
 		memcpy(seq, &field, SEQ_LEN);
 		batch[i] = (struct cipher_packet){.seqdf = seqdf++,
@@ -118,14 +118,14 @@ datagram_pull(struct sleeve_datagram *datagram, size_t len)
 }
 
 bool
-sleeve_datagram_pull_name(struct sleeve_datagram *datagram, uint64_t *name)
+sleeve_datagram_pull_name(struct sleeve_datagram *datagram, uint64_t *peer_id)
 {
-	const uint8_t *p = datagram_pull(datagram, PEERNAME_LEN);
+	const uint8_t *p = datagram_pull(datagram, PEER_ID_LEN);
 
 	if (p == NULL)
 		return false;
-	*name = peername_get(p);
-	datagram->size = datagram->len + PEERNAME_LEN;
+	*peer_id = peer_id_get(p);
+	datagram->size = datagram->len + PEER_ID_LEN;
 	return true;
 }
 
@@ -172,8 +172,8 @@ sleeve_datagram_next(
 	p = datagram_pull(datagram, SLEEVE_FRAME_HEADER);
 	if (p == NULL)
 		return -1;
-	frame->first = peername_get(p);
-	frame->last = peername_get(p + PEERNAME_LEN);
+	frame->first = peer_id_get(p);
+	frame->last = peer_id_get(p + PEER_ID_LEN);
 	frame->len = be16dec(p + AT_FRAME_LEN);
 	frame->data = datagram_pull(datagram, frame->len);
 	return frame->data == NULL ? -1 : 1;

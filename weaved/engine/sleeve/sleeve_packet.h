@@ -74,8 +74,8 @@ void sleeve_packet_defer(
  * encrypts their frames in place. The first datagram gets the sequence number
  * seqdf (which includes SLEEVE_DF), and the others get the numbers after it.
  */
-void sleeve_packet_plain(struct packet *packet, uint64_t name);
-void sleeve_packet_seal(struct packet *packet, uint64_t name,
+void sleeve_packet_plain(struct packet *packet, uint64_t peer_id);
+void sleeve_packet_seal(struct packet *packet, uint64_t peer_id,
     const struct cipher_key *key, uint64_t seqdf);
 
 /*
@@ -83,7 +83,7 @@ void sleeve_packet_seal(struct packet *packet, uint64_t name,
  * too short.
  */
 bool sleeve_datagram_pull_name(
-    struct sleeve_datagram *datagram, uint64_t *name);
+    struct sleeve_datagram *datagram, uint64_t *peer_id);
 /*
  * Decrypts at most PACKET_DATAGRAMS datagrams in place. Before that,
  * sleeve_datagram_pull_name() must have removed the sender's name from each of

@@ -93,23 +93,23 @@ struct patching {
 static bool has_valid_record(const struct topology_peer *);
 
 static void
-put_name(struct gob_encoder *enc, uint64_t name)
+put_name(struct gob_encoder *enc, uint64_t peer_id)
 {
-	bytes_put_uint(enc, name, PEERNAME_LEN);
+	bytes_put_uint(enc, peer_id, PEER_ID_LEN);
 }
 
 static const uint8_t *
 hash_of(struct topology *topo, const struct topology_peer *peer)
 {
 	return peer->checked ? peer->check
-			     : topology_peer_hash(topo, peer->name);
+			     : topology_peer_hash(topo, peer->peer_id);
 }
 
 static void
 put_entry(struct topology *topo, const struct topology_peer *peer,
     struct gob_encoder *enc)
 {
-	put_name(enc, peer->name);
+	put_name(enc, peer->peer_id);
 	bytes_put_uint(enc, peer->uid, 8);
 	bytes_put_uint(enc, peer->version, 8);
 	gob_encode_raw(enc, hash_of(topo, peer), TOPOLOGY_CHECK_LEN);
@@ -118,15 +118,15 @@ put_entry(struct topology *topo, const struct topology_peer *peer,
 static void
 put_conn(struct gob_encoder *enc, const struct topology_conn *conn)
 {
-	uint8_t bytes[PEERNAME_LEN + 1 + TOPOLOGY_ADDR_MAX];
+	uint8_t bytes[PEER_ID_LEN + 1 + TOPOLOGY_ADDR_MAX];
 	size_t len = strlen(conn->addr);
 
-	peername_put(conn->peer, bytes);
-	bytes[PEERNAME_LEN] =
+	peer_id_put(conn->peer, bytes);
+	bytes[PEER_ID_LEN] =
 	    (uint8_t)(len | (conn->outbound ? STATE_OUTBOUND : 0) |
 		(conn->established ? STATE_ESTABLISHED : 0));
-	memcpy(bytes + PEERNAME_LEN + 1, conn->addr, len);
-	gob_encode_raw(enc, bytes, PEERNAME_LEN + 1 + len);
+	memcpy(bytes + PEER_ID_LEN + 1, conn->addr, len);
+	gob_encode_raw(enc, bytes, PEER_ID_LEN + 1 + len);
 }
 
 static size_t
@@ -165,17 +165,17 @@ put_gone(
     struct gob_encoder *enc, const struct topology_peer *peer, uint64_t since)
 {
 	size_t n = count_gone(peer, since), nunique = 0;
-	uint64_t names[TOPOLOGY_GONE_MAX];
+	uint64_t peer_ids[TOPOLOGY_GONE_MAX];
 
 	for (size_t i = 0; i < n; i++)
-		names[i] = peer->gone[peer->ngone - n + i].peer;
-	sort_array(names, n, sizeof(*names), name_compare);
+		peer_ids[i] = peer->gone[peer->ngone - n + i].peer;
+	sort_array(peer_ids, n, sizeof(*peer_ids), name_compare);
 	for (size_t i = 0; i < n; i++)
-		if (nunique == 0 || names[nunique - 1] != names[i])
-			names[nunique++] = names[i];
+		if (nunique == 0 || peer_ids[nunique - 1] != peer_ids[i])
+			peer_ids[nunique++] = peer_ids[i];
 	bytes_put_uint(enc, nunique, 1);
 	for (size_t i = 0; i < nunique; i++)
-		put_name(enc, names[i]);
+		put_name(enc, peer_ids[i]);
 }
 
 static void
@@ -263,7 +263,7 @@ announced_form(const struct topology_peer *peer, uint64_t since)
 }
 
 bool
-delta_encode(struct topology *topo, const uint64_t *names, size_t count,
+delta_encode(struct topology *topo, const uint64_t *peer_ids, size_t count,
     size_t *from, bool whole, struct gob_encoder *enc)
 {
 	const struct topology_peer *peer;
@@ -272,7 +272,7 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
 	uint64_t since;
 
 	for (; *from < count; (*from)++) {
-		peer = topology_find(topo, names[*from]);
+		peer = topology_find(topo, peer_ids[*from]);
 		if (peer == NULL || !has_valid_record(peer))
 			continue;
 		before = enc->len;
@@ -298,11 +298,11 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
 static uint64_t
 take_next_name(struct reading *reading, uint64_t last)
 {
-	uint64_t name = bytes_take_uint(reading, PEERNAME_LEN);
+	uint64_t peer_id = bytes_take_uint(reading, PEER_ID_LEN);
 
-	if (reading->error == NULL && name <= last)
+	if (reading->error == NULL && peer_id <= last)
 		reading->error = "names out of order";
-	return name;
+	return peer_id;
 }
 
 /*
@@ -317,7 +317,7 @@ take_entry(struct reading *reading, struct delta_entry *entry)
 
 	if (reading->error != NULL || reading->p == reading->end)
 		return false;
-	entry->name = take_next_name(reading, entry->name);
+	entry->peer_id = take_next_name(reading, entry->peer_id);
 	entry->uid = bytes_take_uint(reading, 8);
 	entry->version = bytes_take_uint(reading, 8);
 	check = bytes_take(reading, TOPOLOGY_CHECK_LEN);
@@ -355,7 +355,7 @@ take_conn(struct reading *reading, uint64_t last, struct topology_conn *conn)
 
 /*
  * Returns false if we must ask a neighbour for the peer's whole record, because
- * we have only the peer's name, or because our copy of the record may be wrong.
+ * we have only the peer's ID, or because our copy of the record may be wrong.
  */
 static bool
 has_valid_record(const struct topology_peer *peer)
@@ -408,7 +408,8 @@ delta_wants_prune(struct topology *topo, struct delta_wants *wants)
 
 	for (; wants->count > 0; wants->count--) {
 		entry = &wants->list[wants->count - 1];
-		if (may_be_newer(topo, topology_find(topo, entry->name), entry))
+		if (may_be_newer(
+			topo, topology_find(topo, entry->peer_id), entry))
 			return true;
 	}
 	return wants->more;
@@ -564,7 +565,7 @@ add_patched(struct merging *merging, const struct delta_entry *entry,
 		add_record(merging, record);
 		return;
 	}
-	topology_mark_stale(merging->topo, record->name);
+	topology_mark_stale(merging->topo, record->peer_id);
 	want(merging, entry);
 }
 
@@ -577,13 +578,13 @@ merge_changes(struct merging *merging, struct reading *contents,
     const struct delta_entry *entry, struct topology_record *record)
 {
 	const struct topology_peer *old =
-	    topology_find(merging->topo, record->name);
+	    topology_find(merging->topo, record->peer_id);
 	struct patching patch = {.old = old};
 	size_t gone_len, nchanged;
 	uint64_t since;
 
 	since = bytes_take_uint(contents, 8);
-	gone_len = bytes_take_uint(contents, 1) * PEERNAME_LEN;
+	gone_len = bytes_take_uint(contents, 1) * PEER_ID_LEN;
 	patch.gone.p = bytes_take(contents, gone_len);
 	nchanged = bytes_take_uint(contents, 2);
 	if (contents->error != NULL)
@@ -604,8 +605,9 @@ static void
 merge_contents(struct merging *merging, struct reading *contents,
     const struct delta_entry *entry)
 {
-	struct topology_record record = {
-	    .name = entry->name, .uid = entry->uid, .version = entry->version};
+	struct topology_record record = {.peer_id = entry->peer_id,
+	    .uid = entry->uid,
+	    .version = entry->version};
 	uint64_t flags = bytes_take_uint(contents, 1);
 
 	record.has_short_id = (flags & FLAG_SHORT_ID) != 0;
@@ -634,10 +636,11 @@ merge_contents(struct merging *merging, struct reading *contents,
 static void
 merge_record(struct merging *merging, const struct delta_entry *entry)
 {
-	struct topology_record header = {
-	    .name = entry->name, .uid = entry->uid, .version = entry->version};
+	struct topology_record header = {.peer_id = entry->peer_id,
+	    .uid = entry->uid,
+	    .version = entry->version};
 	const struct topology_peer *peer =
-	    topology_find(merging->topo, entry->name);
+	    topology_find(merging->topo, entry->peer_id);
 	size_t len = bytes_take_uint(&merging->in, LENGTH_LEN);
 	struct reading contents = {.p = bytes_take(&merging->in, len)};
 
@@ -656,7 +659,7 @@ merge_record(struct merging *merging, const struct delta_entry *entry)
 			merge_contents(merging, &contents, entry);
 		else
 			want(merging, entry);
-	} else if (entry->name == merging->from && len > 0 &&
+	} else if (entry->peer_id == merging->from && len > 0 &&
 	    (*contents.p & FLAG_CHANGES) == 0) {
 		/*
 		 * The neighbour sent its own record. If our copy of that record
@@ -762,13 +765,14 @@ delta_answer(struct topology *topo, const uint8_t *list, size_t len,
 	*after = 0;
 	for (peer = topology_first(topo); peer != NULL;
 	    peer = topology_next(peer)) {
-		while (has_entry && entry.name < peer->name)
+		while (has_entry && entry.peer_id < peer->peer_id)
 			has_entry = take_entry(&in, &entry);
-		if (peer->name <= last_done)
+		if (peer->peer_id <= last_done)
 			continue;
 		before = enc->len;
 		if (!answer_peer(topo, peer,
-			has_entry && entry.name == peer->name ? &entry : NULL,
+			has_entry && entry.peer_id == peer->peer_id ? &entry
+								    : NULL,
 			enc))
 			return false;
 		if (enc->len - start > TOPOLOGY_UPDATE_MAX) {
@@ -776,7 +780,7 @@ delta_answer(struct topology *topo, const uint8_t *list, size_t len,
 			*after = last_done;
 			break;
 		}
-		last_done = peer->name;
+		last_done = peer->peer_id;
 	}
 	return in.error == NULL;
 }

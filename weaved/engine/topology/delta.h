@@ -36,7 +36,7 @@ enum delta_kind {
  * equal entries, their copies are equal, too.
  */
 struct delta_entry {
-	uint64_t name;
+	uint64_t peer_id;
 	uint64_t uid;
 	uint64_t version;
 	uint8_t check[TOPOLOGY_CHECK_LEN]; /* topology_hash() */
@@ -56,7 +56,7 @@ struct delta_wants {
  * encodes only which version of the record we have. If "whole" is set, always
  * encodes whole records. The array "names" must be in ascending order.
  */
-bool delta_encode(struct topology *topo, const uint64_t *names, size_t count,
+bool delta_encode(struct topology *topo, const uint64_t *peer_ids, size_t count,
     size_t *from, bool whole, struct gob_encoder *enc);
 /*
  * Like topology_merge(), for records from delta_encode() or delta_answer(). If

@@ -26,7 +26,7 @@
 
 /* The routes for the broadcasts of one source. */
 struct hops {
-	uint64_t *names; /* our next hops for the broadcasts of one source */
+	uint64_t *peer_ids; /* our next hops for the broadcasts of one source */
 	size_t count;
 	bool computed; /* "names" and "count" are valid */
 	/*
@@ -46,7 +46,7 @@ struct graph {
 };
 
 struct table {
-	uint64_t *names; /* name of the peer with each number */
+	uint64_t *peer_ids; /* name of the peer with each number */
 	size_t npeers;
 	size_t words; /* length of each set of peers, in 64-bit words */
 	uint32_t self; /* number of this host */
@@ -161,7 +161,7 @@ table_free(struct table *table)
 		return;
 	for (int g = 0; g < ROUTES_GRAPHS; g++)
 		graph_free(&table->graphs[g], table->npeers);
-	free(table->names);
+	free(table->peer_ids);
 	free(table->edited);
 	free(table->claims);
 	free(table);
@@ -172,7 +172,7 @@ graph_free(struct graph *graph, size_t npeers)
 {
 	if (graph->broadcasts != NULL)
 		for (size_t i = 0; i < npeers; i++) {
-			free(graph->broadcasts[i].names);
+			free(graph->broadcasts[i].peer_ids);
 			free(graph->broadcasts[i].chain);
 		}
 	free(graph->broadcasts);
@@ -209,7 +209,7 @@ static bool
 same_peers(const struct table *a, const struct table *b)
 {
 	return a->npeers == b->npeers &&
-	    memcmp(a->names, b->names, a->npeers * sizeof(uint64_t)) == 0;
+	    memcmp(a->peer_ids, b->peer_ids, a->npeers * sizeof(uint64_t)) == 0;
 }
 
 /* Sets the edges of all peers. */
@@ -254,11 +254,11 @@ static bool
 table_fill(
     struct table *table, const struct table *old, const struct topology *topo)
 {
-	table->names = topology_names(topo, &table->npeers);
+	table->peer_ids = topology_peer_ids(topo, &table->npeers);
 	table->words = (table->npeers + WORD_BITS - 1) / WORD_BITS;
-	if (table->names == NULL || !table_alloc(table))
+	if (table->peer_ids == NULL || !table_alloc(table))
 		return false;
-	table->self = table_find(table, topology_self(topo)->name);
+	table->self = table_find(table, topology_self(topo)->peer_id);
 	if (old != NULL && same_peers(old, table))
 		graphs_update(table, old, topo);
 	else
@@ -274,15 +274,15 @@ table_fill(
  * peer among those with the numbers from "low" on.
  */
 static uint32_t
-find_from(const struct table *table, uint64_t name, size_t low)
+find_from(const struct table *table, uint64_t peer_id, size_t low)
 {
 	size_t high = table->npeers, middle;
 
 	while (low < high) {
 		middle = low + (high - low) / 2;
-		if (table->names[middle] == name)
+		if (table->peer_ids[middle] == peer_id)
 			return (uint32_t)middle;
-		if (table->names[middle] < name)
+		if (table->peer_ids[middle] < peer_id)
 			low = middle + 1;
 		else
 			high = middle;
@@ -291,14 +291,14 @@ find_from(const struct table *table, uint64_t name, size_t low)
 }
 
 static uint32_t
-table_find(const struct table *table, uint64_t name)
+table_find(const struct table *table, uint64_t peer_id)
 {
-	return find_from(table, name, 0);
+	return find_from(table, peer_id, 0);
 }
 
 /*
  * Sets an edge for each connection that this peer reports. The connections and
- * the table are both sorted by the peers' names. So the search for the next
+ * the table are both sorted by the peers' IDs. So the search for the next
  * connection's peer begins right after the peer that was found last.
  */
 static void
@@ -315,7 +315,7 @@ fill_edges(
 	memset(claims, 0, table->words * sizeof(uint64_t));
 	for (size_t i = 0; i < peer->nconns; i++) {
 		conn = &peer->conns[i];
-		far = low < table->npeers && table->names[low] == conn->peer
+		far = low < table->npeers && table->peer_ids[low] == conn->peer
 		    ? low
 		    : find_from(table, conn->peer, low);
 		if (far == NOBODY)
@@ -527,7 +527,7 @@ routes_prefer_near(
 
 	for (peer = set_next(own, table->words, 0); peer != NOBODY;
 	    peer = set_next(own, table->words, peer + 1))
-		distances[peer] = distance(arg, table->names[peer]);
+		distances[peer] = distance(arg, table->peer_ids[peer]);
 	for (peer = 0; peer < table->npeers; peer++) {
 		hop = &graph->next[peer];
 		if (*hop == NOBODY || *hop == peer || distances[*hop] == 0)
@@ -581,13 +581,13 @@ hops_store(struct hops *hops, const struct table *table, const uint64_t *set)
 
 	for (size_t i = 0; i < table->words; i++)
 		count += (size_t)__builtin_popcountll(set[i]);
-	hops->names = calloc(count + 1, sizeof(uint64_t));
+	hops->peer_ids = calloc(count + 1, sizeof(uint64_t));
 	hops->count = 0;
-	if (hops->names == NULL)
+	if (hops->peer_ids == NULL)
 		return false;
 	for (uint32_t peer = set_next(set, table->words, 0); peer != NOBODY;
 	    peer = set_next(set, table->words, peer + 1))
-		hops->names[hops->count++] = table->names[peer];
+		hops->peer_ids[hops->count++] = table->peer_ids[peer];
 	return true;
 }
 
@@ -648,7 +648,7 @@ routes_broadcast(struct routes *routes, enum routes_graph g, uint64_t source,
 		if (!broadcast_fill(routes, &table->graphs[g], peer, cached))
 			return 0;
 	}
-	*hops = cached->names;
+	*hops = cached->peer_ids;
 	return cached->count;
 }
 
@@ -730,13 +730,13 @@ routes_any_behind(struct routes *routes, uint64_t source, uint64_t hop,
 	    (hops->chain = chain_new(routes, root)) == NULL)
 		return true;
 	for (; peer != CHAIN_END; peer = hops->chain[peer])
-		if (test(arg, table->names[peer]))
+		if (test(arg, table->peer_ids[peer]))
 			return true;
 	return false;
 }
 
 bool
-routes_detour(const struct routes *routes, uint64_t name,
+routes_detour(const struct routes *routes, uint64_t peer_id,
     bool (*usable)(void *, uint64_t), void *arg)
 {
 	const struct table *table = routes->table;
@@ -744,7 +744,7 @@ routes_detour(const struct routes *routes, uint64_t name,
 	uint32_t peer;
 	bool found;
 
-	if (table == NULL || (peer = table_find(table, name)) == NOBODY ||
+	if (table == NULL || (peer = table_find(table, peer_id)) == NOBODY ||
 	    !search_begin(&search, table, &table->graphs[ROUTES_ESTABLISHED],
 		table->self))
 		return false;
@@ -755,7 +755,7 @@ routes_detour(const struct routes *routes, uint64_t name,
 	search_expand(&search, table->self);
 	for (uint32_t i = set_next(search.next, table->words, 0); i != NOBODY;
 	    i = set_next(search.next, table->words, i + 1)) {
-		if (i != peer && usable(arg, table->names[i]))
+		if (i != peer && usable(arg, table->peer_ids[i]))
 			continue;
 		set_remove(search.seen, i);
 		set_remove(search.next, i);
@@ -766,25 +766,27 @@ routes_detour(const struct routes *routes, uint64_t name,
 }
 
 bool
-routes_reaches(const struct routes *routes, enum routes_graph g, uint64_t name)
+routes_reaches(
+    const struct routes *routes, enum routes_graph g, uint64_t peer_id)
 {
 	const struct table *table = routes->table;
 	uint32_t peer;
 
-	return table != NULL && (peer = table_find(table, name)) != NOBODY &&
+	return table != NULL && (peer = table_find(table, peer_id)) != NOBODY &&
 	    set_has(table->graphs[g].reached, peer);
 }
 
 uint64_t
-routes_unicast(const struct routes *routes, enum routes_graph g, uint64_t name)
+routes_unicast(
+    const struct routes *routes, enum routes_graph g, uint64_t peer_id)
 {
 	const struct table *table = routes->table;
 	uint32_t peer, hop;
 
-	if (table == NULL || (peer = table_find(table, name)) == NOBODY)
-		return PEERNAME_UNKNOWN;
+	if (table == NULL || (peer = table_find(table, peer_id)) == NOBODY)
+		return PEER_ID_UNKNOWN;
 	hop = table->graphs[g].next[peer];
-	return hop == NOBODY ? PEERNAME_UNKNOWN : table->names[hop];
+	return hop == NOBODY ? PEER_ID_UNKNOWN : table->peer_ids[hop];
 }
 
 /*
@@ -821,7 +823,7 @@ hop_weights(const struct table *table, uint64_t except, uint32_t *weights,
 		if (set_has(graph->reached, i))
 			(*reached)++;
 		if (graph->next[i] == NOBODY ||
-		    table->names[graph->next[i]] == except)
+		    table->peer_ids[graph->next[i]] == except)
 			continue;
 		weights[graph->next[i]]++;
 		total++;
@@ -837,18 +839,18 @@ static uint64_t
 hop_draw(const struct table *table, uint32_t *weights, uint32_t *total,
     uint32_t ticket)
 {
-	uint64_t name = PEERNAME_UNKNOWN;
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 
 	for (size_t i = 0; i < table->npeers; i++) {
 		if (ticket < weights[i]) {
-			name = table->names[i];
+			peer_id = table->peer_ids[i];
 			*total -= weights[i];
 			weights[i] = 0;
 			break;
 		}
 		ticket -= weights[i];
 	}
-	return name;
+	return peer_id;
 }
 
 size_t

@@ -49,18 +49,18 @@ void routes_tick(struct routes *routes, uint64_t now);
  * Returns true if the peer "name" can be reached in this graph or is this host.
  */
 bool routes_reaches(
-    const struct routes *routes, enum routes_graph graph, uint64_t name);
+    const struct routes *routes, enum routes_graph graph, uint64_t peer_id);
 /*
  * Returns the next hop towards the peer "name", or 0 if there is no route or if
  * the peer is this host. Takes O(log n).
  */
 uint64_t routes_unicast(
-    const struct routes *routes, enum routes_graph graph, uint64_t name);
+    const struct routes *routes, enum routes_graph graph, uint64_t peer_id);
 /*
  * Returns true if frames can reach the peer "name" by way of another neighbour.
  * Tries only the neighbours for which usable() returns true.
  */
-bool routes_detour(const struct routes *routes, uint64_t name,
+bool routes_detour(const struct routes *routes, uint64_t peer_id,
     bool (*usable)(void *arg, uint64_t neighbour), void *arg);
 /*
  * Finds the neighbours to which we must pass on a broadcast. "source" is the

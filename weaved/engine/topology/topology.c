@@ -22,31 +22,31 @@
 int
 peer_compare(const struct topology_peer *a, const struct topology_peer *b)
 {
-	return a->name < b->name ? -1 : a->name > b->name;
+	return a->peer_id < b->peer_id ? -1 : a->peer_id > b->peer_id;
 }
 
 RB_GENERATE(peer_tree, topology_peer, entry, peer_compare);
 
 struct topology_peer *
-topology_peer_find(const struct topology *topo, uint64_t name)
+topology_peer_find(const struct topology *topo, uint64_t peer_id)
 {
 	struct topology_peer *peer = RB_ROOT(&topo->peers);
 
-	while (peer != NULL && peer->name != name)
-		peer = name < peer->name ? RB_LEFT(peer, entry)
-					 : RB_RIGHT(peer, entry);
+	while (peer != NULL && peer->peer_id != peer_id)
+		peer = peer_id < peer->peer_id ? RB_LEFT(peer, entry)
+					       : RB_RIGHT(peer, entry);
 	return peer;
 }
 
 struct topology_peer *
-topology_peer_new(struct topology *topo, uint64_t name)
+topology_peer_new(struct topology *topo, uint64_t peer_id)
 {
 	struct topology_peer *peer;
 
 	if (topo->npeers == TOPOLOGY_PEERS_MAX ||
 	    (peer = calloc(1, sizeof(*peer))) == NULL)
 		return NULL;
-	peer->name = name;
+	peer->peer_id = peer_id;
 	peer->edited = ++topo->changes;
 	RB_INSERT(peer_tree, &topo->peers, peer);
 	topo->npeers++;
@@ -67,7 +67,7 @@ topology_peer_remove(struct topology *topo, struct topology_peer *peer)
 }
 
 struct topology *
-topology_new(uint64_t name, const char *nickname, uint64_t uid,
+topology_new(uint64_t peer_id, const char *nickname, uint64_t uid,
     topology_random random, void *arg)
 {
 	struct topology *topo;
@@ -78,7 +78,7 @@ topology_new(uint64_t name, const char *nickname, uint64_t uid,
 	topo->random = random;
 	topo->arg = arg;
 	crypto_shorthash_keygen(topo->noop_key);
-	if ((topo->self = topology_peer_new(topo, name)) == NULL) {
+	if ((topo->self = topology_peer_new(topo, peer_id)) == NULL) {
 		free(topo);
 		return NULL;
 	}
@@ -109,9 +109,9 @@ topology_self(const struct topology *topo)
 }
 
 const struct topology_peer *
-topology_find(const struct topology *topo, uint64_t name)
+topology_find(const struct topology *topo, uint64_t peer_id)
 {
-	return topology_peer_find(topo, name);
+	return topology_peer_find(topo, peer_id);
 }
 
 const struct topology_peer *
@@ -160,19 +160,20 @@ topology_changes(const struct topology *topo)
 }
 
 struct topology_conn *
-topology_peer_conn(const struct topology_peer *peer, uint64_t name)
+topology_peer_conn(const struct topology_peer *peer, uint64_t peer_id)
 {
-	size_t i = ARRAY_LOWER_BOUND_BY(peer->conns, peer->nconns, peer, name);
+	size_t i =
+	    ARRAY_LOWER_BOUND_BY(peer->conns, peer->nconns, peer, peer_id);
 
-	if (i == peer->nconns || peer->conns[i].peer != name)
+	if (i == peer->nconns || peer->conns[i].peer != peer_id)
 		return NULL;
 	return &peer->conns[i];
 }
 
 const struct topology_conn *
-topology_conn_find(const struct topology_peer *peer, uint64_t name)
+topology_conn_find(const struct topology_peer *peer, uint64_t peer_id)
 {
-	return topology_peer_conn(peer, name);
+	return topology_peer_conn(peer, peer_id);
 }
 
 void
@@ -219,7 +220,8 @@ gone_forget(struct topology_peer *peer, size_t n)
 }
 
 void
-topology_gone_add(struct topology_peer *peer, uint64_t name, uint64_t version)
+topology_gone_add(
+    struct topology_peer *peer, uint64_t peer_id, uint64_t version)
 {
 	size_t old = 0;
 
@@ -238,7 +240,7 @@ topology_gone_add(struct topology_peer *peer, uint64_t name, uint64_t version)
 			old++;
 		gone_forget(peer, old > 0 ? old : TOPOLOGY_GONE_MAX / 2);
 	}
-	peer->gone[peer->ngone].peer = name;
+	peer->gone[peer->ngone].peer = peer_id;
 	peer->gone[peer->ngone++].version = version;
 }
 
@@ -250,7 +252,7 @@ topology_connect(
 	struct topology_conn *conns;
 	size_t i;
 
-	if (self->nconns == TOPOLOGY_CONNS_MAX || peer == PEERNAME_UNKNOWN ||
+	if (self->nconns == TOPOLOGY_CONNS_MAX || peer == PEER_ID_UNKNOWN ||
 	    topology_peer_conn(self, peer) != NULL)
 		return false;
 	if (topology_peer_find(topo, peer) == NULL &&
@@ -313,14 +315,14 @@ topology_set_nickname(struct topology *topo, const char *nickname)
 }
 
 const struct topology_peer *
-topology_add(struct topology *topo, uint64_t name, const char *nickname,
+topology_add(struct topology *topo, uint64_t peer_id, const char *nickname,
     uint64_t uid, bool has_short_id, uint16_t short_id)
 {
-	struct topology_peer *peer = topology_peer_find(topo, name);
+	struct topology_peer *peer = topology_peer_find(topo, peer_id);
 	bool had_short_id;
 
 	if (peer == NULL)
-		peer = topology_peer_new(topo, name);
+		peer = topology_peer_new(topo, peer_id);
 	if (peer == NULL || peer == topo->self || peer->uid != 0)
 		return peer;
 	topology_begin_change(topo, peer);
@@ -337,9 +339,9 @@ topology_add(struct topology *topo, uint64_t name, const char *nickname,
 }
 
 bool
-topology_hold(struct topology *topo, uint64_t name)
+topology_hold(struct topology *topo, uint64_t peer_id)
 {
-	struct topology_peer *peer = topology_peer_find(topo, name);
+	struct topology_peer *peer = topology_peer_find(topo, peer_id);
 
 	if (peer == NULL)
 		return false;
@@ -348,9 +350,9 @@ topology_hold(struct topology *topo, uint64_t name)
 }
 
 void
-topology_release(struct topology *topo, uint64_t name)
+topology_release(struct topology *topo, uint64_t peer_id)
 {
-	struct topology_peer *peer = topology_peer_find(topo, name);
+	struct topology_peer *peer = topology_peer_find(topo, peer_id);
 
 	if (peer != NULL && peer->held > 0)
 		peer->held--;
@@ -364,8 +366,8 @@ topology_short_id_claim(struct topology *topo, const struct topology_peer *peer)
 	if (!peer->has_short_id || peer->short_id >= SHORT_IDS)
 		return;
 	owner = topo->owners[peer->short_id];
-	if (owner == PEERNAME_UNKNOWN || peer->name < owner)
-		topo->owners[peer->short_id] = peer->name;
+	if (owner == PEER_ID_UNKNOWN || peer->peer_id < owner)
+		topo->owners[peer->short_id] = peer->peer_id;
 }
 
 /* Of the peers that claim a short id, the lowest peer ID owns it. */
@@ -382,7 +384,7 @@ topology_short_ids_update(struct topology *topo)
 uint64_t
 topology_short_id_owner(const struct topology *topo, uint16_t short_id)
 {
-	return short_id < SHORT_IDS ? topo->owners[short_id] : PEERNAME_UNKNOWN;
+	return short_id < SHORT_IDS ? topo->owners[short_id] : PEER_ID_UNKNOWN;
 }
 
 /*
@@ -397,11 +399,11 @@ short_id_draw(struct topology *topo, uint16_t *id)
 
 	for (int i = 0; i < SHORT_ID_DRAWS; i++) {
 		*id = (uint16_t)topo->random(topo->arg, SHORT_IDS);
-		if (topo->owners[*id] == PEERNAME_UNKNOWN)
+		if (topo->owners[*id] == PEER_ID_UNKNOWN)
 			return true;
 	}
 	for (uint16_t i = 0; i < SHORT_IDS; i++)
-		if (topo->owners[i] == PEERNAME_UNKNOWN)
+		if (topo->owners[i] == PEER_ID_UNKNOWN)
 			free_ids[nfree++] = i;
 	if (nfree == 0)
 		return false;
@@ -416,7 +418,7 @@ topology_resolve_short_id(struct topology *topo)
 	uint16_t id = 0;
 	bool found;
 
-	if (self->has_short_id && topo->owners[self->short_id] == self->name)
+	if (self->has_short_id && topo->owners[self->short_id] == self->peer_id)
 		return false;
 	found = short_id_draw(topo, &id);
 	if (!found && !self->has_short_id)
@@ -444,9 +446,9 @@ topology_hash(uint64_t uid, bool has_short_id,
 }
 
 const uint8_t *
-topology_peer_hash(struct topology *topo, uint64_t name)
+topology_peer_hash(struct topology *topo, uint64_t peer_id)
 {
-	struct topology_peer *peer = topology_peer_find(topo, name);
+	struct topology_peer *peer = topology_peer_find(topo, peer_id);
 
 	if (!peer->checked)
 		topology_hash(peer->uid, peer->has_short_id, peer->conns,
@@ -456,9 +458,9 @@ topology_peer_hash(struct topology *topo, uint64_t name)
 }
 
 void
-topology_mark_stale(struct topology *topo, uint64_t name)
+topology_mark_stale(struct topology *topo, uint64_t peer_id)
 {
-	struct topology_peer *peer = topology_peer_find(topo, name);
+	struct topology_peer *peer = topology_peer_find(topo, peer_id);
 
 	if (peer == NULL || peer->stale)
 		return;
@@ -467,18 +469,18 @@ topology_mark_stale(struct topology *topo, uint64_t name)
 }
 
 uint64_t *
-topology_names(const struct topology *topo, size_t *count)
+topology_peer_ids(const struct topology *topo, size_t *count)
 {
 	const struct topology_peer *peer;
-	uint64_t *names;
+	uint64_t *peer_ids;
 
 	*count = 0;
-	if ((names = calloc(topo->npeers, sizeof(*names))) == NULL)
+	if ((peer_ids = calloc(topo->npeers, sizeof(*peer_ids))) == NULL)
 		return NULL;
 	for (peer = topology_first(topo); peer != NULL;
 	    peer = topology_next(peer))
-		names[(*count)++] = peer->name;
-	return names;
+		peer_ids[(*count)++] = peer->peer_id;
+	return peer_ids;
 }
 
 /*
@@ -486,7 +488,7 @@ topology_names(const struct topology *topo, size_t *count)
  * can keep a real peer from joining by filling the table with invented ones.
  */
 bool
-topology_evict(struct topology *topo, uint64_t *name)
+topology_evict(struct topology *topo, uint64_t *peer_id)
 {
 	struct topology_peer *peer, *victim = NULL;
 	uint32_t seen = 0;
@@ -499,7 +501,7 @@ topology_evict(struct topology *topo, uint64_t *name)
 			victim = peer;
 	if (victim == NULL)
 		return false;
-	*name = victim->name;
+	*peer_id = victim->peer_id;
 	topology_peer_remove(topo, victim);
 	topology_short_ids_update(topo);
 	return true;

@@ -66,8 +66,8 @@ struct topology_gone {
 
 struct topology_peer {
 	RB_ENTRY(topology_peer) entry;
-	uint64_t name;
-	/* random id of the peer's process; 0 if we know only the peer's name */
+	uint64_t peer_id;
+	/* random id of the peer's process; 0 if we know only the peer's ID */
 	uint64_t uid;
 	uint64_t version;
 	uint16_t short_id;
@@ -126,8 +126,8 @@ typedef uint32_t (*topology_random)(void *arg, uint32_t bound);
  * The new topology contains only this host, at version 0, with a random short
  * id. Returns NULL if there is no memory.
  */
-struct topology *topology_new(uint64_t name, const char *nickname, uint64_t uid,
-    topology_random random, void *arg);
+struct topology *topology_new(uint64_t peer_id, const char *nickname,
+    uint64_t uid, topology_random random, void *arg);
 void topology_free(struct topology *topo);
 
 /*
@@ -136,7 +136,7 @@ void topology_free(struct topology *topo);
  */
 const struct topology_peer *topology_self(const struct topology *topo);
 const struct topology_peer *topology_find(
-    const struct topology *topo, uint64_t name);
+    const struct topology *topo, uint64_t peer_id);
 /* Peers come in ascending order of names, with NULL at the end. */
 const struct topology_peer *topology_first(const struct topology *topo);
 const struct topology_peer *topology_next(const struct topology_peer *peer);
@@ -148,7 +148,7 @@ size_t topology_count_edges(const struct topology *topo);
  */
 uint64_t topology_changes(const struct topology *topo);
 const struct topology_conn *topology_conn_find(
-    const struct topology_peer *peer, uint64_t name);
+    const struct topology_peer *peer, uint64_t peer_id);
 
 /*
  * These functions change our own record. Each change raises its version by one.
@@ -168,11 +168,12 @@ void topology_set_nickname(struct topology *topo, const char *nickname);
  * with version 0. If we already know more of this peer than its name, keeps the
  * record that we have. Returns NULL if the peer does not fit.
  */
-const struct topology_peer *topology_add(struct topology *topo, uint64_t name,
-    const char *nickname, uint64_t uid, bool has_short_id, uint16_t short_id);
+const struct topology_peer *topology_add(struct topology *topo,
+    uint64_t peer_id, const char *nickname, uint64_t uid, bool has_short_id,
+    uint16_t short_id);
 /* A held peer is not garbage-collected. Each hold needs a release. */
-bool topology_hold(struct topology *topo, uint64_t name);
-void topology_release(struct topology *topo, uint64_t name);
+bool topology_hold(struct topology *topo, uint64_t peer_id);
+void topology_release(struct topology *topo, uint64_t peer_id);
 
 /* The result of a merge. Free it with topology_update_free(). */
 struct topology_update {
@@ -204,7 +205,7 @@ struct topology_update {
 
 /*
  * Decodes and merges a payload. "from" is the neighbour that sent the payload,
- * or PEERNAME_UNKNOWN. Records that do not fit in the table are left out and
+ * or PEER_ID_UNKNOWN. Records that do not fit in the table are left out and
  * counted. If the payload is bad, for example too long, changes nothing, writes
  * the reason to "cause" and returns false. The connection must then end.
  */
@@ -233,19 +234,19 @@ void topology_hash(uint64_t uid, bool has_short_id,
     const struct topology_conn *conns, size_t nconns,
     uint8_t check[TOPOLOGY_CHECK_LEN]);
 /* Returns the hash of a known peer's record. */
-const uint8_t *topology_peer_hash(struct topology *topo, uint64_t name);
+const uint8_t *topology_peer_hash(struct topology *topo, uint64_t peer_id);
 /*
  * Marks our record of this peer as possibly wrong. We then leave it out of the
  * list of records that we send to neighbours, so that they send us the whole
  * record.
  */
-void topology_mark_stale(struct topology *topo, uint64_t name);
+void topology_mark_stale(struct topology *topo, uint64_t peer_id);
 
 /*
  * Returns an array of all names in ascending order, or NULL if there is no
  * memory. The caller must free the array.
  */
-uint64_t *topology_names(const struct topology *topo, size_t *count);
+uint64_t *topology_peer_ids(const struct topology *topo, size_t *count);
 /*
  * Encodes the records of the peers in the array "names", beginning with
  * names[*from]. The caller must have initialised enc. Stops at
@@ -253,11 +254,11 @@ uint64_t *topology_names(const struct topology *topo, size_t *count);
  * this again until *from equals "count". Unknown names are skipped. Returns
  * false if there is no memory.
  */
-bool topology_encode(const struct topology *topo, const uint64_t *names,
+bool topology_encode(const struct topology *topo, const uint64_t *peer_ids,
     size_t count, size_t *from, struct gob_encoder *enc);
 
 /* Returns true if frames can reach this peer now. */
-bool topology_reaches(struct topology *topo, uint64_t name);
+bool topology_reaches(struct topology *topo, uint64_t peer_id);
 /*
  * Sets the field "hops" of all peers: the number of connections on the shortest
  * path to the peer, or UINT_MAX if there is none.
@@ -267,13 +268,13 @@ void topology_measure(struct topology *topo);
  * Returns true if frames could reach this neighbour through others, without our
  * own connection to it.
  */
-bool topology_is_redundant(struct topology *topo, uint64_t name);
+bool topology_is_redundant(struct topology *topo, uint64_t peer_id);
 /*
  * If the table is full, evicts a peer that is not held (see topology_hold()) in
  * favour of a new neighbour, and sets *name to the name of the removed peer.
  * Returns false if none was removed.
  */
-bool topology_evict(struct topology *topo, uint64_t *name);
+bool topology_evict(struct topology *topo, uint64_t *peer_id);
 /*
  * Removes peers that are neither reachable nor held (see topology_hold()), and
  * returns their number. Sets *removed to an array of their names, which the
@@ -281,7 +282,7 @@ bool topology_evict(struct topology *topo, uint64_t *name);
  */
 size_t topology_collect(struct topology *topo, uint64_t **removed);
 
-/* Returns the owner of a short id, or PEERNAME_UNKNOWN. */
+/* Returns the owner of a short id, or PEER_ID_UNKNOWN. */
 uint64_t topology_short_id_owner(
     const struct topology *topo, uint16_t short_id);
 /*
@@ -293,7 +294,7 @@ bool topology_resolve_short_id(struct topology *topo);
 
 /* One decoded peer. Public for tests and fuzzing. */
 struct topology_record {
-	uint64_t name;
+	uint64_t peer_id;
 	uint64_t uid;
 	uint64_t version;
 	uint16_t short_id;

@@ -8,7 +8,7 @@
 #include "weaved/engine/topology/topology.h"
 
 static const struct gob_field peer_fields[] = {
-    {"NameByte", &gob_bytes, GOB_AT(topology_record, name)},
+    {"NameByte", &gob_bytes, GOB_AT(topology_record, peer_id)},
     {"NickName", &gob_string, GOB_AT(topology_record, nickname)},
     {"UID", &gob_uint, GOB_AT(topology_record, uid)},
     {"Version", &gob_uint, GOB_AT(topology_record, version)},
@@ -88,7 +88,7 @@ conn_compare(const void *a, const void *b)
 
 /*
  * Sorts the connections by peer and keeps one for each peer. Connections
- * without a peer's name are dropped and their memory is freed, because a
+ * without a peer's ID are dropped and their memory is freed, because a
  * message can hold very many of them, at one byte each.
  */
 static void
@@ -99,7 +99,7 @@ conns_sort_unique(struct topology_record *record)
 
 	sort_array(conns, record->nconns, sizeof(*conns), conn_compare);
 	for (size_t i = 0; i < record->nconns; i++)
-		if (conns[i].peer != PEERNAME_UNKNOWN &&
+		if (conns[i].peer != PEER_ID_UNKNOWN &&
 		    (n == 0 || conns[n - 1].peer != conns[i].peer))
 			conns[n++] = conns[i];
 	if (n < record->nconns && n > 0 &&
@@ -188,7 +188,7 @@ topology_records_free(struct topology_record *records, size_t count)
 static void
 encode_peer(struct gob_encoder *enc, const struct topology_peer *peer)
 {
-	struct topology_record record = {.name = peer->name,
+	struct topology_record record = {.peer_id = peer->peer_id,
 	    .uid = peer->uid,
 	    .version = peer->version,
 	    .short_id = peer->short_id,
@@ -207,14 +207,14 @@ encode_peer(struct gob_encoder *enc, const struct topology_peer *peer)
 }
 
 bool
-topology_encode(const struct topology *topo, const uint64_t *names,
+topology_encode(const struct topology *topo, const uint64_t *peer_ids,
     size_t count, size_t *from, struct gob_encoder *enc)
 {
 	const struct topology_peer *peer;
 	size_t start = enc->len, before;
 
 	for (; *from < count; (*from)++) {
-		if ((peer = topology_find(topo, names[*from])) == NULL)
+		if ((peer = topology_find(topo, peer_ids[*from])) == NULL)
 			continue;
 		before = enc->len;
 		encode_peer(enc, peer);

@@ -36,13 +36,14 @@ RB_PROTOTYPE(peer_tree, topology_peer, entry, peer_compare)
 
 /* Like topology_find(), but the caller can change the peer. */
 struct topology_peer *topology_peer_find(
-    const struct topology *topo, uint64_t name);
+    const struct topology *topo, uint64_t peer_id);
 /* Adds a placeholder for a name that is not known yet. */
-struct topology_peer *topology_peer_new(struct topology *topo, uint64_t name);
+struct topology_peer *topology_peer_new(
+    struct topology *topo, uint64_t peer_id);
 void topology_peer_remove(struct topology *topo, struct topology_peer *peer);
 /* Like topology_conn_find(), but the caller can change the connection. */
 struct topology_conn *topology_peer_conn(
-    const struct topology_peer *peer, uint64_t name);
+    const struct topology_peer *peer, uint64_t peer_id);
 
 /* Call this before the peer's record changes. */
 void topology_begin_change(struct topology *topo, struct topology_peer *peer);
@@ -53,7 +54,7 @@ void topology_raise_version(struct topology *topo);
  * "version" is the first version of the record without that connection.
  */
 void topology_gone_add(
-    struct topology_peer *peer, uint64_t name, uint64_t version);
+    struct topology_peer *peer, uint64_t peer_id, uint64_t version);
 
 /*
  * Updates the owner of a short id that the peer has now, if it had none before.

@@ -145,7 +145,7 @@ record_hostile(const struct merge *merge, const struct topology_peer *peer,
 	if (peer == NULL || (peer->uid == 0 && peer->version == 0))
 		return false;
 	/* A neighbour is trusted about itself. */
-	if (record->name == merge->from)
+	if (record->peer_id == merge->from)
 		return false;
 	return far_ahead(record->version, peer->version);
 }
@@ -155,8 +155,8 @@ static bool
 record_usable(const struct merge *merge, const struct topology_peer *peer,
     const struct topology_record *record)
 {
-	return record->name != PEERNAME_UNKNOWN && peer != merge->topo->self &&
-	    !record_hostile(merge, peer, record);
+	return record->peer_id != PEER_ID_UNKNOWN &&
+	    peer != merge->topo->self && !record_hostile(merge, peer, record);
 }
 
 /*
@@ -167,11 +167,11 @@ record_usable(const struct merge *merge, const struct topology_peer *peer,
  * and the neighbour only passed it on.
  */
 static const char *
-create_placeholder(struct merge *merge, uint64_t name, bool accept_next)
+create_placeholder(struct merge *merge, uint64_t peer_id, bool accept_next)
 {
 	struct topology_peer *peer;
 
-	if (topology_peer_find(merge->topo, name) != NULL)
+	if (topology_peer_find(merge->topo, peer_id) != NULL)
 		return NULL;
 	if (merge->topo->npeers == TOPOLOGY_PEERS_MAX) {
 		merge->left_out++;
@@ -180,10 +180,10 @@ create_placeholder(struct merge *merge, uint64_t name, bool accept_next)
 	if (merge->created == NULL)
 		merge->created = calloc(TOPOLOGY_PEERS_MAX, sizeof(uint64_t));
 	if (merge->created == NULL ||
-	    (peer = topology_peer_new(merge->topo, name)) == NULL)
+	    (peer = topology_peer_new(merge->topo, peer_id)) == NULL)
 		return "out of memory";
 	peer->accept_next = accept_next;
-	merge->created[merge->ncreated++] = name;
+	merge->created[merge->ncreated++] = peer_id;
 	return NULL;
 }
 
@@ -196,7 +196,7 @@ static const char *
 create_far_ends(struct merge *merge, const struct topology_record *record)
 {
 	const struct topology_peer *peer =
-	    topology_peer_find(merge->topo, record->name);
+	    topology_peer_find(merge->topo, record->peer_id);
 	const char *error = NULL;
 
 	if (peer == NULL || !record_wanted(peer, record) ||
@@ -227,13 +227,14 @@ merge_prepare(struct merge *merge)
 	for (size_t i = 0; i < merge->count && error == NULL; i++) {
 		const struct topology_record *record = &merge->records[i];
 		struct topology_peer *peer =
-		    topology_peer_find(merge->topo, record->name);
+		    topology_peer_find(merge->topo, record->peer_id);
 
 		if (!record_usable(merge, peer, record))
 			continue;
 		if (peer == NULL)
-			error = create_placeholder(merge, record->name, true);
-		else if (record->name == merge->from &&
+			error =
+			    create_placeholder(merge, record->peer_id, true);
+		else if (record->peer_id == merge->from &&
 		    far_ahead(peer->version, record->version))
 			peer->accept_next = true;
 	}
@@ -379,7 +380,7 @@ merge_apply(struct merge *merge, struct topology_update *update)
 	for (size_t i = 0; i < merge->count; i++) {
 		struct topology_record *record = &merge->records[i];
 		struct topology_peer *peer =
-		    topology_peer_find(merge->topo, record->name);
+		    topology_peer_find(merge->topo, record->peer_id);
 
 		if (record_hostile(merge, peer, record)) {
 			update->hostile++;
@@ -387,7 +388,7 @@ merge_apply(struct merge *merge, struct topology_update *update)
 		}
 		if (peer == NULL) /* the name is 0, or the table is full */
 			continue;
-		update->named[update->nnamed++] = record->name;
+		update->named[update->nnamed++] = record->peer_id;
 		if (peer->stale && !record->from_delta) {
 			peer->stale = false;
 			merge->topo->changes++;
@@ -400,10 +401,10 @@ merge_apply(struct merge *merge, struct topology_update *update)
 			merge->left_out++;
 		} else if (record_wanted(peer, record)) {
 			accept_record(merge, peer, record);
-			update->fresh[update->nfresh++] = record->name;
+			update->fresh[update->nfresh++] = record->peer_id;
 		} else if (record->uid != 0 && record->uid != peer->uid &&
 		    peer->held == 0) {
-			update->outdone[update->noutdone++] = record->name;
+			update->outdone[update->noutdone++] = record->peer_id;
 		}
 	}
 	update->left_out = merge->left_out;

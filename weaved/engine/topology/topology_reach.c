@@ -39,7 +39,8 @@ static bool
 established_by_both(const struct topology_peer *peer,
     const struct topology_conn *conn, const struct topology_peer *far)
 {
-	const struct topology_conn *back = topology_conn_find(far, peer->name);
+	const struct topology_conn *back =
+	    topology_conn_find(far, peer->peer_id);
 
 	return conn->established && back != NULL && back->established;
 }
@@ -49,7 +50,7 @@ static bool
 is_near(const struct topology *topo, const struct topology_peer *peer)
 {
 	const struct topology_conn *own =
-	    topology_conn_find(topo->self, peer->name);
+	    topology_conn_find(topo->self, peer->peer_id);
 
 	return own != NULL && established_by_both(topo->self, own, peer);
 }
@@ -123,7 +124,7 @@ search_expand(struct search *search, const struct topology_peer *peer)
 	for (size_t i = 0; i < search->nrest && !search->found; i++) {
 		far = search->rest[i];
 		if (!is_reached(search, far) &&
-		    (conn = topology_conn_find(peer, far->name)) != NULL)
+		    (conn = topology_conn_find(peer, far->peer_id)) != NULL)
 			reach(search, peer, conn, far);
 		if (!is_reached(search, far))
 			search->rest[n++] = far;
@@ -161,10 +162,10 @@ search_run(struct search *search, struct topology_peer *from)
  * few connections, so the search ends soon, too.
  */
 bool
-topology_reaches(struct topology *topo, uint64_t name)
+topology_reaches(struct topology *topo, uint64_t peer_id)
 {
 	struct search search = {.topo = topo, .frames = true};
-	struct topology_peer *peer = topology_peer_find(topo, name);
+	struct topology_peer *peer = topology_peer_find(topo, peer_id);
 
 	if (peer == NULL || peer == topo->self)
 		return peer != NULL;
@@ -200,16 +201,16 @@ topology_measure(struct topology *topo)
 }
 
 bool
-topology_is_redundant(struct topology *topo, uint64_t name)
+topology_is_redundant(struct topology *topo, uint64_t peer_id)
 {
-	struct topology_conn *conn = topology_peer_conn(topo->self, name);
+	struct topology_conn *conn = topology_peer_conn(topo->self, peer_id);
 	bool reaches;
 
 	if (conn == NULL || !conn->established)
 		return false;
 	/* Hide our own connection during the search. */
 	conn->established = false;
-	reaches = topology_reaches(topo, name);
+	reaches = topology_reaches(topo, peer_id);
 	conn->established = true;
 	return reaches;
 }
@@ -228,7 +229,7 @@ topology_collect(struct topology *topo, uint64_t **removed)
 	RB_FOREACH_SAFE(peer, peer_tree, &topo->peers, next) {
 		if (is_reached(&search, peer) || peer->held > 0)
 			continue;
-		(*removed)[n++] = peer->name;
+		(*removed)[n++] = peer->peer_id;
 		topology_peer_remove(topo, peer);
 	}
 	if (n > 0) {

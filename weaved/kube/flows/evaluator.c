@@ -147,7 +147,7 @@ static void
 mark_intern(struct evaluator *evaluator, const struct intern *intern)
 {
 	const struct policy_range *networks;
-	const struct range *ports;
+	const struct interval *ports;
 	size_t n;
 
 	if (intern->kind == INTERN_TEXT) {

@@ -5,8 +5,8 @@
  * nobody. Lack of memory sets a builder's "failed", and the result is then
  * NULL.
  *
- * The data of an INTERN_PORTS is an array of struct range. Its first element is
- * not a range of ports, but holds the protocol.
+ * The data of an INTERN_PORTS is an array of struct interval. Its first element
+ * is not a range of ports, but holds the protocol.
  */
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -37,7 +37,7 @@ static const char *const peer_fields[] = {"from", "to"};
 static int
 compare_ranges(const void *a, const void *b)
 {
-	const struct range *x = a, *y = b;
+	const struct interval *x = a, *y = b;
 
 	return (x->first > y->first) - (x->first < y->first);
 }
@@ -45,7 +45,7 @@ compare_ranges(const void *a, const void *b)
 static void
 builder_add_range(struct builder *builder, uint32_t first, uint32_t last)
 {
-	const struct range range = {first, last};
+	const struct interval range = {first, last};
 
 	builder_add_data(builder, &range, sizeof(range));
 }
@@ -57,7 +57,7 @@ builder_add_range(struct builder *builder, uint32_t first, uint32_t last)
 static void
 builder_merge_ranges(struct builder *builder)
 {
-	struct range *ranges = (struct range *)(void *)builder->data;
+	struct interval *ranges = (struct interval *)(void *)builder->data;
 	size_t n = builder->len / sizeof(*ranges), kept = 1;
 
 	if (n <= 1)
@@ -74,7 +74,7 @@ builder_merge_ranges(struct builder *builder)
 }
 
 bool
-ranges_have(const struct range *ranges, size_t n, uint32_t number)
+ranges_have(const struct interval *ranges, size_t n, uint32_t number)
 {
 	size_t low = 0;
 
@@ -240,16 +240,16 @@ protocol_parse(const json_t *name)
 uint8_t
 ports_protocol(const struct intern *ports)
 {
-	const struct range *data = intern_data(ports);
+	const struct interval *data = intern_data(ports);
 
 	return (uint8_t)data->first;
 }
 
-const struct range *
+const struct interval *
 ports_ranges(const struct intern *ports, size_t *n)
 {
-	*n = ports->len / sizeof(struct range) - 1;
-	return (const struct range *)intern_data(ports) + 1;
+	*n = ports->len / sizeof(struct interval) - 1;
+	return (const struct interval *)intern_data(ports) + 1;
 }
 
 struct intern *
@@ -306,7 +306,7 @@ struct intern *
 spec_ports(struct interns *interns, const json_t *json)
 {
 	struct builder list = {interns}, numbers[NPROTOCOLS];
-	const struct range *ranges;
+	const struct interval *ranges;
 
 	if (json == NULL || json_is_null(json) ||
 	    (json_is_array(json) && json_array_size(json) == 0))
@@ -330,7 +330,7 @@ spec_ports(struct interns *interns, const json_t *json)
 			continue;
 		}
 		ranges =
-		    (const struct range *)(const void *)numbers[i].data + 1;
+		    (const struct interval *)(const void *)numbers[i].data + 1;
 		/* A single range of all ports is stored as no range. */
 		if (ranges->first == 0 && ranges->last == PORT_MAX)
 			numbers[i].len = sizeof(*ranges);

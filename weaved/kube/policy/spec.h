@@ -17,8 +17,8 @@
  *        whose data is a struct domain_pattern
  *    INTERN_PORT_LIST, which has any number of these parts:
  *      INTERN_ANY_PORT: all ports of all protocols, and protocols without ports
- *      INTERN_PORTS: data is the protocol as a struct range with two equal
- *        values, then an array of struct range of ports (empty: all ports)
+ *      INTERN_PORTS: data is the protocol as a struct interval with two equal
+ *        values, then an array of struct interval of ports (empty: all ports)
  *      INTERN_NAMED_PORT: its only part is the port's name (INTERN_TEXT), data
  *        is the protocol as in INTERN_PORTS
  */
@@ -45,7 +45,7 @@
 #define DOMAINS_FIRST_PATTERN 2
 
 /* Numbers from first to last, inclusive. */
-struct range {
+struct interval {
 	uint32_t first;
 	uint32_t last;
 };
@@ -103,8 +103,8 @@ uint8_t protocol_parse(const json_t *name);
 /* Returns the protocol of INTERN_PORTS or INTERN_NAMED_PORT. */
 uint8_t ports_protocol(const struct intern *ports);
 /* Returns the ranges of INTERN_PORTS, and their number in *n. */
-const struct range *ports_ranges(const struct intern *ports, size_t *n);
-bool ranges_have(const struct range *ranges, size_t n, uint32_t number);
+const struct interval *ports_ranges(const struct intern *ports, size_t *n);
+bool ranges_have(const struct interval *ranges, size_t n, uint32_t number);
 /* Returns an INTERN_PORTS with only this port, or with all ports for 0. */
 struct intern *ports_new(
     struct interns *interns, uint8_t protocol, uint16_t port);

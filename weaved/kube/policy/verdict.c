@@ -202,7 +202,7 @@ port_matches(const struct intern *ports, const struct connection *connection,
     bool unknown_server)
 {
 	const struct pod *server = connection->server.pod;
-	const struct range *ranges;
+	const struct interval *ranges;
 	uint16_t port;
 	size_t n;
 

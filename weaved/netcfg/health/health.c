@@ -110,9 +110,9 @@ static void
 pin_engine(const char *tap)
 {
 	struct netlink_link link;
-	uint8_t mac[PEERNAME_LEN];
+	uint8_t mac[PEER_ID_LEN];
 
-	peername_put(ctl_daemon_mac(health.conf.name), mac);
+	peer_id_put(ctl_daemon_mac(health.conf.peer_id), mac);
 	if (netlink_get_link(links_netlink(), tap, &link) == 0)
 		port_set_static_fdb(links_netlink(), link.index, mac, true);
 }

@@ -354,7 +354,7 @@ static bool
 get_or_make_bridge(struct netlink_link *bridge, char *error)
 {
 	const char *name = links.conf.bridge;
-	uint8_t mac[PEERNAME_LEN];
+	uint8_t mac[PEER_ID_LEN];
 
 	if (!get_link(name, bridge, error))
 		return false;
@@ -362,7 +362,7 @@ get_or_make_bridge(struct netlink_link *bridge, char *error)
 		return true;
 	if (links.setup_done)
 		log_warn("bridge %s was removed; creating it again", name);
-	peername_put(links.conf.name, mac);
+	peer_id_put(links.conf.peer_id, mac);
 	if (netlink_make_bridge(links.netlink, name, mac) == -1)
 		return fail(error, "cannot create bridge %s: %s", name,
 		    strerror(errno));
@@ -438,13 +438,13 @@ ensure_bridge(char *error)
 static bool
 mac_is_peer_id(const struct netlink_link *bridge)
 {
-	return peername_get(bridge->mac) == links.conf.name;
+	return peer_id_get(bridge->mac) == links.conf.peer_id;
 }
 
 static bool
 set_mac(const struct netlink_link *bridge, char *error)
 {
-	uint8_t mac[PEERNAME_LEN];
+	uint8_t mac[PEER_ID_LEN];
 
 	if (mac_is_peer_id(bridge))
 		return true;
@@ -453,7 +453,7 @@ set_mac(const struct netlink_link *bridge, char *error)
 		    "another program changed the MAC address of %s; restoring "
 		    "it",
 		    bridge->name);
-	peername_put(links.conf.name, mac);
+	peer_id_put(links.conf.peer_id, mac);
 	return netlink_set_mac(links.netlink, bridge->index, mac) == 0 ||
 	    fail(error, "cannot set the MAC address of bridge %s: %s",
 		bridge->name, strerror(errno));

@@ -23,7 +23,7 @@
 
 struct links_conf {
 	/* this host's peer ID, used as the bridge's MAC address */
-	uint64_t name;
+	uint64_t peer_id;
 	uint32_t mtu; /* MTU of new pods */
 	/* "mtu" follows the host's link; see underlay_mtu() */
 	bool mtu_auto;

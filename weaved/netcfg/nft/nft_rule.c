@@ -59,7 +59,7 @@ struct key {
 };
 
 /* One value, or the values from "first" to "last". */
-struct range {
+struct key_range {
 	struct nft_key first, last;
 };
 
@@ -183,7 +183,8 @@ take_key(struct rule *rule, struct key *key)
  * order can have ranges.
  */
 static bool
-take_range(struct rule *rule, const struct field *field, struct range *range)
+take_range(
+    struct rule *rule, const struct field *field, struct key_range *range)
 {
 	char word[WORD_MAX], *last;
 
@@ -393,7 +394,7 @@ lookup_map(struct rule *rule, uint32_t to)
 static bool
 match_list(struct rule *rule, const struct field *field, bool negated)
 {
-	struct range list[LIST_MAX];
+	struct key_range list[LIST_MAX];
 	uint32_t flags = NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, n;
 
 	for (n = 0; !take(rule, "}"); n++) {
@@ -460,7 +461,7 @@ note_protocol(
 }
 
 static void
-exclude_range(struct rule *rule, const struct range *range)
+exclude_range(struct rule *rule, const struct key_range *range)
 {
 	struct nftnl_expr *expr = add_expr(rule, "range");
 
@@ -481,7 +482,7 @@ match_value(
     struct rule *rule, const struct field *field, bool negated, bool plain)
 {
 	static const uint8_t zero[VALUE_MAX];
-	struct range range;
+	struct key_range range;
 	const uint8_t *value = range.first.data;
 
 	if (!take_range(rule, field, &range))
@@ -511,7 +512,7 @@ match_value(
 static bool
 set_bits(struct rule *rule, const struct field *field)
 {
-	struct range bits;
+	struct key_range bits;
 
 	if (!take_range(rule, field, &bits))
 		return false;
@@ -525,7 +526,7 @@ set_bits(struct rule *rule, const struct field *field)
 static bool
 keep_bits(struct rule *rule, const struct field *field)
 {
-	struct range bits;
+	struct key_range bits;
 
 	if (!take_range(rule, field, &bits))
 		return false;
@@ -552,7 +553,7 @@ static bool
 take_assignment(struct rule *rule, const struct field *field)
 {
 	struct nftnl_expr *expr;
-	struct range range;
+	struct key_range range;
 	struct key key;
 
 	if (take_key(rule, &key)) {
@@ -802,7 +803,7 @@ snat(struct rule *rule, uint32_t family)
 {
 	const struct field field = {
 	    .len = family == NFPROTO_IPV4 ? 4 : 16, .form = ADDRESS};
-	struct range address, ports;
+	struct key_range address, ports;
 	struct nftnl_expr *expr;
 	bool has_ports;
 

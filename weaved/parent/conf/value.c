@@ -236,21 +236,21 @@ static bool
 name_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	uint64_t name = PEERNAME_UNKNOWN;
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 
 	if (text[0] != '\0' &&
-	    (!peername_parse(text, &name) || name == PEERNAME_UNKNOWN))
+	    (!peer_id_parse(text, &peer_id) || peer_id == PEER_ID_UNKNOWN))
 		return conf_cause(cause,
 		    "\"%.64s\" is not a peer name (example: "
 		    "5a:10:02:33:4f:01); to give this host a readable name, "
 		    "use the setting nickname",
 		    text);
-	if (name != PEERNAME_UNKNOWN && !peername_is_unicast(name))
+	if (peer_id != PEER_ID_UNKNOWN && !peer_id_is_unicast(peer_id))
 		return conf_cause(cause,
 		    "\"%.64s\" is a multicast address, which no bridge can "
 		    "have; make the first byte even",
 		    text);
-	*(uint64_t *)conf_field(key, conf) = name;
+	*(uint64_t *)conf_field(key, conf) = peer_id;
 	return true;
 }
 
@@ -258,11 +258,11 @@ static void
 name_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
-	const uint64_t *name = conf_field_const(key, conf);
-	char buf[PEERNAME_STRLEN];
+	const uint64_t *peer_id = conf_field_const(key, conf);
+	char buf[PEER_ID_STRLEN];
 
 	fprintf(out, "\"%s\"",
-	    *name == PEERNAME_UNKNOWN ? "" : peername_format(*name, buf));
+	    *peer_id == PEER_ID_UNKNOWN ? "" : peer_id_format(*peer_id, buf));
 }
 
 const struct conf_type conf_type_name = {

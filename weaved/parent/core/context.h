@@ -51,7 +51,7 @@ struct parent {
 	struct spawn_conf spawn_conf;
 	/* used instead of spawn_conf for netcfg, which runs as another user */
 	struct spawn_conf netcfg_conf;
-	uint64_t name;
+	uint64_t peer_id;
 	bool engine_started; /* the engine has its configuration and sockets */
 	bool host_ready; /* bridge and TAP have been set up */
 	bool started; /* all children have been ready once */

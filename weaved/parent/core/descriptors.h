@@ -82,7 +82,7 @@ int descriptors_open_http(struct endpoint endpoint, int shared, bool freebind,
 int descriptors_make_root(char error[CONF_ERROR_MAX]);
 
 /*
- * Returns the MAC address of this bridge, or PEERNAME_UNKNOWN if it does not
+ * Returns the MAC address of this bridge, or PEER_ID_UNKNOWN if it does not
  * exist.
  */
 uint64_t descriptors_bridge_mac(const char *bridge);

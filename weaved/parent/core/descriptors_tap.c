@@ -32,17 +32,17 @@ uint64_t
 descriptors_bridge_mac(const char *bridge)
 {
 	struct ifreq ifr = {0};
-	uint64_t name = PEERNAME_UNKNOWN;
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
 	if (fd == -1)
-		return name;
+		return peer_id;
 	strlcpy(ifr.ifr_name, bridge, sizeof(ifr.ifr_name));
 	if (ioctl(fd, SIOCGIFHWADDR, &ifr) == 0 &&
 	    ifr.ifr_hwaddr.sa_family == ARPHRD_ETHER)
-		name = peername_get((const uint8_t *)ifr.ifr_hwaddr.sa_data);
+		peer_id = peer_id_get((const uint8_t *)ifr.ifr_hwaddr.sa_data);
 	close(fd);
-	return name;
+	return peer_id;
 }
 
 static void

@@ -11,10 +11,10 @@ esp_derive_key(struct esp_key *key,
     const uint8_t session_key[ESP_SESSION_KEY_LEN],
     const uint8_t nonce[ESP_NONCE_LEN], uint64_t receiver)
 {
-	uint64_t name = htobe64(receiver);
-	uint8_t info[sizeof(name)];
+	uint64_t peer_id = htobe64(receiver);
+	uint8_t info[sizeof(peer_id)];
 
-	memcpy(info, &name, sizeof(info));
+	memcpy(info, &peer_id, sizeof(info));
 	hkdf_sha256((uint8_t *)key, sizeof(*key), session_key,
 	    ESP_SESSION_KEY_LEN, nonce, ESP_NONCE_LEN, info, sizeof(info));
 }

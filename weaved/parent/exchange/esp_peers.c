@@ -36,7 +36,7 @@ struct esp_peer {
 	bool trusted; /* packets pass in clear */
 	uint32_t conn; /* the engine's number of the connection */
 	uint32_t session; /* 0 with protocol version 2 */
-	uint64_t name;
+	uint64_t peer_id;
 	uint32_t local, remote;
 	/* the nonce and SPI that we chose for packets from this peer to us */
 	struct esp_message offer;
@@ -53,7 +53,7 @@ struct esp_peer {
 
 struct esp_peers {
 	const struct esp_peers_ops *ops;
-	uint64_t name;
+	uint64_t peer_id;
 	bool enabled; /* see esp_peers_enable() */
 	struct sessions *sessions;
 	struct esp_peer peers[ESP_PEERS_MAX];
@@ -63,8 +63,8 @@ static void accept_theirs(struct esp_peers *, struct esp_peer *);
 static void begin_peer(struct esp_peers *, struct esp_peer *);
 
 struct esp_peers *
-esp_peers_new(
-    const struct esp_peers_ops *ops, uint64_t name, struct sessions *sessions)
+esp_peers_new(const struct esp_peers_ops *ops, uint64_t peer_id,
+    struct sessions *sessions)
 {
 	struct esp_peers *peers = sodium_malloc(sizeof(*peers));
 
@@ -72,7 +72,7 @@ esp_peers_new(
 		return NULL;
 	memset(peers, 0, sizeof(*peers));
 	peers->ops = ops;
-	peers->name = name;
+	peers->peer_id = peer_id;
 	peers->sessions = sessions;
 	return peers;
 }
@@ -116,7 +116,7 @@ install_key(struct esp_peers *peers, struct esp_peer *peer, bool inbound,
 		return;
 	esp_derive_key(&derived,
 	    session == NULL ? peer->key : session->keys.esp, message->nonce,
-	    inbound ? peers->name : peer->name);
+	    inbound ? peers->peer_id : peer->peer_id);
 	memcpy(key.key, &derived, sizeof(key.key));
 	peers->ops->netcfg(IMSG_ESP_KEY, &key, sizeof(key));
 	sodium_memzero(&derived, sizeof(derived));
@@ -175,7 +175,7 @@ esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
 	peer->trusted = start->trusted != 0;
 	peer->conn = start->conn;
 	peer->session = start->session;
-	peer->name = start->peer;
+	peer->peer_id = start->peer;
 	peer->local = start->local;
 	peer->remote = start->remote;
 	memcpy(peer->key, start->key, sizeof(peer->key));

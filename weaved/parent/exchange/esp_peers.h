@@ -31,8 +31,8 @@ struct esp_peers_ops {
 };
 
 /* "name" is our own peer name. Returns NULL if there is no memory. */
-struct esp_peers *esp_peers_new(
-    const struct esp_peers_ops *ops, uint64_t name, struct sessions *sessions);
+struct esp_peers *esp_peers_new(const struct esp_peers_ops *ops,
+    uint64_t peer_id, struct sessions *sessions);
 
 /*
  * Sets whether netcfg can install keys. While it cannot, ESP does not begin on

@@ -83,7 +83,7 @@ static enum kx3_result finish_inbound(
     struct exchange *, const struct imsg_kx3_finish *, struct outcome *);
 
 struct kx3 *
-kx3_new(uint64_t name, const char *mesh)
+kx3_new(uint64_t peer_id, const char *mesh)
 {
 	struct kx3 *kx3 = calloc(1, sizeof(*kx3));
 
@@ -97,7 +97,7 @@ kx3_new(uint64_t name, const char *mesh)
 		return NULL;
 	}
 	sodium_memzero(kx3->secrets, sizeof(*kx3->secrets));
-	kx3->name = name;
+	kx3->peer_id = peer_id;
 	strlcpy(kx3->mesh, mesh, sizeof(kx3->mesh));
 	return kx3;
 }
@@ -250,7 +250,8 @@ run_from_message(
 			start->hello[i], start->hello_len[i], &hello[i]) ||
 		    hello[i].role != i)
 			return KX3_MALFORMED;
-	if (hello[own].name != kx3->name || hello[peer].name == kx3->name)
+	if (hello[own].peer_id != kx3->peer_id ||
+	    hello[peer].peer_id == kx3->peer_id)
 		return KX3_NAME;
 	ours = hello_key(start->hello[own], start->hello_len[own]);
 	theirs = hello_key(start->hello[peer], start->hello_len[peer]);
@@ -263,7 +264,7 @@ run_from_message(
 	}
 	run->remote.addr = start->addr;
 	run->remote.outbound = start->outbound;
-	run->peer = hello[peer].name;
+	run->peer = hello[peer].peer_id;
 	run->slot = start->secondary;
 	run->share = start->share;
 	run->aegis =
@@ -303,14 +304,14 @@ void
 kx3_run_channel(const struct kx3 *kx3, struct run *run)
 {
 	static const char version[] = "weaved/3";
-	uint8_t names[2][PEERNAME_LEN], *out = run->channel;
+	uint8_t names[2][PEER_ID_LEN], *out = run->channel;
 	size_t size = sizeof(run->channel), n = 0;
 
-	peername_put(kx3->name, names[run->remote.outbound ? 0 : 1]);
-	peername_put(run->peer, names[run->remote.outbound ? 1 : 0]);
+	peer_id_put(kx3->peer_id, names[run->remote.outbound ? 0 : 1]);
+	peer_id_put(run->peer, names[run->remote.outbound ? 1 : 0]);
 	n += cpace_put(out + n, size - n, version, sizeof(version) - 1);
-	n += cpace_put(out + n, size - n, names[0], PEERNAME_LEN);
-	n += cpace_put(out + n, size - n, names[1], PEERNAME_LEN);
+	n += cpace_put(out + n, size - n, names[0], PEER_ID_LEN);
+	n += cpace_put(out + n, size - n, names[1], PEER_ID_LEN);
 	n += cpace_put(out + n, size - n, kx3->mesh, strlen(kx3->mesh));
 	run->channel_len = n;
 }

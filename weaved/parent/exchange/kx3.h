@@ -25,7 +25,7 @@ struct kx3;
  * "name" is this host's peer ID; "mesh" is the name of the network, 1 to 63
  * bytes.
  */
-struct kx3 *kx3_new(uint64_t name, const char *mesh);
+struct kx3 *kx3_new(uint64_t peer_id, const char *mesh);
 /* Wipes everything. kx3 may be NULL. */
 void kx3_free(struct kx3 *kx3);
 /*

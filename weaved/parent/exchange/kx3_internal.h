@@ -19,7 +19,7 @@
 #define KX3_STACK 8192
 #define KX3_MESH_MAX 63
 /*
- * maximum length of the protocol version, both peers' names and the mesh's name
+ * maximum length of the protocol version, both peers' IDs and the mesh's name
  * together, as cpace_put() writes them, bytes
  */
 #define KX3_CHANNEL_MAX 96
@@ -63,7 +63,7 @@ struct kx3 {
 	struct handles handles;
 	struct sessions *sessions;
 	uint32_t serial[KX3_SLOTS_MAX];
-	uint64_t name;
+	uint64_t peer_id;
 	uint8_t key[KX3_KEY_LEN]; /* our public key, or zeros */
 	char mesh[KX3_MESH_MAX + 1];
 };

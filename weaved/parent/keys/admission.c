@@ -49,7 +49,7 @@ update_state(struct ctl_host *host, const struct session *session,
 	if (shown == host->state)
 		return;
 	if (!session->up &&
-	    sessions_of_peer(parent.sessions, host->name) != NULL)
+	    sessions_of_peer(parent.sessions, host->peer_id) != NULL)
 		return;
 	host->state = shown;
 	pins_update_warning(host);

@@ -18,7 +18,7 @@ static const struct esp_peers_ops ops = {
 bool
 parent_start_esp(void)
 {
-	peers = esp_peers_new(&ops, parent.name, parent.sessions);
+	peers = esp_peers_new(&ops, parent.peer_id, parent.sessions);
 	return peers != NULL;
 }
 

@@ -76,7 +76,7 @@ enum origin {
 };
 
 _Static_assert(
-    EVICT_NAMES + CTL_EVICT_MAX * PEERNAME_LEN <= SESSION_PAYLOAD_MAX &&
+    EVICT_NAMES + CTL_EVICT_MAX * PEER_ID_LEN <= SESSION_PAYLOAD_MAX &&
 	EVICT_NAMES - EVICT_MARKS == sizeof(struct marks),
     "the text of EVICT");
 
@@ -99,7 +99,7 @@ static struct {
 	struct session_body own; /* our signed EVICT */
 	/* the hosts that the operator has chosen to stay */
 	struct chosen {
-		uint64_t name;
+		uint64_t peer_id;
 		uint8_t key[KX3_KEY_LEN];
 		/* false while this peer ID has shown only another host key */
 		bool awaited;
@@ -129,7 +129,7 @@ static struct chosen *
 find_chosen(const struct session *session)
 {
 	for (size_t i = 0; session != NULL && i < eviction.nchosen; i++)
-		if (eviction.chosen[i].name == session->peer &&
+		if (eviction.chosen[i].peer_id == session->peer &&
 		    memcmp(eviction.chosen[i].key, session->key, KX3_KEY_LEN) ==
 			0)
 			return &eviction.chosen[i];
@@ -179,7 +179,7 @@ is_signed(const struct session_body *body)
 	uint8_t hash[KX3_KEY_LEN];
 
 	if (body->len < EVICT_NAMES || body->len > sizeof(body->payload) ||
-	    (body->len - EVICT_NAMES) % PEERNAME_LEN != 0)
+	    (body->len - EVICT_NAMES) % PEER_ID_LEN != 0)
 		return false;
 	eviction_hash(body, hash);
 	return crypto_sign_verify_detached(body->payload + EVICT_SIGNATURE,
@@ -286,17 +286,18 @@ store_eviction(const struct session_body *body)
 static bool
 evict_names(const struct session_body *body, enum origin origin)
 {
-	char text[PEERNAME_STRLEN];
+	char text[PEER_ID_STRLEN];
 	bool changed = false;
 
-	for (size_t at = EVICT_NAMES; at < body->len; at += PEERNAME_LEN) {
-		uint64_t name = peername_get(body->payload + at);
+	for (size_t at = EVICT_NAMES; at < body->len; at += PEER_ID_LEN) {
+		uint64_t peer_id = peer_id_get(body->payload + at);
 
 		if (origin == MISSED &&
-		    sessions_of_peer(parent.sessions, name) != NULL)
+		    sessions_of_peer(parent.sessions, peer_id) != NULL)
 			continue;
-		if (known_hosts_evict(name, origin == LED_HERE)) {
-			log_warn("%s is evicted", peername_format(name, text));
+		if (known_hosts_evict(peer_id, origin == LED_HERE)) {
+			log_warn(
+			    "%s is evicted", peer_id_format(peer_id, text));
 			changed = true;
 		}
 	}
@@ -589,14 +590,15 @@ eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX])
 	for (size_t i = 0; i < eviction.nchosen; i++) {
 		struct chosen *chosen = &eviction.chosen[i];
 		const struct session *session =
-		    sessions_of_peer(parent.sessions, chosen->name);
+		    sessions_of_peer(parent.sessions, chosen->peer_id);
 		bool up = session != NULL &&
 		    memcmp(session->key, chosen->key, KX3_KEY_LEN) == 0;
 
 		if (up)
 			chosen->awaited = true;
 		if (chosen->awaited)
-			peers[n++] = (struct rotation_peer){chosen->name, up};
+			peers[n++] =
+			    (struct rotation_peer){chosen->peer_id, up};
 	}
 	return n;
 }
@@ -701,7 +703,7 @@ host_stays(const struct ctl_evict *request, size_t slot)
 	    host->serial > request->serial)
 		return false;
 	for (size_t i = 0; i < request->count; i++)
-		if (request->names[i] == host->name)
+		if (request->peer_ids[i] == host->peer_id)
 			return false;
 	return true;
 }
@@ -719,7 +721,7 @@ choose_hosts(const struct ctl_evict *request)
 			continue;
 		if (n == ROTATION_PEERS_MAX)
 			return false;
-		eviction.chosen[n] = (struct chosen){.name = host->name,
+		eviction.chosen[n] = (struct chosen){.peer_id = host->peer_id,
 		    .awaited = !hosts_table_is_mismatch(host->state)};
 		memcpy(eviction.chosen[n++].key, host->key, KX3_KEY_LEN);
 	}
@@ -740,8 +742,8 @@ make_eviction(const struct ctl_evict *request, struct session_body *body)
 	for (size_t i = 0; i < KX3_SLOTS_MAX; i++)
 		kx3_mark(parent.kx3, i, text + EVICT_MARKS + i * KX3_MARK_LEN);
 	for (size_t i = 0; i < request->count; i++) {
-		peername_put(request->names[i], text + body->len);
-		body->len += PEERNAME_LEN;
+		peer_id_put(request->peer_ids[i], text + body->len);
+		body->len += PEER_ID_LEN;
 	}
 	eviction_hash(body, hash);
 	kx3_sign(parent.kx3, hash, text + EVICT_SIGNATURE);

@@ -44,7 +44,8 @@ bool
 parent_start_exchanges(void)
 {
 	if ((parent.kx2 = kx2_new()) == NULL ||
-	    (parent.kx3 = kx3_new(parent.name, parent.conf->set.mesh)) == NULL)
+	    (parent.kx3 = kx3_new(parent.peer_id, parent.conf->set.mesh)) ==
+		NULL)
 		return false;
 	parent.sessions = kx3_sessions(parent.kx3);
 	return true;

@@ -34,9 +34,9 @@ load_reserved(const char *name, const char *key)
 {
 	struct ctl_host parsed = {0}, *host;
 
-	if (!peername_parse(name, &parsed.name) || !parse_key(key, &parsed))
+	if (!peer_id_parse(name, &parsed.peer_id) || !parse_key(key, &parsed))
 		return false;
-	host = hosts_table_find(parsed.name);
+	host = hosts_table_find(parsed.peer_id);
 	if (host == NULL || host->state != CTL_HOST_EVICTED)
 		return false;
 	memcpy(host->key, parsed.key, KX3_KEY_LEN);
@@ -63,7 +63,7 @@ load_line(const char *line, size_t *nhosts)
 		return true;
 	}
 	if (sscanf(line, "gone %31s %47[!-~]", name, host.nickname) == 2 &&
-	    peername_parse(name, &host.name)) {
+	    peer_id_parse(name, &host.peer_id)) {
 		hosts_table_add_gone(&host);
 		return true;
 	}
@@ -71,9 +71,9 @@ load_line(const char *line, size_t *nhosts)
 		return load_reserved(name, key);
 	/* The line describes a peer. Its fourth field is optional. */
 	if (fields < 3 || !parse_key(key, &host) ||
-	    !peername_parse(name, &host.name))
+	    !peer_id_parse(name, &host.peer_id))
 		return false;
-	if (*nhosts == CTL_HOSTS_MAX || hosts_table_find(host.name) != NULL)
+	if (*nhosts == CTL_HOSTS_MAX || hosts_table_find(host.peer_id) != NULL)
 		return false;
 	host.since = since;
 	known_hosts.all[(*nhosts)++] = host;
@@ -88,7 +88,7 @@ hosts_file_read(FILE *file)
 
 	/* Clear only used slots, so that untouched pages stay unallocated. */
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (known_hosts.all[i].name != 0)
+		if (known_hosts.all[i].peer_id != 0)
 			known_hosts.all[i] = (struct ctl_host){0};
 	known_hosts.ngone = 0;
 	known_hosts.stolen = (struct marks){0};
@@ -106,7 +106,7 @@ hosts_file_read(FILE *file)
 static void
 print_host(FILE *out, const struct ctl_host *host)
 {
-	char name[PEERNAME_STRLEN], hex[2 * KX3_KEY_LEN + 1];
+	char name[PEER_ID_STRLEN], hex[2 * KX3_KEY_LEN + 1];
 	const char *key = "none";
 
 	sodium_bin2hex(hex, sizeof(hex), host->key, KX3_KEY_LEN);
@@ -114,8 +114,8 @@ print_host(FILE *out, const struct ctl_host *host)
 		key = hex;
 	else if (host->state == CTL_HOST_EVICTED)
 		key = "evicted";
-	fprintf(out, "%s %s %lld %s\n", peername_format(host->name, name), key,
-	    (long long)host->since, host->nickname);
+	fprintf(out, "%s %s %lld %s\n", peer_id_format(host->peer_id, name),
+	    key, (long long)host->since, host->nickname);
 	if (hosts_table_is_reserved(host))
 		fprintf(out, "reserved %s %s\n", name, hex);
 }
@@ -123,9 +123,9 @@ print_host(FILE *out, const struct ctl_host *host)
 static void
 print_gone(FILE *out, const struct ctl_host *host)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
-	fprintf(out, "gone %s %s\n", peername_format(host->name, name),
+	fprintf(out, "gone %s %s\n", peer_id_format(host->peer_id, name),
 	    host->nickname);
 }
 
@@ -140,7 +140,7 @@ hosts_file_print(FILE *out, const struct ctl_host *leaving)
 			(const uint8_t *)&known_hosts.stolen,
 			sizeof(known_hosts.stolen)));
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (known_hosts.all[i].name != 0 &&
+		if (known_hosts.all[i].peer_id != 0 &&
 		    &known_hosts.all[i] != leaving)
 			print_host(out, &known_hosts.all[i]);
 	for (size_t i = 0; i < known_hosts.ngone; i++)

@@ -14,7 +14,7 @@
 /* A request to forget a host, which takes effect once it is on disk. */
 struct forgetting {
 	struct disk_job job;
-	uint64_t name;
+	uint64_t peer_id;
 	uint32_t request; /* of the operator */
 	void (*forgot)(void);
 	/* or the arguments of hosts_forget_removed() */
@@ -37,8 +37,8 @@ begin_forgetting(struct disk_job *job)
 {
 	struct forgetting *forgetting = (struct forgetting *)job;
 	const struct session *session =
-	    sessions_of_peer(parent.sessions, forgetting->name);
-	struct ctl_host *host = hosts_table_find(forgetting->name);
+	    sessions_of_peer(parent.sessions, forgetting->peer_id);
+	struct ctl_host *host = hosts_table_find(forgetting->peer_id);
 
 	if (host == NULL)
 		return false;
@@ -63,9 +63,9 @@ begin_forgetting(struct disk_job *job)
 static void
 forget_host(const struct forgetting *forgetting)
 {
-	const uint64_t name = forgetting->before.name;
-	struct ctl_host *host = hosts_table_find(name);
-	char text[PEERNAME_STRLEN];
+	const uint64_t peer_id = forgetting->before.peer_id;
+	struct ctl_host *host = hosts_table_find(peer_id);
+	char text[PEER_ID_STRLEN];
 
 	if (host == NULL || host->serial != forgetting->before.serial)
 		return;
@@ -76,12 +76,12 @@ forget_host(const struct forgetting *forgetting)
 		hosts_table_add_gone(host);
 		*host = (struct ctl_host){0};
 	}
-	log_info("forgot the key of %s", peername_format(name, text));
+	log_info("forgot the key of %s", peer_id_format(peer_id, text));
 	pins_update_warning(host);
 	revocation_sweep();
-	if (sessions_of_peer(parent.sessions, name) == NULL) {
-		members_left(name);
-		members_set_up(name, false);
+	if (sessions_of_peer(parent.sessions, peer_id) == NULL) {
+		members_left(peer_id);
+		members_set_up(peer_id, false);
 	}
 }
 
@@ -89,15 +89,15 @@ static void
 request_done(struct disk_job *job, int error)
 {
 	const struct forgetting *forgetting = (struct forgetting *)job;
-	char text[PEERNAME_STRLEN];
+	char text[PEER_ID_STRLEN];
 	struct reason why = {0};
 
 	hosts_save_done(job, error);
 	if (error != 0)
 		reason_set(&why, CAUSE_HOSTS_UNSAVED, strerror(error));
-	else if (forgetting->before.name == 0)
+	else if (forgetting->before.peer_id == 0)
 		reason_set(&why, CAUSE_HOST_UNKNOWN,
-		    peername_format(forgetting->name, text));
+		    peer_id_format(forgetting->peer_id, text));
 	else
 		forget_host(forgetting);
 	forgetting->forgot();
@@ -105,7 +105,7 @@ request_done(struct disk_job *job, int error)
 }
 
 void
-hosts_forget(uint32_t request, uint64_t name, void (*forgot)(void))
+hosts_forget(uint32_t request, uint64_t peer_id, void (*forgot)(void))
 {
 	static const struct disk_job job = {
 	    DISK_KEYS, begin_forgetting, hosts_save_write, request_done};
@@ -117,7 +117,7 @@ hosts_forget(uint32_t request, uint64_t name, void (*forgot)(void))
 		parent_answer_id(request, &why);
 		return;
 	}
-	forgetting->name = name;
+	forgetting->peer_id = peer_id;
 	forgetting->request = request;
 	forgetting->forgot = forgot;
 	disk_add(&forgetting->job);
@@ -128,14 +128,14 @@ begin_removal(struct disk_job *job)
 {
 	struct forgetting *forgetting = (struct forgetting *)job;
 	const struct settings *set = &parent.conf->set;
-	const struct ctl_host *host = hosts_table_find(forgetting->name);
+	const struct ctl_host *host = hosts_table_find(forgetting->peer_id);
 	const bool peers_may_remove_keys =
 	    !set->strict_keys && set->mesh_rotation && set->nleaders == 0;
 
-	if (forgetting->name == 0 || host == NULL ||
+	if (forgetting->peer_id == 0 || host == NULL ||
 	    host->state == CTL_HOST_EVICTED)
 		return false;
-	if (sessions_of_peer(parent.sessions, host->name) != NULL)
+	if (sessions_of_peer(parent.sessions, host->peer_id) != NULL)
 		forgetting->kept = CTL_REMOVAL_ALIVE;
 	else if (!forgetting->verified || !peers_may_remove_keys ||
 	    stolen_in_force())
@@ -151,14 +151,14 @@ removal_done(struct disk_job *job, int error)
 	hosts_save_done(job, error);
 	if (error != 0)
 		forgetting->kept = CTL_REMOVAL_UNSAVED;
-	else if (forgetting->before.name != 0)
+	else if (forgetting->before.peer_id != 0)
 		forget_host(forgetting);
 	if (forgetting->removed != NULL)
 		forgetting->removed(forgetting->arg, forgetting->kept);
 }
 
 void
-hosts_forget_removed(uint64_t name, bool verified,
+hosts_forget_removed(uint64_t peer_id, bool verified,
     void (*done)(void *arg, uint32_t left), void *arg)
 {
 	static const struct disk_job job = {
@@ -170,7 +170,7 @@ hosts_forget_removed(uint64_t name, bool verified,
 			done(arg, CTL_REMOVAL_UNSAVED);
 		return;
 	}
-	forgetting->name = name;
+	forgetting->peer_id = peer_id;
 	forgetting->verified = verified;
 	forgetting->removed = done;
 	forgetting->arg = arg;

@@ -31,10 +31,10 @@ hosts_table_is_reserved(const struct ctl_host *host)
 }
 
 struct ctl_host *
-hosts_table_find(uint64_t name)
+hosts_table_find(uint64_t peer_id)
 {
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (known_hosts.all[i].name == name)
+		if (known_hosts.all[i].peer_id == peer_id)
 			return &known_hosts.all[i];
 	return NULL;
 }
@@ -91,13 +91,14 @@ remove_gone(size_t index)
 void
 hosts_table_add_gone(const struct ctl_host *host)
 {
-	struct ctl_host entry = {host->name, .state = CTL_HOST_KEYLESS};
+	struct ctl_host entry = {host->peer_id, .state = CTL_HOST_KEYLESS};
 	size_t i = 0;
 
 	if (host->nickname[0] == '\0')
 		return;
 	memcpy(entry.nickname, host->nickname, sizeof(entry.nickname));
-	while (i < known_hosts.ngone && known_hosts.gone[i].name != entry.name)
+	while (i < known_hosts.ngone &&
+	    known_hosts.gone[i].peer_id != entry.peer_id)
 		i++;
 	if (i < known_hosts.ngone)
 		remove_gone(i);
@@ -110,7 +111,7 @@ void
 hosts_table_follow_clock(void)
 {
 	time_t now = time(NULL);
-	time_t booted = now - (time_t)(prev_password_now() / 1000);
+	time_t booted = now - (time_t)(prev_password_uptime() / 1000);
 	time_t step = booted - known_hosts.booted;
 
 	if (step > -CLOCK_STEP && step < CLOCK_STEP)
@@ -119,7 +120,7 @@ hosts_table_follow_clock(void)
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
 		struct ctl_host *host = &known_hosts.all[i];
 
-		if (host->name == 0)
+		if (host->peer_id == 0)
 			continue;
 		if ((host->serial & SERIAL_COUNT_MASK) != 0) /* of this run */
 			host->since += step;

@@ -69,7 +69,7 @@ bool hosts_table_proved(const struct session *session);
 bool hosts_table_key_is_pinned(const uint8_t key[KX3_KEY_LEN]);
 bool hosts_table_is_reserved(const struct ctl_host *host);
 /* Finds the host with this peer ID, or a free slot if "name" is 0. */
-struct ctl_host *hosts_table_find(uint64_t name);
+struct ctl_host *hosts_table_find(uint64_t peer_id);
 /* A key of zeros leaves the host without a pin. */
 void hosts_table_put_key(struct ctl_host *host, const uint8_t *key);
 /*

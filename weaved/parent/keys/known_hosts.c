@@ -39,14 +39,14 @@ oldest_replaceable(void)
 			hosts_table_is_reserved(host)))
 			continue;
 		if ((oldest == NULL || host->since < oldest->since) &&
-		    !members_has(host->name))
+		    !members_has(host->peer_id))
 			oldest = host;
 	}
 	return oldest;
 }
 
 struct ctl_host *
-known_hosts_add(uint64_t name)
+known_hosts_add(uint64_t peer_id)
 {
 	struct ctl_host *entry = hosts_table_find(0);
 
@@ -55,7 +55,7 @@ known_hosts_add(uint64_t name)
 	if (entry == NULL)
 		return NULL;
 	pins_announce_eviction(entry, false);
-	*entry = (struct ctl_host){.name = name};
+	*entry = (struct ctl_host){.peer_id = peer_id};
 	return entry;
 }
 
@@ -64,26 +64,26 @@ static void
 reserve(struct ctl_host *host)
 {
 	const struct ctl_host before = *host;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	pins_set(host, before.key);
-	peername_format(host->name, name);
+	peer_id_format(host->peer_id, name);
 	log_warn("strict-keys keeps the peer ID %s for its host key; if that "
 		 "host is reinstalled, run: weavectl peer trust %s",
 	    name, name);
 }
 
 bool
-known_hosts_evict(uint64_t name, bool led_here)
+known_hosts_evict(uint64_t peer_id, bool led_here)
 {
 	const struct settings *set = &parent.conf->set;
-	struct ctl_host *host = hosts_table_find(name);
+	struct ctl_host *host = hosts_table_find(peer_id);
 	bool had_pin = hosts_table_has_pin(host);
 
-	if (name == 0)
+	if (peer_id == 0)
 		return false;
 	if (host == NULL && led_here)
-		host = known_hosts_add(name);
+		host = known_hosts_add(peer_id);
 	if (host == NULL || host->state == CTL_HOST_EVICTED)
 		return false;
 	if (had_pin && set->strict_keys && set->nleaders == 0 && !led_here)
@@ -94,7 +94,7 @@ known_hosts_evict(uint64_t name, bool led_here)
 	pins_announce_eviction(host, true);
 	pins_update_warning(host);
 	/* Later rotations must not wait for this peer. */
-	members_left(name);
-	members_set_up(name, false);
+	members_left(peer_id);
+	members_set_up(peer_id, false);
 	return had_pin;
 }

@@ -7,13 +7,13 @@
 /* Loads our key and the pins. Call this before passwords_start(). */
 void known_hosts_start(void);
 /* Returns NULL if the table is full and no entry can be replaced. */
-struct ctl_host *known_hosts_add(uint64_t name);
+struct ctl_host *known_hosts_add(uint64_t peer_id);
 /*
  * Removes a peer's pin, and returns true if it had one. With "led_here", also
  * lists an unknown peer as evicted, so that the operator can repeat the
  * command. With strict-keys, only this host and rotation-leaders free the peer
  * ID for another key.
  */
-bool known_hosts_evict(uint64_t name, bool led_here);
+bool known_hosts_evict(uint64_t peer_id, bool led_here);
 
 #endif

@@ -46,7 +46,7 @@
 
 /* An entry in the message MISSING. */
 struct missing_entry {
-	uint8_t peer[PEERNAME_LEN];
+	uint8_t peer[PEER_ID_LEN];
 	uint8_t minutes[2]; /* since the peer was last connected; big-endian */
 };
 
@@ -55,7 +55,7 @@ struct missing_entry {
  * with it, or because an earlier run of the daemon saved it.
  */
 struct known {
-	uint64_t name;
+	uint64_t peer_id;
 	/* when the session with the peer last came up or ended, or 0 */
 	time_t last_peer_time;
 	bool up; /* the peer is a neighbour now */
@@ -104,7 +104,7 @@ members_start(void)
 	size_t n = state_load_members(parent.state, saved);
 
 	for (size_t i = 0; i < n; i++)
-		known_find_or_add(saved[i].name)->last_peer_time =
+		known_find_or_add(saved[i].peer_id)->last_peer_time =
 		    saved[i].last_peer_time;
 	members.save_timer = timer_new(parent.base, on_save_timer, NULL);
 }
@@ -136,20 +136,20 @@ known_matters_less(const struct known *a, const struct known *b)
 
 /* Finds or adds a peer. In a full list, replaces the least important one. */
 static struct known *
-known_find_or_add(uint64_t name)
+known_find_or_add(uint64_t peer_id)
 {
 	struct known *least = &members.known[0], *known;
 
 	for (size_t i = 0; i < members.nknown; i++) {
 		known = &members.known[i];
-		if (known->name == name)
+		if (known->peer_id == peer_id)
 			return known;
 		if (known_matters_less(known, least))
 			least = known;
 	}
 	if (members.nknown < ROTATION_PEERS_MAX)
 		least = &members.known[members.nknown++];
-	*least = (struct known){.name = name};
+	*least = (struct known){.peer_id = peer_id};
 	return least;
 }
 
@@ -173,7 +173,7 @@ begin_save(struct disk_job *job)
 
 		if (is_remembered(known, now) && !known->left_until_return)
 			saving.list[saving.n++] = (struct state_member){
-			    known->name, known->last_peer_time};
+			    known->peer_id, known->last_peer_time};
 	}
 	return true;
 }
@@ -241,10 +241,10 @@ members_handle_part(void *arg, struct imsg *imsg)
 		return;
 	}
 	for (size_t i = 0; i < message->n; i++) {
-		if (message->peers[i].name == parent.name)
+		if (message->peers[i].peer_id == parent.peer_id)
 			continue;
 		message->peers[i].nickname[IMSG_NICKNAME_MAX - 1] = '\0';
-		known = known_find_or_add(message->peers[i].name);
+		known = known_find_or_add(message->peers[i].peer_id);
 		known->in_new_list = true;
 		/*
 		 * Weave routers take no part in rotations, because they cannot
@@ -282,9 +282,9 @@ members_engine_gone(void)
 }
 
 void
-members_set_up(uint64_t name, bool up)
+members_set_up(uint64_t peer_id, bool up)
 {
-	struct known *known = known_find_or_add(name);
+	struct known *known = known_find_or_add(peer_id);
 
 	known->up = up;
 	if (up)
@@ -295,9 +295,9 @@ members_set_up(uint64_t name, bool up)
 
 /* Saves immediately, because the next daemon would wait a day for the peer. */
 void
-members_left(uint64_t name)
+members_left(uint64_t peer_id)
 {
-	struct known *known = known_find_or_add(name);
+	struct known *known = known_find_or_add(peer_id);
 	const bool is_in_file =
 	    is_remembered(known, time(NULL)) && !known->left_until_return;
 
@@ -340,9 +340,9 @@ members_send(struct session *to)
 		struct missing_entry *entry = (void *)(body.payload + body.len);
 
 		if (known->up || known->via_shortcut ||
-		    known->name == to->peer || !is_remembered(known, now))
+		    known->peer_id == to->peer || !is_remembered(known, now))
 			continue;
-		peername_put(known->name, entry->peer);
+		peer_id_put(known->peer_id, entry->peer);
 		be16enc(entry->minutes, minutes_absent(known, now));
 		body.len += sizeof(*entry);
 	}
@@ -354,17 +354,18 @@ members_send(struct session *to)
 static void
 merge_missing(const struct missing_entry *entry)
 {
-	const uint64_t name = peername_get(entry->peer);
+	const uint64_t peer_id = peer_id_get(entry->peer);
 	const time_t age = MINUTE_SECONDS * (time_t)be16dec(entry->minutes);
 	struct known *known;
 
-	if (name == 0 || name == parent.name || age >= REMEMBER_SECONDS)
+	if (peer_id == 0 || peer_id == parent.peer_id ||
+	    age >= REMEMBER_SECONDS)
 		return;
-	known = known_find_or_add(name);
+	known = known_find_or_add(peer_id);
 	if (known->left_until_return ||
 	    known->last_peer_time >= time(NULL) - age)
 		return;
-	if (!pins_record(name))
+	if (!pins_record(peer_id))
 		return;
 	known->last_peer_time = time(NULL) - age;
 	save_soon();
@@ -406,10 +407,10 @@ members_recv(const struct session_body *missing)
 }
 
 bool
-members_has(uint64_t name)
+members_has(uint64_t peer_id)
 {
 	for (size_t i = 0; i < members.nknown; i++)
-		if (members.known[i].name == name)
+		if (members.known[i].peer_id == peer_id)
 			return members.known[i].up ||
 			    is_remembered(&members.known[i], time(NULL));
 	return false;
@@ -427,7 +428,7 @@ members_list(struct rotation_peer peers[ROTATION_PEERS_MAX])
 		if (known->up || known->listed || known->is_weave_net ||
 		    is_remembered(known, now))
 			peers[n++] = (struct rotation_peer){
-			    known->name, known->up, known->is_weave_net};
+			    known->peer_id, known->up, known->is_weave_net};
 	}
 	return n;
 }
@@ -440,11 +441,11 @@ static const char *
 nickname_of(uint64_t peer)
 {
 	for (size_t i = 0; i < members.nknown; i++)
-		if (members.known[i].name == peer &&
+		if (members.known[i].peer_id == peer &&
 		    members.known[i].nickname[0] != '\0')
 			return members.known[i].nickname;
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (hosts_table_at(i)->name == peer)
+		if (hosts_table_at(i)->peer_id == peer)
 			return hosts_table_at(i)->nickname;
 	return "";
 }
@@ -452,11 +453,11 @@ nickname_of(uint64_t peer)
 void
 members_describe(uint64_t peer, char text[ROTATION_NAME_MAX])
 {
-	char name[PEERNAME_STRLEN], nickname[ROTATION_NAME_MAX / 2];
+	char name[PEER_ID_STRLEN], nickname[ROTATION_NAME_MAX / 2];
 
 	encode_text(nickname, sizeof(nickname), nickname_of(peer),
 	    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
-	peername_format(peer, name);
+	peer_id_format(peer, name);
 	if (nickname[0] == '\0')
 		strlcpy(text, name, ROTATION_NAME_MAX);
 	else

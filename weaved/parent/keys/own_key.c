@@ -24,7 +24,7 @@ static int
 write_own_key(struct disk_job *job)
 {
 	return state_host_seed(
-	    parent.state, parent.name, own_key.seed, &own_key.lost);
+	    parent.state, parent.peer_id, own_key.seed, &own_key.lost);
 }
 
 /* A key is used only if it is on disk, because the peers pin it. */
@@ -62,7 +62,7 @@ void
 own_key_start(void)
 {
 	static struct finding_slot new_key;
-	char text[PEERNAME_STRLEN];
+	char text[PEER_ID_STRLEN];
 	struct reason warning = {0};
 
 	/* No thread runs yet, so the key is there when this call returns. */
@@ -70,6 +70,6 @@ own_key_start(void)
 	own_key_retry();
 	if (own_key.lost)
 		reason_set(&warning, CAUSE_OWN_KEY_LOST,
-		    peername_format(parent.name, text));
+		    peer_id_format(parent.peer_id, text));
 	finding_set(&new_key, &warning);
 }

@@ -337,7 +337,7 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 	keyrings[kind] = keyring_new(&read->source[kind], *password);
 	if (keyrings[kind] == NULL)
 		fatalx("no memory for the password");
-	old = prev_password_choose(entries, *password, prev_password_now(),
+	old = prev_password_choose(entries, *password, prev_password_uptime(),
 	    &passwords.old_until[kind], &peer_accepted);
 	if (peer_accepted)
 		passwords.peer_accepted[kind] =
@@ -393,7 +393,7 @@ passwords_mark_accepted(uint32_t serial)
 uint64_t
 passwords_old_left(enum password_kind kind)
 {
-	uint64_t now = prev_password_now(), ends = passwords.old_until[kind];
+	uint64_t now = prev_password_uptime(), ends = passwords.old_until[kind];
 
 	return ends > now ? ends - now : 0;
 }

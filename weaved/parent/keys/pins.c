@@ -10,7 +10,7 @@ const uint8_t pins_no_key[KX3_KEY_LEN];
 void
 pins_announce_eviction(const struct ctl_host *host, bool begins)
 {
-	const struct imsg_evicted message = {host->name, begins};
+	const struct imsg_evicted message = {host->peer_id, begins};
 
 	if (host->state == CTL_HOST_EVICTED && parent.engine_started)
 		spawn_send(parent.procs[PROC_ENGINE], IMSG_EVICTED, 0, -1,
@@ -38,13 +38,13 @@ void
 pins_update_warning(const struct ctl_host *host)
 {
 	static struct finding_slot changed;
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	struct reason warning = {0};
 
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
 		if (!hosts_table_is_mismatch(host->state))
 			host = &known_hosts.all[i];
-	peername_format(host->name, name);
+	peer_id_format(host->peer_id, name);
 	if (hosts_table_is_mismatch(host->state))
 		reason_set(&warning, CAUSE_KEY_CHANGED,
 		    DETAIL("%s(%s)", name, host->nickname),
@@ -54,15 +54,15 @@ pins_update_warning(const struct ctl_host *host)
 }
 
 bool
-pins_record(uint64_t name)
+pins_record(uint64_t peer_id)
 {
-	struct ctl_host *host = hosts_table_find(name);
+	struct ctl_host *host = hosts_table_find(peer_id);
 
 	if (host != NULL)
 		return host->state != CTL_HOST_EVICTED;
 	/* Use only a free entry, so that a report displaces no host. */
 	if ((host = hosts_table_find(0)) != NULL) {
-		*host = (struct ctl_host){.name = name};
+		*host = (struct ctl_host){.peer_id = peer_id};
 		pins_set(host, pins_no_key);
 	}
 	return true;

@@ -24,7 +24,7 @@ void pins_announce_evicted(void);
  * Records a peer that we know only from other hosts' reports, so that an
  * eviction lists it as cut off. Returns false if that peer is evicted.
  */
-bool pins_record(uint64_t name);
+bool pins_record(uint64_t peer_id);
 /* Forgets a peer that has announced that it leaves the mesh permanently. */
 void pins_left(const struct session *session);
 

@@ -40,7 +40,7 @@
 /* The text of REMOVED. */
 struct wire {
 	uint8_t id[4];
-	uint8_t peer[PEERNAME_LEN];
+	uint8_t peer[PEER_ID_LEN];
 };
 
 static struct notice {
@@ -94,7 +94,7 @@ verify_and_flood(uint64_t peer, uint32_t id)
 	notice->verified = true;
 	notice->done = false;
 	be32enc(wire->id, id);
-	peername_put(peer, wire->peer);
+	peer_id_put(peer, wire->peer);
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
 		session_send(session, &body);
 }
@@ -113,7 +113,7 @@ removal_receive(const struct session *from, const struct session_body *body)
 	const struct wire *wire = (const struct wire *)body->payload;
 
 	if (body->len == sizeof(*wire) && hosts_table_proved(from))
-		verify_and_flood(peername_get(wire->peer), be32dec(wire->id));
+		verify_and_flood(peer_id_get(wire->peer), be32dec(wire->id));
 }
 
 static void

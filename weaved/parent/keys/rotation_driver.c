@@ -257,11 +257,10 @@ op_keep(void *arg, const struct rotation_saved *record)
 static void
 op_progress(const struct ctl_rotation_node *node)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	if (node->interim && node->step < CTL_ROTATION_STEP_MAX)
-		log_debug(LOG_PREFIX "%s: %s",
-		    peername_format(node->peer, name),
+		log_debug(LOG_PREFIX "%s: %s", peer_id_format(node->peer, name),
 		    rotation_step_text((enum ctl_rotation_step)node->step));
 	if (driver.mesh_request != 0 && !eviction_ends_old_rotation())
 		pipe_row(spawn_pipe(parent.procs[PROC_CONTROL]),
@@ -303,7 +302,7 @@ rotation_driver_start(void)
 		state_load_rotation(
 		    parent.state, i == PASSWORD_HARDENED, &record);
 		driver.rotation[i] =
-		    rotation_new(parent.name, &record, &ops, (void *)i);
+		    rotation_new(parent.peer_id, &record, &ops, (void *)i);
 		if (driver.rotation[i] == NULL)
 			fatalx("no memory for rotations");
 	}
@@ -416,7 +415,7 @@ count_with_new(enum password_kind kind, size_t *members)
 	*members = members_list(peers);
 	for (size_t i = 0; i < *members; i++) {
 		const struct session *session =
-		    sessions_of_peer(parent.sessions, peers[i].name);
+		    sessions_of_peer(parent.sessions, peers[i].peer_id);
 
 		if (session != NULL && session->keys.serial == serial)
 			n++;
@@ -712,7 +711,7 @@ rotation_driver_take_over(uint32_t request)
 	struct reason why;
 
 	reason_set(&why, CAUSE_EVICT_OTHER, "this host");
-	rotation_driver_yield(parent.name, &why);
+	rotation_driver_yield(parent.peer_id, &why);
 	driver.mesh_request = request;
 }
 

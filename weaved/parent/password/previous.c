@@ -152,7 +152,7 @@ prev_password_remove(const struct prev_password_file *previous)
 }
 
 uint64_t
-prev_password_now(void)
+prev_password_uptime(void)
 {
 	struct timespec ts;
 

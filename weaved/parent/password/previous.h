@@ -55,7 +55,7 @@ void prev_password_save(const struct prev_password_file *previous,
 void prev_password_remove(const struct prev_password_file *previous);
 const char *prev_password_path(const struct prev_password_file *previous);
 
-uint64_t prev_password_now(void);
+uint64_t prev_password_uptime(void);
 /*
  * The daemon was started with the password "first". Returns the previous
  * password that the daemon accepts as well, and sets *ends to the time when the

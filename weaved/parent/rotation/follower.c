@@ -89,7 +89,7 @@ is_leader_kind(enum rotation_kind kind)
 }
 
 struct rotation *
-rotation_new(uint64_t name, const struct rotation_saved *record,
+rotation_new(uint64_t peer_id, const struct rotation_saved *record,
     const struct rotation_ops *ops, void *arg)
 {
 	struct rotation *rotation = calloc(1, sizeof(*rotation));
@@ -100,7 +100,7 @@ rotation_new(uint64_t name, const struct rotation_saved *record,
 		free(rotation);
 		return NULL;
 	}
-	rotation->name = name;
+	rotation->peer_id = peer_id;
 	rotation->record = *record;
 	rotation->ops = ops;
 	rotation->arg = arg;
@@ -226,8 +226,8 @@ static bool
 keeps_lead(const struct rotation *rotation, uint64_t peer)
 {
 	return rotation->phase != PHASE_NONE &&
-	    rotation->goal != CTL_ROTATE_STATUS && peer != rotation->name &&
-	    (rotation->granted || rotation->name < peer);
+	    rotation->goal != CTL_ROTATE_STATUS && peer != rotation->peer_id &&
+	    (rotation->granted || rotation->peer_id < peer);
 }
 
 /*
@@ -240,10 +240,10 @@ add_leader_to_refusal(const struct rotation *rotation, uint64_t peer,
     const struct session_body *body, struct session_body *out)
 {
 	uint64_t leader =
-	    rotation->leader == rotation->name ? 0 : rotation->leader;
+	    rotation->leader == rotation->peer_id ? 0 : rotation->leader;
 
 	put_nonce(out, nonce_of(body));
-	peername_put(keeps_lead(rotation, peer) ? rotation->name : leader,
+	peer_id_put(keeps_lead(rotation, peer) ? rotation->peer_id : leader,
 	    out->payload + NONCE_LEN);
 	out->len = REFUSAL_LEN;
 }
@@ -258,7 +258,7 @@ static bool
 began_by_hand(const struct rotation *rotation)
 {
 	return same(rotation->record.id, none) &&
-	    rotation->leader != rotation->name;
+	    rotation->leader != rotation->peer_id;
 }
 
 /*
@@ -467,7 +467,7 @@ rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
 	const bool asks = body->kind == ROTATE_MESH_ASK;
 	uint8_t refusal;
 
-	if (rotation->disabled && peer != rotation->name) {
+	if (rotation->disabled && peer != rotation->peer_id) {
 		make_answer(rotation, body, ROTATE_MESH_DISABLED, out);
 		return true;
 	}
@@ -505,7 +505,7 @@ rotation_receive(struct rotation *rotation, uint64_t peer, bool revoked,
 	 * Ignore a peer with our own ID, because rotation_serve() trusts that
 	 * ID.
 	 */
-	if (peer == rotation->name)
+	if (peer == rotation->peer_id)
 		return;
 	/*
 	 * A peer with a revoked password cannot stage. Its other commands are

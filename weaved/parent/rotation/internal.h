@@ -16,7 +16,7 @@
  * length of an answer that refuses a leader's request and names the leader that
  * the host follows instead
  */
-#define REFUSAL_LEN (NONCE_LEN + PEERNAME_LEN)
+#define REFUSAL_LEN (NONCE_LEN + PEER_ID_LEN)
 /* The slots of ops->password(). */
 #define SLOT_DIALLING 0
 #define SLOT_SECOND 1
@@ -29,7 +29,7 @@ enum phase {
 
 /* A host as the leader sees it. members[0] is the leader itself. */
 struct member {
-	uint64_t name;
+	uint64_t peer_id;
 	bool up;
 	bool was_up; /* value of "up" before the host list was last updated */
 	bool skipped; /* the rotation continues without this host (--force) */
@@ -55,7 +55,7 @@ struct member {
 };
 
 struct rotation {
-	uint64_t name;
+	uint64_t peer_id;
 	const struct rotation_ops *ops;
 	void *arg;
 	bool disabled;

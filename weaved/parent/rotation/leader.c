@@ -143,10 +143,10 @@ may_send(const struct member *member, uint64_t now)
 }
 
 static struct member *
-member_find(struct rotation *rotation, uint64_t name)
+member_find(struct rotation *rotation, uint64_t peer_id)
 {
 	for (size_t i = 0; i < rotation->nmembers; i++)
-		if (rotation->members[i].name == name)
+		if (rotation->members[i].peer_id == peer_id)
 			return &rotation->members[i];
 	return NULL;
 }
@@ -173,7 +173,7 @@ take_refusal(struct rotation *rotation, struct member *member,
 	member->refused = reason_is_known ? body->step : ROTATE_MESH_FAILED;
 	member->leader = 0;
 	if (body->len == REFUSAL_LEN && has_our_nonce(rotation, body))
-		member->leader = peername_get(body->payload + NONCE_LEN);
+		member->leader = peer_id_get(body->payload + NONCE_LEN);
 }
 
 /* Records a STATE, unless it is malformed or answers an earlier request. */
@@ -191,7 +191,7 @@ take_state(struct rotation *rotation, struct member *member,
 		return;
 	if (!member->answered || member->step != body->step)
 		rotation->ops->progress(&(struct ctl_rotation_node){
-		    member->name, body->step, .interim = 1});
+		    member->peer_id, body->step, .interim = 1});
 	if (member->step != body->step || !same(member->id, body->rotation))
 		member->changes++;
 	member->answered = true;
@@ -241,11 +241,11 @@ send_to(struct rotation *rotation, struct member *member,
 		memcpy(body.payload, rotation->nonce, NONCE_LEN);
 	}
 	member->sent_at = now;
-	if (member->name != rotation->name)
-		rotation->ops->send(rotation->arg, member->name, &body);
+	if (member->peer_id != rotation->peer_id)
+		rotation->ops->send(rotation->arg, member->peer_id, &body);
 	else if (rotation_serve(
-		     rotation, member->name, false, &body, now, &out))
-		rotation_take_answer(rotation, member->name, &out, now);
+		     rotation, member->peer_id, false, &body, now, &out))
+		rotation_take_answer(rotation, member->peer_id, &out, now);
 	sodium_memzero(&body, sizeof(body));
 }
 
@@ -387,7 +387,7 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 	memcpy(rotation->password, password, rotation->len);
 	randombytes_buf(rotation->nonce, sizeof(rotation->nonce));
 	rotation->members[0] =
-	    (struct member){.name = rotation->name, .up = true};
+	    (struct member){.peer_id = rotation->peer_id, .up = true};
 	rotation->nmembers = 1;
 	begin_asking(rotation, now);
 	return true;
@@ -427,14 +427,14 @@ rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
 		rotation->members[i].up = false;
 	}
 	for (size_t i = 0; i < count; i++) {
-		if (peers[i].name == rotation->name)
+		if (peers[i].peer_id == rotation->peer_id)
 			continue;
-		member = member_find(rotation, peers[i].name);
+		member = member_find(rotation, peers[i].peer_id);
 		if (member == NULL &&
 		    rotation->nmembers <= ROTATION_PEERS_MAX) {
 			member = &rotation->members[rotation->nmembers++];
 			memset(member, 0, sizeof(*member));
-			member->name = peers[i].name;
+			member->peer_id = peers[i].peer_id;
 			/*
 			 * Between single steps, the operator can restart a
 			 * Weave Net host with the new password.
@@ -495,7 +495,7 @@ fault_of(const struct rotation *rotation, const struct member *member)
 		return CAUSE_MESH_OTHER;
 	/* That host leads a rotation itself, and we have not won yet. */
 	if (member->refused == ROTATE_MESH_LED &&
-	    member->leader == member->name && !rotation->granted &&
+	    member->leader == member->peer_id && !rotation->granted &&
 	    rotation->goal != CTL_ROTATE_STATUS)
 		return CAUSE_MESH_LED;
 	return CAUSE_NONE;
@@ -837,7 +837,7 @@ on_deadline(struct rotation *rotation, uint64_t now)
 		if (!skippable)
 			force_helps = false;
 		len += put_name(rotation, text + len, sizeof(text) - len,
-		    member->name, count++);
+		    member->peer_id, count++);
 		len += put_refusal(
 		    rotation, member, text + len, sizeof(text) - len);
 		if (len > sizeof(text) - MISSING_ROOM_MIN)
@@ -855,13 +855,13 @@ on_deadline(struct rotation *rotation, uint64_t now)
 
 /* Appends a host to a list that has "before" names so far. */
 static size_t
-put_name(const struct rotation *rotation, char *out, size_t size, uint64_t name,
-    size_t before)
+put_name(const struct rotation *rotation, char *out, size_t size,
+    uint64_t peer_id, size_t before)
 {
 	char text[ROTATION_NAME_MAX];
 	int len;
 
-	rotation->ops->describe(name, text);
+	rotation->ops->describe(peer_id, text);
 	len = snprintf(out, size, "%s%s", before == 0 ? "" : ", ", text);
 	return len < 0 ? 0 : (size_t)len;
 }
@@ -900,7 +900,7 @@ stop_for(
 	char name[ROTATION_NAME_MAX];
 	struct reason why;
 
-	rotation->ops->describe(member->name, name);
+	rotation->ops->describe(member->peer_id, name);
 	reason_set_detail(&why, cause, name);
 	stop_leading(rotation, &why, "");
 }
@@ -920,11 +920,12 @@ stop_leading(
 			send_to(rotation, member, ROTATE_MESH_RELEASE, 0);
 		if (member->answered_at != 0)
 			rotation->ops->progress(&(struct ctl_rotation_node){
-			    member->name, member->step, .interim = 0});
+			    member->peer_id, member->step, .interim = 0});
 		if (why->cause == CAUSE_NONE &&
 		    (member->skipped || member->answered_at == 0))
-			rotation->ops->progress(&(struct ctl_rotation_node){
-			    member->name, CTL_ROTATION_LEFT_OUT, .interim = 1});
+			rotation->ops->progress(
+			    &(struct ctl_rotation_node){member->peer_id,
+				CTL_ROTATION_LEFT_OUT, .interim = 1});
 	}
 	rotation->phase = PHASE_NONE;
 	rotation->nmembers = 0;

@@ -50,7 +50,7 @@
 #define ROTATION_FRESH 10000
 /* how long a leader must be silent before a host accepts another one, ms */
 #define ROTATION_LEASE 45000
-/* size of the buffer that ops->describe() fills with a peer's name, bytes */
+/* size of the buffer that ops->describe() fills with a peer's ID, bytes */
 #define ROTATION_NAME_MAX 100
 
 /* from ops->step(): the last step is not in effect yet, so ask again */
@@ -108,7 +108,7 @@ struct rotation_saved {
 
 /* A host that the rotation has to reach. */
 struct rotation_peer {
-	uint64_t name;
+	uint64_t peer_id;
 	bool up; /* the host is a neighbour that speaks version 3 */
 	bool is_weave_net; /* it cannot take part */
 };
@@ -137,7 +137,7 @@ struct rotation_ops {
 	/* In the step "committed", returns true if finishing can succeed. */
 	bool (*may_finish)(void *arg);
 	void (*keep)(void *arg, const struct rotation_saved *record);
-	/* Writes a peer's name and nickname for the operator. */
+	/* Writes a peer's ID and nickname for the operator. */
 	void (*describe)(uint64_t peer, char text[ROTATION_NAME_MAX]);
 	/*
 	 * The leader calls progress() when it has learned the step of a host,
@@ -155,7 +155,7 @@ struct rotation;
  * "record" must have the content that ops->keep() saved last, or be all zeros
  * if nothing was saved. Returns NULL if there is no memory.
  */
-struct rotation *rotation_new(uint64_t name,
+struct rotation *rotation_new(uint64_t peer_id,
     const struct rotation_saved *record, const struct rotation_ops *ops,
     void *arg);
 /* Frees the structure and wipes the password in it. It can be NULL. */

@@ -185,7 +185,7 @@ state_quarantine(const struct state *state)
 	char path[64];
 
 	snprintf(path, sizeof(path), STATE_ORIGINAL ".%012llx",
-	    (unsigned long long)state_load_name(state));
+	    (unsigned long long)state_load_peer_id(state));
 	/* Move an earlier quarantine out of the way first. */
 	if (state_has_quarantine(state) &&
 	    renameat(dir, STATE_ORIGINAL, dir, path) == -1)

@@ -1,6 +1,6 @@
 /*
  * The state directory. It has a lock and files that are replaced atomically:
- * the peer's name, the targets that the operator added, the exposed
+ * the peer's ID, the targets that the operator added, the exposed
  * addresses, password rotations, keys, the last neighbours, and IPAM's state.
  * The functions that write wait for the disk, so once the event loop runs, only
  * a job (disk.h) may call them.
@@ -39,9 +39,9 @@ struct state *state_open_unlocked(
 bool state_lock(const struct state *state);
 void state_unlock(const struct state *state);
 bool state_is_read_only(const struct state *state);
-/* Returns PEERNAME_UNKNOWN if no name was saved. */
-uint64_t state_load_name(const struct state *state);
-int state_save_name(const struct state *state, uint64_t name);
+/* Returns PEER_ID_UNKNOWN if no name was saved. */
+uint64_t state_load_peer_id(const struct state *state);
+int state_save_peer_id(const struct state *state, uint64_t peer_id);
 /*
  * Load and save a hash that identifies the machine to which the saved peer name
  * belongs. state_load_machine() returns false if there is no hash, as in
@@ -69,7 +69,7 @@ int state_secret(const struct state *state, uint8_t *secret, size_t size);
  * *lost if the file is damaged or has vanished. Returns -1 with errno if the
  * seed cannot be kept.
  */
-int state_host_seed(const struct state *state, uint64_t name,
+int state_host_seed(const struct state *state, uint64_t peer_id,
     uint8_t seed[KX3_KEY_LEN], bool *lost);
 /* Opens the file with the keys of the peers. Returns NULL with errno. */
 FILE *state_open_hosts(const struct state *state);
@@ -145,7 +145,7 @@ int state_save_password_dates(
  * when it was last connected.
  */
 struct state_member {
-	uint64_t name;
+	uint64_t peer_id;
 	time_t last_peer_time;
 };
 /*

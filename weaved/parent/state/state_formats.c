@@ -29,36 +29,37 @@
 
 /* The file STATE_HOST_KEY. In format 4 it ends before "check". */
 struct host_key_file {
-	uint8_t name[PEERNAME_LEN];
+	uint8_t peer_id[PEER_ID_LEN];
 	uint8_t seed[KX3_KEY_LEN];
 	uint8_t check[crypto_generichash_BYTES_MIN]; /* hash of the above */
 };
 #define HOST_KEY_CHECKED_LEN offsetof(struct host_key_file, check)
 
 uint64_t
-state_load_name(const struct state *state)
+state_load_peer_id(const struct state *state)
 {
 	FILE *file = state_fopen(state, STATE_NAME);
-	uint64_t name = PEERNAME_UNKNOWN;
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 	char line[64];
 
 	if (file == NULL)
-		return PEERNAME_UNKNOWN;
+		return PEER_ID_UNKNOWN;
 	if (fgets(line, sizeof(line), file) != NULL) {
 		line[strcspn(line, "\n")] = '\0';
-		if (!peername_parse(line, &name) || !peername_is_unicast(name))
-			name = PEERNAME_UNKNOWN;
+		if (!peer_id_parse(line, &peer_id) ||
+		    !peer_id_is_unicast(peer_id))
+			peer_id = PEER_ID_UNKNOWN;
 	}
 	fclose(file);
-	return name;
+	return peer_id;
 }
 
 int
-state_save_name(const struct state *state, uint64_t name)
+state_save_peer_id(const struct state *state, uint64_t peer_id)
 {
-	char text[PEERNAME_STRLEN + 1];
+	char text[PEER_ID_STRLEN + 1];
 
-	peername_format(name, text);
+	peer_id_format(peer_id, text);
 	strlcat(text, "\n", sizeof(text));
 	return state_replace(state, STATE_NAME, text, strlen(text));
 }
@@ -113,7 +114,7 @@ host_key_is_intact(const struct host_key_file *file, ssize_t len)
 
 	/* Format 4 has no checksum. */
 	if (len == (ssize_t)HOST_KEY_CHECKED_LEN)
-		return peername_get(file->name) != 0;
+		return peer_id_get(file->peer_id) != 0;
 	crypto_generichash(check, sizeof(check), (const uint8_t *)file,
 	    HOST_KEY_CHECKED_LEN, NULL, 0);
 	return memcmp(check, file->check, sizeof(check)) == 0;
@@ -122,10 +123,10 @@ host_key_is_intact(const struct host_key_file *file, ssize_t len)
 /* Fills in *file with a random seed, and saves it. */
 static int
 host_key_create(
-    const struct state *state, uint64_t name, struct host_key_file *file)
+    const struct state *state, uint64_t peer_id, struct host_key_file *file)
 {
 	randombytes_buf(file, HOST_KEY_CHECKED_LEN);
-	peername_put(name, file->name);
+	peer_id_put(peer_id, file->peer_id);
 	crypto_generichash(file->check, sizeof(file->check),
 	    (const uint8_t *)file, HOST_KEY_CHECKED_LEN, NULL, 0);
 	return state_replace(state, STATE_HOST_KEY, file, sizeof(*file));
@@ -142,7 +143,7 @@ host_key_is_expected(const struct state *state)
 }
 
 int
-state_host_seed(const struct state *state, uint64_t name,
+state_host_seed(const struct state *state, uint64_t peer_id,
     uint8_t seed[KX3_KEY_LEN], bool *lost)
 {
 	struct host_key_file file = {0};
@@ -160,9 +161,9 @@ state_host_seed(const struct state *state, uint64_t name,
 		result = -1;
 	else if (!host_key_is_intact(&file, len)) {
 		*lost = exists || host_key_is_expected(state);
-		result = host_key_create(state, name, &file);
-	} else if (peername_get(file.name) != name)
-		result = host_key_create(state, name, &file);
+		result = host_key_create(state, peer_id, &file);
+	} else if (peer_id_get(file.peer_id) != peer_id)
+		result = host_key_create(state, peer_id, &file);
 	memcpy(seed, file.seed, KX3_KEY_LEN);
 	sodium_memzero(&file, sizeof(file));
 	return result;
@@ -472,7 +473,7 @@ size_t
 state_load_members(const struct state *state, struct state_member *members)
 {
 	FILE *file = state_fopen(state, STATE_MEMBERS);
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	long long last_peer_time;
 	size_t n = 0;
 
@@ -480,7 +481,7 @@ state_load_members(const struct state *state, struct state_member *members)
 		return 0;
 	while (n < ROTATION_PEERS_MAX &&
 	    fscanf(file, "%17s %lld", name, &last_peer_time) == 2)
-		if (peername_parse(name, &members[n].name))
+		if (peer_id_parse(name, &members[n].peer_id))
 			members[n++].last_peer_time = (time_t)last_peer_time;
 	fclose(file);
 	return n;
@@ -490,12 +491,12 @@ int
 state_save_members(
     const struct state *state, const struct state_member *members, size_t n)
 {
-	char text[ROTATION_PEERS_MAX * MEMBER_LINE_MAX], name[PEERNAME_STRLEN];
+	char text[ROTATION_PEERS_MAX * MEMBER_LINE_MAX], name[PEER_ID_STRLEN];
 	size_t len = 0;
 
 	for (size_t i = 0; i < n; i++)
 		len += (size_t)snprintf(text + len, sizeof(text) - len,
-		    "%s %lld\n", peername_format(members[i].name, name),
+		    "%s %lld\n", peer_id_format(members[i].peer_id, name),
 		    (long long)members[i].last_peer_time);
 	return state_replace(state, STATE_MEMBERS, text, len);
 }

@@ -18,43 +18,44 @@ static void check_routes(const struct map *, json_t *, uint64_t);
 static void
 report_topology(struct report *report, const struct topology *topo)
 {
-	const struct ctl_status status = {.name = topology_self(topo)->name};
+	const struct ctl_status status = {
+	    .peer_id = topology_self(topo)->peer_id};
 	const struct topology_peer *peer;
 
 	sample_add(report, CTL_STATUS, &status, sizeof(status));
 	for (peer = topology_first(topo); peer != NULL;
 	    peer = topology_next(peer)) {
-		struct ctl_peer row = {.name = peer->name};
-		struct ctl_neighbours far = {.peer = peer->name};
+		struct ctl_peer row = {.peer_id = peer->peer_id};
+		struct ctl_neighbours far = {.peer = peer->peer_id};
 
 		sample_add(report, CTL_PEER, &row, sizeof(row));
 		for (size_t i = 0; i < peer->nconns; i++)
 			if (peer->conns[i].established)
-				far.names[far.count++] = peer->conns[i].peer;
+				far.peer_ids[far.count++] = peer->conns[i].peer;
 		sample_add(report, CTL_NEIGHBOURS, &far, sizeof(far));
 	}
 }
 
 static size_t
-find(const struct map *map, uint64_t name)
+find(const struct map *map, uint64_t peer_id)
 {
 	for (size_t i = 0; i < map->count; i++)
-		if (map->hosts[i].name == name)
+		if (map->hosts[i].peer_id == peer_id)
 			return i;
 	atf_tc_fail("the map lacks a host");
 }
 
-/* Returns the next hop to a peer, or PEERNAME_UNKNOWN without a route. */
+/* Returns the next hop to a peer, or PEER_ID_UNKNOWN without a route. */
 static uint64_t
 hop(const json_t *routes, uint64_t to)
 {
-	char text[PEERNAME_STRLEN];
+	char text[PEER_ID_STRLEN];
 	const char *via = json_string_value(
-	    json_object_get(routes, peername_format(to, text)));
-	uint64_t name = PEERNAME_UNKNOWN;
+	    json_object_get(routes, peer_id_format(to, text)));
+	uint64_t peer_id = PEER_ID_UNKNOWN;
 
-	ATF_REQUIRE(via == NULL || peername_parse(via, &name));
-	return name;
+	ATF_REQUIRE(via == NULL || peer_id_parse(via, &peer_id));
+	return peer_id;
 }
 
 /* Checks that the map shows the same next hops as this host's routes. */
@@ -64,21 +65,21 @@ check_routes(const struct map *map, json_t *routes, uint64_t from)
 	for (size_t i = 0; i < map->ngaps; i++) {
 		const struct map_gap *gap = &map->gaps[i];
 
-		if (map->hosts[gap->host].name == from)
-			ATF_CHECK_EQ(map->hosts[gap->relay].name,
-			    hop(routes, map->hosts[gap->other].name));
+		if (map->hosts[gap->host].peer_id == from)
+			ATF_CHECK_EQ(map->hosts[gap->relay].peer_id,
+			    hop(routes, map->hosts[gap->other].peer_id));
 	}
-	if (map->hosts[map->self].name != from)
+	if (map->hosts[map->self].peer_id != from)
 		return;
 	for (size_t i = 0; i < map->count; i++) {
 		const struct map_host *host = &map->hosts[i];
-		uint64_t via = hop(routes, host->name);
+		uint64_t via = hop(routes, host->peer_id);
 
-		ATF_CHECK_EQ(via == host->name, host->reach == MAP_DIRECT);
+		ATF_CHECK_EQ(via == host->peer_id, host->reach == MAP_DIRECT);
 		if (host->reach == MAP_RELAYED)
-			ATF_CHECK_EQ(via, map->hosts[host->relay].name);
+			ATF_CHECK_EQ(via, map->hosts[host->relay].peer_id);
 		if (host->reach == MAP_GONE)
-			ATF_CHECK_EQ(PEERNAME_UNKNOWN, via);
+			ATF_CHECK_EQ(PEER_ID_UNKNOWN, via);
 	}
 }
 
@@ -141,7 +142,7 @@ TEST(one_sided_connection_does_not_count)
 {
 	const struct ctl_neighbours liar = {.peer = SAMPLE_NAME(3),
 	    .count = UINT32_MAX,
-	    .names = {SAMPLE_NAME(1), SAMPLE_NAME(3), 7}};
+	    .peer_ids = {SAMPLE_NAME(1), SAMPLE_NAME(3), 7}};
 	struct report report = {.now = 0};
 	struct map *map;
 
@@ -158,8 +159,8 @@ TEST(one_sided_connection_does_not_count)
 TEST(equal_nicknames_are_distinguished)
 {
 	const struct ctl_peer addr6 = {
-	    .name = SAMPLE_NAME(8), .nickname = "host2"};
-	const struct ctl_peer nameless = {.name = SAMPLE_NAME(9)};
+	    .peer_id = SAMPLE_NAME(8), .nickname = "host2"};
+	const struct ctl_peer nameless = {.peer_id = SAMPLE_NAME(9)};
 	struct report report = {.now = 0};
 	struct map *map;
 

@@ -290,7 +290,7 @@ gossip_decode(const uint8_t *message, size_t len)
 	if (env.tag == WIRE_GOSSIP_UNICAST)
 		ATF_REQUIRE(envelope_parse_data(message, len, &env));
 	ATF_CHECK(env.data + env.len == message + len);
-	ATF_CHECK(env.source != PEERNAME_UNKNOWN);
+	ATF_CHECK(env.source != PEER_ID_UNKNOWN);
 	if (strcmp(env.channel, "topology") == 0) {
 		ATF_REQUIRE_MSG(topology_decode(env.data, env.len, &records,
 				    &count, cause, sizeof(cause)),
@@ -387,7 +387,7 @@ capture_udp(struct capture *c, const uint8_t *ip, size_t len)
 	struct cipher_key key;
 	struct sleeve_frame in;
 	uint8_t *data;
-	uint64_t name;
+	uint64_t peer_id;
 	int more;
 
 	if (ip[9] != 17 || (get16(ip + 6) & IP_FRAGMENT) != 0)
@@ -395,8 +395,8 @@ capture_udp(struct capture *c, const uint8_t *ip, size_t len)
 	data = malloc(len - header);
 	memcpy(data, ip + header, len - header);
 	datagram = (struct sleeve_datagram){.data = data, .len = len - header};
-	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
-	ATF_CHECK_EQ(0x0a0000000000 + ip[15], name);
+	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &peer_id));
+	ATF_CHECK_EQ(0x0a0000000000 + ip[15], peer_id);
 	for (size_t i = 0; i < c->nflows; i++) {
 		const struct flow *flow = &c->flows[i];
 

@@ -569,7 +569,7 @@ TEST(cleared_feature_flag_fails_handshake)
 static int
 old_member(uint8_t key[32])
 {
-	struct features features = {.name = net.nodes[0].conf.name,
+	struct features features = {.peer_id = net.nodes[0].conf.peer_id,
 	    .uid = 5,
 	    .has_overlays = true,
 	    .overlays = "sleeve"};
@@ -636,7 +636,7 @@ TEST(reflected_handshake_ends)
 }
 
 static int
-unknown_src_hello(uint64_t name, uint8_t *answer, size_t *len)
+unknown_src_hello(uint64_t peer_id, uint8_t *answer, size_t *len)
 {
 	uint8_t frame[WIRE_LENGTH_LEN + HELLO_LEN],
 	    nonce[HELLO_NONCE_LEN] = {0};
@@ -647,7 +647,7 @@ unknown_src_hello(uint64_t name, uint8_t *answer, size_t *len)
 	wire_header_put(header, 3, 3);
 	raw_write(fd, header, sizeof(header));
 	wire_length_put(HELLO_LEN, frame);
-	hello_put(frame + WIRE_LENGTH_LEN, HELLO_INITIATOR, name, nonce);
+	hello_put(frame + WIRE_LENGTH_LEN, HELLO_INITIATOR, peer_id, nonce);
 	raw_write(fd, frame, sizeof(frame));
 	*len = take_frame(fd, answer, 1024);
 	ATF_CHECK_EQ(WIRE_LENGTH_LEN + HELLO_LEN, *len);
@@ -662,7 +662,7 @@ TEST(hello_with_our_name_is_refused)
 
 	start("hardened", "hardened");
 	node_start(&net, 1);
-	fd = unknown_src_hello(net.nodes[1].conf.name, answer, &len);
+	fd = unknown_src_hello(net.nodes[1].conf.peer_id, answer, &len);
 	ATF_REQUIRE_EQ(6, take_frame(fd, answer, sizeof(answer)));
 	ATF_CHECK(memcmp(answer, "\0\0\0\2\xff\4", 6) == 0);
 	ATF_CHECK(raw_closed(&net, fd));
@@ -831,17 +831,17 @@ TEST(late_parent_answer_releases_handle)
 static bool
 asks_on(struct mesh *mesh, struct connection *conn, uint64_t after, size_t len)
 {
-	uint8_t record[PEERNAME_LEN + 8 + 8 + TOPOLOGY_CHECK_LEN + 4] = {0};
-	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REPLY};
+	uint8_t record[PEER_ID_LEN + 8 + 8 + TOPOLOGY_CHECK_LEN + 4] = {0};
+	uint8_t head[1 + PEER_ID_LEN] = {DELTA_REPLY};
 	struct gob_encoder enc;
 	struct reason reason;
 	size_t pending = connection_pending(conn);
 
-	peername_put(after, head + 1);
+	peer_id_put(after, head + 1);
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	gob_encode_raw(&enc, head, sizeof(head));
 	for (uint64_t i = 1; enc.len < len; i++) {
-		peername_put(i, record);
+		peer_id_put(i, record);
 		gob_encode_raw(&enc, record, sizeof(record));
 	}
 	ATF_REQUIRE(
@@ -863,10 +863,10 @@ TEST(short_delta_answer_causes_no_new_request)
 	start("hardened", "hardened");
 	go();
 	mesh = net.nodes[0].mesh;
-	conn = mesh_connection_to(mesh, net.nodes[1].conf.name);
+	conn = mesh_connection_to(mesh, net.nodes[1].conf.peer_id);
 	ATF_REQUIRE(conn != NULL && conn->has_delta);
 	/* An unknown digest makes node 0 ask, but node 1 reads no more. */
-	back = mesh_connection_to(net.nodes[1].mesh, net.nodes[0].conf.name);
+	back = mesh_connection_to(net.nodes[1].mesh, net.nodes[0].conf.peer_id);
 	connection_send(back, WIRE_DELTA, digest, sizeof(digest));
 	connection_writable(back, net.now);
 	net.silent[1][0] = true;

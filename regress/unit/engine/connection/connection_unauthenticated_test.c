@@ -186,7 +186,7 @@ hash_frames(
 static void
 run_hellos(struct run *run)
 {
-	uint8_t nonce[HELLO_NONCE_LEN], name[6], hash[64];
+	uint8_t nonce[HELLO_NONCE_LEN], peer_id[6], hash[64];
 	int ours = run->outbound ? 0 : 1;
 	struct hello hello;
 	crypto_hash_sha512_state state;
@@ -206,9 +206,9 @@ run_hellos(struct run *run)
 	    cpace_put(run->channel, sizeof(run->channel), "weaved/3", 8);
 	for (int i = 0; i < 2; i++) {
 		ATF_REQUIRE(hello_get(run->hello[i], HELLO_LEN, &hello));
-		peername_put(hello.name, name);
+		peer_id_put(hello.peer_id, peer_id);
 		run->channel_len += cpace_put(run->channel + run->channel_len,
-		    sizeof(run->channel) - run->channel_len, name, 6);
+		    sizeof(run->channel) - run->channel_len, peer_id, 6);
 	}
 	run->channel_len += cpace_put(run->channel + run->channel_len,
 	    sizeof(run->channel) - run->channel_len, "weave", 5);

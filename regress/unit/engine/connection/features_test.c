@@ -35,10 +35,10 @@ decode_object(
 static void
 check_features(const json_t *c, const struct features *features)
 {
-	uint64_t name, ours = vectors_u64(c, "our_conn_id");
+	uint64_t peer_id, ours = vectors_u64(c, "our_conn_id");
 
-	ATF_REQUIRE(peername_parse(vectors_text(c, "name"), &name));
-	ATF_CHECK_EQ(features->name, name);
+	ATF_REQUIRE(peer_id_parse(vectors_text(c, "name"), &peer_id));
+	ATF_CHECK_EQ(features->peer_id, peer_id);
 	ATF_CHECK_STREQ(features->nickname, vectors_text(c, "nickname"));
 	ATF_CHECK_EQ(features->uid, vectors_u64(c, "uid"));
 	ATF_CHECK_EQ(features->conn_id ^ ours, vectors_u64(c, "conn_uid"));
@@ -81,7 +81,7 @@ TEST(features_survive_round_trip)
 	size_t len;
 
 	memset(&in, 0, sizeof(in));
-	in.name = 0x0a0000000001;
+	in.peer_id = 0x0a0000000001;
 	in.uid = UINT64_MAX;
 	in.conn_id = 7;
 	in.short_id = SHORT_ID_MAX;

@@ -60,7 +60,7 @@ send_sealed(int fd, const uint8_t key[32], const uint8_t *text, size_t len)
 static void
 send_features(int fd, const uint8_t key[32])
 {
-	struct features features = {.name = 0x0b0000000001,
+	struct features features = {.peer_id = 0x0b0000000001,
 	    .uid = 5,
 	    .conn_id = 9,
 	    .has_overlays = true,

@@ -180,14 +180,14 @@ check_conns(const json_t *want, const struct topology_record *got)
 {
 	json_t *conn;
 	size_t i, j;
-	uint64_t name;
+	uint64_t peer_id;
 
 	ATF_REQUIRE_EQ(json_array_size(want), got->nconns);
 	json_array_foreach(want, i, conn) {
 		ATF_REQUIRE(
-		    peername_parse(vectors_text(conn, "remote"), &name));
+		    peer_id_parse(vectors_text(conn, "remote"), &peer_id));
 		for (j = 0; j < got->nconns; j++)
-			if (got->conns[j].peer == name)
+			if (got->conns[j].peer == peer_id)
 				break;
 		ATF_REQUIRE(j < got->nconns);
 		ATF_CHECK_STREQ(
@@ -202,10 +202,10 @@ check_conns(const json_t *want, const struct topology_record *got)
 static void
 check_record(const json_t *want, const struct topology_record *got)
 {
-	uint64_t name;
+	uint64_t peer_id;
 
-	ATF_REQUIRE(peername_parse(vectors_text(want, "name"), &name));
-	ATF_CHECK_EQ(got->name, name);
+	ATF_REQUIRE(peer_id_parse(vectors_text(want, "name"), &peer_id));
+	ATF_CHECK_EQ(got->peer_id, peer_id);
 	ATF_CHECK_STREQ(got->nickname, vectors_text(want, "nickname"));
 	ATF_CHECK_EQ(got->uid, vectors_u64(want, "uid"));
 	ATF_CHECK_EQ(got->version, vectors_u64(want, "version"));

@@ -34,7 +34,7 @@ number(void)
 static uint64_t
 somebody(void)
 {
-	return net.nodes[ipams_random(&net, NODES)].conf.name;
+	return net.nodes[ipams_random(&net, NODES)].conf.peer_id;
 }
 
 static struct paxos_proposal

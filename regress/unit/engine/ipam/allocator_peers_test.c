@@ -46,7 +46,7 @@ TEST(rmpeer_takes_only_dead_peers)
 	ipams_run(&net, 10000);
 	ATF_REQUIRE((answer = ipams_answer(&net, 0, 4)) != NULL);
 	ATF_CHECK_EQ(64, answer->count);
-	ATF_CHECK_EQ(net.nodes[2].conf.name, answer->peer);
+	ATF_CHECK_EQ(net.nodes[2].conf.peer_id, answer->peer);
 	ATF_CHECK_EQ(192, ipams_owned(&net, 1, 0));
 	ATF_CHECK_EQ(0, ipams_owned(&net, 1, 2));
 	ipams_free(&net);
@@ -60,7 +60,7 @@ TEST(reset_gives_ranges_away)
 	ipams_run(&net, 10000);
 	ATF_REQUIRE(ipams_answer(&net, 0, 1) != NULL);
 	ATF_CHECK_EQ(128, ipams_answer(&net, 0, 1)->count);
-	ATF_CHECK_EQ(net.nodes[1].conf.name, ipams_answer(&net, 0, 1)->peer);
+	ATF_CHECK_EQ(net.nodes[1].conf.peer_id, ipams_answer(&net, 0, 1)->peer);
 	ATF_CHECK_EQ(256, ipams_owned(&net, 1, 1));
 	ATF_CHECK_EQ(CTL_IPAM_LEFT, ipams_status(&net, 0).state);
 	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
@@ -95,11 +95,11 @@ TEST(broadcast_is_saved_before_relayed)
 	ipams_converge(&net);
 	data = ipam_gossip(net.nodes[0].ipam, &len);
 	ipam_receive(
-	    net.nodes[1].ipam, net.nodes[0].conf.name, data, len, net.now);
+	    net.nodes[1].ipam, net.nodes[0].conf.peer_id, data, len, net.now);
 	ATF_CHECK_EQ(0, net.nodes[1].relays);
 	ipams_write(&net, 1);
 	ATF_CHECK_EQ(1, net.nodes[1].relays);
-	ipam_receive(net.nodes[1].ipam, PEERNAME_UNKNOWN, data, len, net.now);
+	ipam_receive(net.nodes[1].ipam, PEER_ID_UNKNOWN, data, len, net.now);
 	ipams_converge(&net);
 	ATF_CHECK_EQ(1, net.nodes[1].relays);
 	ipams_free(&net);
@@ -125,7 +125,7 @@ TEST(request_is_retried_soon_without_route)
 	ipams_start(&net, 1);
 	ipam = net.nodes[1].ipam;
 	data = ipam_gossip(net.nodes[0].ipam, &len);
-	ipam_receive(ipam, net.nodes[0].conf.name, data, len, net.now);
+	ipam_receive(ipam, net.nodes[0].conf.peer_id, data, len, net.now);
 	ipams_converge(&net);
 	ipam_allocate(ipam, 1, IPAM_POD, "y", (struct subnet){0},
 	    net.now + 30000, net.now);
@@ -148,7 +148,7 @@ TEST(request_is_retried_soon_without_route)
 TEST(malformed_messages_are_counted)
 {
 	start(1);
-	ipam_receive(net.nodes[0].ipam, PEERNAME_UNKNOWN,
+	ipam_receive(net.nodes[0].ipam, PEER_ID_UNKNOWN,
 	    (const uint8_t *)"nonsense", 8, net.now);
 	ipam_receive_unicast(net.nodes[0].ipam, 5, NULL, 0, net.now);
 	ipam_receive_unicast(

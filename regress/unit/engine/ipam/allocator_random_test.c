@@ -184,7 +184,7 @@ static void
 replace_node(size_t node, size_t by)
 {
 	struct ipam_node *dead = &net.nodes[node];
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	uint32_t request = ++requests;
 
 	if (net.nodes[by].ipam == NULL || by == node)
@@ -195,12 +195,12 @@ replace_node(size_t node, size_t by)
 		drop(&clients[node][i]);
 	make_whole(node);
 	ipam_rmpeer(net.nodes[by].ipam, request,
-	    peername_format(dead->conf.name, name), net.now);
+	    peer_id_format(dead->conf.peer_id, name), net.now);
 	ipams_wait(&net, by, request);
 	free(dead->disk);
 	dead->disk = NULL;
 	dead->disk_len = 0;
-	dead->conf.name += 0x100;
+	dead->conf.peer_id += 0x100;
 	/*
 	 * "dead" now describes the new node. The new node must not make a ring,
 	 * because the ring exists already.

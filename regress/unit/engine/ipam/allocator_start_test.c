@@ -90,7 +90,7 @@ TEST(lone_host_waits_only_if_it_had_peers)
 TEST(restored_host_waits_until_others_are_removed)
 {
 	struct ipam_node *node = &net.nodes[0];
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	roll_back();
 	ipams_kill(&net, 0);
@@ -101,7 +101,7 @@ TEST(restored_host_waits_until_others_are_removed)
 	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
 	ipams_kill(&net, 1);
 	ipam_rmpeer(node->ipam, 9,
-	    peername_format(net.nodes[1].conf.name, name), net.now);
+	    peer_id_format(net.nodes[1].conf.peer_id, name), net.now);
 	ATF_REQUIRE(ipams_wait(&net, 0, 9));
 	ipam_set_remembers(node->ipam, true);
 	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
@@ -123,7 +123,7 @@ TEST(damaged_state_waits_for_peers)
 		ATF_REQUIRE(ipams_claim(&net, 1, "y", A(1)));
 		ipams_kill(&net, 0);
 		if (name)
-			node->conf.name += 0x100;
+			node->conf.peer_id += 0x100;
 		else
 			node->disk[60] ^= 1;
 		node->conf.had_peers = true;
@@ -191,7 +191,7 @@ ask_for(uint32_t start, uint32_t end)
 
 	gob_encode_init(&enc, 1024);
 	ipam_unicast_encode(&enc, &request);
-	ipam_receive_unicast(net.nodes[0].ipam, net.nodes[asker].conf.name,
+	ipam_receive_unicast(net.nodes[0].ipam, net.nodes[asker].conf.peer_id,
 	    enc.data, enc.len, net.now);
 	gob_encode_free(&enc);
 	return ipams_counter(&net, 0, "ipam.donations");

@@ -232,8 +232,8 @@ TEST(seeded_hosts_need_no_contact)
 	for (size_t i = 0; i < 2; i++) {
 		net.nodes[i].conf.init = IPAM_INIT_SEED;
 		net.nodes[i].conf.nseeds = 2;
-		net.nodes[i].conf.seeds[0] = net.nodes[1].conf.name;
-		net.nodes[i].conf.seeds[1] = net.nodes[0].conf.name;
+		net.nodes[i].conf.seeds[0] = net.nodes[1].conf.peer_id;
+		net.nodes[i].conf.seeds[1] = net.nodes[0].conf.peer_id;
 		net.nodes[i].group = (unsigned)i;
 	}
 	ipams_start_all(&net);
@@ -563,12 +563,12 @@ TEST(state_of_other_name_or_range_is_discarded)
 	start(1);
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
 	ipams_kill(&net, 0);
-	net.nodes[0].conf.name++;
+	net.nodes[0].conf.peer_id++;
 	ipams_start(&net, 0);
 	ATF_CHECK(net.nodes[0].damaged == NULL);
 	ATF_CHECK_EQ(0, ipams_status(&net, 0).active);
 	ipams_kill(&net, 0);
-	net.nodes[0].conf.name--;
+	net.nodes[0].conf.peer_id--;
 	ATF_REQUIRE(subnet_parse("10.34.0.0/24", &net.nodes[0].conf.range));
 	net.nodes[0].conf.subnet = net.nodes[0].conf.range;
 	ipams_start(&net, 0);
@@ -732,7 +732,7 @@ TEST(only_owner_can_deny_claim)
 	 */
 	ipam_claim(net.nodes[0].ipam, 1, IPAM_POD, "x", A(200), 24,
 	    net.now + 60000, net.now);
-	ipam_receive_unicast(net.nodes[0].ipam, net.nodes[1].conf.name,
+	ipam_receive_unicast(net.nodes[0].ipam, net.nodes[1].conf.peer_id,
 	    enc.data, enc.len, net.now);
 	gob_encode_free(&enc);
 	ipams_converge(&net);

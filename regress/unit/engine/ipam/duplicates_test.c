@@ -41,7 +41,7 @@ TEST(moving_virtual_address_is_no_duplicate)
 	for (size_t move = 0; move < 6; move++) {
 		ipams_plug(&net, move % 2, "port:vrrp", A(9));
 		ipam_recv_arp(net.nodes[!(move % 2)].ipam, A(9), 1,
-		    net.nodes[move % 2].conf.name, false);
+		    net.nodes[move % 2].conf.peer_id, false);
 		for (int second = 0; second < 60; second++) {
 			if (second == 5)
 				net.nodes[!(move % 2)].nports = 0;
@@ -74,8 +74,8 @@ TEST(unasked_arp_answer_is_no_duplicate)
 	ipams_start_seeded(&net, 2);
 	ipams_pod(&net, 0, "weave/eth0/a");
 	for (int second = 0; second < 45; second++) {
-		ipam_recv_arp(
-		    net.nodes[0].ipam, A(1), 1, net.nodes[1].conf.name, true);
+		ipam_recv_arp(net.nodes[0].ipam, A(1), 1,
+		    net.nodes[1].conf.peer_id, true);
 		ipams_run(&net, 1000);
 	}
 	ATF_CHECK_EQ(0, warnings(0));

@@ -27,12 +27,12 @@ static const char *decode_range(uint64_t, uint64_t);
 static void
 expect_nicknames(const json_t *object, const struct ipam_state *state)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 	const char *text;
 
 	ATF_REQUIRE_EQ(json_object_size(object), state->nnicknames);
 	for (size_t i = 0; i < state->nnicknames; i++) {
-		peername_format(state->nicknames[i].peer, name);
+		peer_id_format(state->nicknames[i].peer, name);
 		text = vectors_text(object, name);
 		ATF_CHECK_STREQ(text, state->nicknames[i].text);
 	}
@@ -310,10 +310,10 @@ TEST(overlong_lists_are_refused)
 	state.nnicknames = 2;
 	nicknames[1].peer = 0;
 	ATF_CHECK(round_trip(&state, &again) != NULL);
-	nicknames[1].peer = PEERNAME_MAX;
+	nicknames[1].peer = PEER_ID_MAX;
 	ATF_CHECK(round_trip(&state, &again) == NULL);
 	ipam_state_free(&again);
-	nicknames[1].peer = PEERNAME_MAX + 1;
+	nicknames[1].peer = PEER_ID_MAX + 1;
 	ATF_CHECK(round_trip(&state, &again) != NULL);
 	free(entries);
 	free(seeds);

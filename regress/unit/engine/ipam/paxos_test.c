@@ -222,7 +222,7 @@ TEST(full_table_is_refused)
 
 	for (uint64_t i = 0; i < PAXOS_NODES_MAX; i++) {
 		ATF_REQUIRE((claims = paxos_table_append(&table)) != NULL);
-		claims->node.name = PEER1 + 1 + i;
+		claims->node.peer_id = PEER1 + 1 + i;
 		claims->promise.round = UINT64_MAX;
 	}
 	ATF_CHECK(paxos_table_append(&table) == NULL);

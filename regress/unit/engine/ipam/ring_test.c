@@ -108,7 +108,7 @@ TEST(division_matches_vectors)
 {
 	json_t *list = section("claim_for_peers"), *item, *peers;
 	struct ip_range ranges[16];
-	uint64_t names[32];
+	uint64_t peer_ids[32];
 	struct ring ring;
 	size_t i, n;
 
@@ -120,12 +120,12 @@ TEST(division_matches_vectors)
 		 * on which the peers agree may be unsorted and have duplicates.
 		 */
 		for (size_t j = 0; j < n; j++)
-			names[j] = names[n + j] =
+			peer_ids[j] = peer_ids[n + j] =
 			    ipam_vectors_name(json_string_value(
 				json_array_get(peers, n - 1 - j)));
 		ring_init(
 		    &ring, ipam_vectors_range(item, "start", "end"), PEER1);
-		ATF_REQUIRE(ring_divide(&ring, names, 2 * n) == NULL);
+		ATF_REQUIRE(ring_divide(&ring, peer_ids, 2 * n) == NULL);
 		ATF_CHECK(ring_check(&ring) == NULL);
 		expect_ring(item, "ring", &ring);
 		n = ring_owned(&ring, PEER1, ranges, 16);
@@ -138,24 +138,24 @@ TEST(division_matches_vectors)
 
 TEST(division_refuses_bad_seeds)
 {
-	uint64_t *names = calloc(RING_SEEDS_MAX + 1, sizeof(*names));
+	uint64_t *peer_ids = calloc(RING_SEEDS_MAX + 1, sizeof(*peer_ids));
 	struct ring ring;
 
 	for (size_t i = 0; i <= RING_SEEDS_MAX; i++)
-		names[i] = i + 1;
+		peer_ids[i] = i + 1;
 	ring_init(&ring, (struct ip_range){START, END}, PEER1);
-	ATF_CHECK(ring_divide(&ring, names, 0) != NULL);
-	ATF_CHECK(ring_divide(&ring, names, RING_SEEDS_MAX + 1) != NULL);
+	ATF_CHECK(ring_divide(&ring, peer_ids, 0) != NULL);
+	ATF_CHECK(ring_divide(&ring, peer_ids, RING_SEEDS_MAX + 1) != NULL);
 	ATF_CHECK_EQ(0, ring.nentries);
 	ATF_CHECK_EQ(0, ring.nseeds);
-	ATF_CHECK(ring_divide(&ring, names, RING_SEEDS_MAX) == NULL);
+	ATF_CHECK(ring_divide(&ring, peer_ids, RING_SEEDS_MAX) == NULL);
 	ATF_CHECK_EQ(RING_SEEDS_MAX, ring.nentries);
-	ATF_CHECK(ring_divide(&ring, names, 1) != NULL);
+	ATF_CHECK(ring_divide(&ring, peer_ids, 1) != NULL);
 	ring_free(&ring);
 	ring_init(&ring, (struct ip_range){END, END}, PEER1);
-	ATF_CHECK(ring_divide(&ring, names, 1) != NULL);
+	ATF_CHECK(ring_divide(&ring, peer_ids, 1) != NULL);
 	ring_free(&ring);
-	free(names);
+	free(peer_ids);
 }
 
 static void

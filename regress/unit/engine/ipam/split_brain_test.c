@@ -63,7 +63,7 @@ TEST(smaller_side_stops_allocating)
 	ipam_reset(net.nodes[0].ipam, 1, net.now);
 	ATF_REQUIRE(ipams_wait(&net, 0, 1));
 	ATF_CHECK_EQ(
-	    net.nodes[1].conf.name, net.nodes[0].answers[1].answer.peer);
+	    net.nodes[1].conf.peer_id, net.nodes[0].answers[1].answer.peer);
 	ipams_kill(&net, 0);
 	ipams_run(&net, 40000);
 	ATF_CHECK(ipams_agree(&net));

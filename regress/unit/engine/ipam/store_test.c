@@ -57,7 +57,7 @@ TEST(address_with_impossible_prefix_is_refused)
 TEST(ring_of_another_peer_under_our_name_counts_as_damage)
 {
 	write_file();
-	node->conf.name ^= 2;
+	node->conf.peer_id ^= 2;
 	node->disk[BODY_AT + 7] ^= 2;
 	ATF_REQUIRE(decodes(node->disk_len));
 	ipams_start(&net, 0);

@@ -66,7 +66,7 @@ TEST(transfer_survives_cancelled_client)
 static bool
 drop_to_second(const struct ipams_message *message)
 {
-	return message->to == net.nodes[1].conf.name;
+	return message->to == net.nodes[1].conf.peer_id;
 }
 
 /* The second host seems to be there, but nothing arrives. */
@@ -77,7 +77,7 @@ TEST(silent_successor_confirms_nothing)
 	ATF_REQUIRE(reset(0));
 	ATF_CHECK_EQ(192, ipams_owned(&net, 2, 2));
 	ATF_REQUIRE(reset(2));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, answer(2)->peer);
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, answer(2)->peer);
 	ATF_CHECK_EQ(192, answer(2)->count);
 	ipams_free(&net);
 }
@@ -93,7 +93,7 @@ TEST(unconfirmed_transfer_is_reported)
 	ipams_write(&net, 0);
 	net.nodes[1].group = 1;
 	ATF_REQUIRE(ipams_wait(&net, 0, 1));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, answer(0)->peer);
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, answer(0)->peer);
 	ATF_CHECK_EQ(128, answer(0)->count);
 	ipams_free(&net);
 }
@@ -133,7 +133,7 @@ TEST(concurrent_rmpeer_causes_no_duplicate)
 			ATF_REQUIRE(ipams_wait(&net, i, 2));
 			got[i] = net.nodes[i].answers[2].answer.addr;
 			ATF_CHECK_EQ(
-			    net.nodes[3].conf.name, net.nodes[i].removed);
+			    net.nodes[3].conf.peer_id, net.nodes[i].removed);
 		}
 		ATF_CHECK_MSG(
 		    got[0] != got[1] && got[1] != got[2] && got[0] != got[2],
@@ -176,7 +176,7 @@ TEST(reused_nickname_selects_dead_peer)
 	ATF_CHECK_EQ(CAUSE_IPAM_NICKNAME, ipams_refusal(&net)->cause);
 	net.nodes[3].group = 0;
 	ATF_CHECK(rmpeer(0, "host3"));
-	ATF_CHECK_EQ(net.nodes[2].conf.name, answer(0)->peer);
+	ATF_CHECK_EQ(net.nodes[2].conf.peer_id, answer(0)->peer);
 	ipams_free(&net);
 }
 
@@ -227,8 +227,8 @@ TEST(successor_that_keeps_an_old_ring_is_asked_three_more_times)
 
 		ATF_REQUIRE(len < sizeof(update));
 		memcpy(update + 1, old, len);
-		ipam_receive_unicast(net.nodes[0].ipam, net.nodes[1].conf.name,
-		    update, len + 1, net.now);
+		ipam_receive_unicast(net.nodes[0].ipam,
+		    net.nodes[1].conf.peer_id, update, len + 1, net.now);
 		asked += net.nmessages > before;
 	}
 	ATF_CHECK_EQ_MSG(3, asked, "%zu", asked);

@@ -34,7 +34,7 @@ begin(bool refused)
 	meshes_init(&net);
 	for (size_t i = 0; i < MESHES_MAX; i++)
 		net.nodes[i].conf.discovery = false;
-	net.nodes[2].conf.name = net.nodes[1].conf.name;
+	net.nodes[2].conf.peer_id = net.nodes[1].conf.peer_id;
 	net.nodes[2].rx_silent_overlay = net.nodes[3].rx_silent_overlay =
 	    refused;
 	net.nodes[0].conf.limit = 1;
@@ -374,7 +374,7 @@ TEST(silent_neighbour_makes_no_room_above_the_limit)
 	ATF_REQUIRE_EQ(2, mesh->nneighbours);
 	vanish(0, 1);
 	connection_probe(
-	    mesh_connection_to(mesh, net.nodes[1].conf.name), net.now);
+	    mesh_connection_to(mesh, net.nodes[1].conf.peer_id), net.now);
 	ATF_CHECK(!collision_at_limit(mesh, net.now + CONNECTION_PROBE));
 	set_limit(1);
 	ATF_CHECK(collision_at_limit(mesh, net.now + CONNECTION_PROBE));

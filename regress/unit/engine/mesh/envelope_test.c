@@ -23,7 +23,7 @@ TEST(encoding_matches_vectors)
 	struct envelope env;
 	struct gob_encoder enc;
 	size_t i, len, paylen;
-	uint64_t name;
+	uint64_t peer_id;
 
 	json_array_foreach(vectors_get(file, "encodings"), i, c) {
 		uint8_t *message = vectors_bytes(c, "message", &len);
@@ -32,12 +32,12 @@ TEST(encoding_matches_vectors)
 		ATF_REQUIRE(envelope_parse(message, len, &env));
 		ATF_CHECK_EQ(env.tag, tag_of(vectors_text(c, "kind")));
 		ATF_CHECK_STREQ(env.channel, vectors_text(c, "channel"));
-		ATF_REQUIRE(peername_parse(vectors_text(c, "src"), &name));
-		ATF_CHECK_EQ(env.source, name);
+		ATF_REQUIRE(peer_id_parse(vectors_text(c, "src"), &peer_id));
+		ATF_CHECK_EQ(env.source, peer_id);
 		if (env.tag == WIRE_GOSSIP_UNICAST) {
 			ATF_REQUIRE(
-			    peername_parse(vectors_text(c, "dst"), &name));
-			ATF_CHECK_EQ(env.destination, name);
+			    peer_id_parse(vectors_text(c, "dst"), &peer_id));
+			ATF_CHECK_EQ(env.destination, peer_id);
 			ATF_CHECK_EQ(env.data, NULL);
 			ATF_REQUIRE(envelope_parse_data(message, len, &env));
 		}
@@ -108,7 +108,7 @@ TEST(truncated_message_is_refused)
 }
 
 /*
- * The parser sets the flag "odd" if a message has a peer name of more than 48
+ * The parser sets the flag "odd" if a message has a peer ID of more than 48
  * bits, or a channel name that is too long or contains NUL.
  */
 TEST(overlong_names_are_flagged)
@@ -127,7 +127,7 @@ TEST(overlong_names_are_flagged)
 			: i == 1 ? 3
 				 : 4);
 		gob_encode_end(&enc);
-		gob_encode_value_uint(&enc, i == 2 ? PEERNAME_MAX + 1 : 1);
+		gob_encode_value_uint(&enc, i == 2 ? PEER_ID_MAX + 1 : 1);
 		gob_encode_value_bytes(&enc, "", 0);
 		ATF_CHECK(
 		    envelope_parse(enc.data, enc.len, &env) && env.invalid);

@@ -15,9 +15,9 @@ on_names(uint64_t source, uint64_t neighbour, const uint8_t *data, size_t len,
 TEST(router_gets_no_names_while_its_clock_is_wrong)
 {
 	static const struct mesh_names names = {.receive = on_names};
-	static struct connection first = {.features.name = 2},
-				 second = {.features.name = 3},
-				 weaved = {.features = {.name = 4,
+	static struct connection first = {.features.peer_id = 2},
+				 second = {.features.peer_id = 3},
+				 weaved = {.features = {.peer_id = 4,
 					       .software = "weaved"}};
 	static const struct envelope env;
 	static struct mesh mesh;

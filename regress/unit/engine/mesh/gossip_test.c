@@ -11,7 +11,7 @@ join_leading(void)
 {
 	int fd = node_join_raw(&net, 0, 1);
 
-	raw_record(fd, RAW_NAME + 1, net.nodes[0].conf.name, 1);
+	raw_record(fd, RAW_NAME + 1, net.nodes[0].conf.peer_id, 1);
 	meshes_run(&net, 2000);
 	return fd;
 }
@@ -104,7 +104,8 @@ says_established(const struct envelope *env, uint64_t peer)
 	    "%s", cause);
 	for (size_t i = 0; i < count; i++)
 		for (size_t j = 0; j < records[i].nconns; j++)
-			found |= records[i].name == net.nodes[0].conf.name &&
+			found |=
+			    records[i].peer_id == net.nodes[0].conf.peer_id &&
 			    records[i].conns[j].peer == peer &&
 			    records[i].conns[j].established;
 	topology_records_free(records, count);
@@ -365,7 +366,7 @@ TEST(broadcast_is_relayed_only_once)
 	a = join_leading();
 	b = node_join_raw(&net, 0, 2);
 	raw_count(b, WIRE_GOSSIP_BROADCAST, "");
-	env.source = net.nodes[0].conf.name;
+	env.source = net.nodes[0].conf.peer_id;
 	raw_envelope(a, env, "nameserver");
 	ATF_CHECK_EQ(0, raw_count(b, WIRE_GOSSIP_BROADCAST, "round"));
 	env.source = RAW_NAME + 1;
@@ -393,9 +394,9 @@ TEST(malformed_unicast_keeps_connection)
 	node_target(&net, 0, 1);
 	meshes_run(&net, 3000);
 	fd = node_join_raw(&net, 0, 1);
-	env.destination = net.nodes[1].conf.name;
+	env.destination = net.nodes[1].conf.peer_id;
 	raw_envelope(fd, env, "topology");
-	env.source = PEERNAME_MAX + 1;
+	env.source = PEER_ID_MAX + 1;
 	raw_envelope(fd, env, "IPallocation");
 	meshes_run(&net, 1);
 	ATF_CHECK_EQ(2, node_rows(&net, 0, CTL_ESTABLISHED));
@@ -526,7 +527,7 @@ TEST(unicast_reaches_only_the_receiver_of_its_channel)
 
 	start_with_receivers();
 	fd = join_leading();
-	env.destination = net.nodes[0].conf.name;
+	env.destination = net.nodes[0].conf.peer_id;
 	raw_envelope(fd, env, "other");
 	raw_envelope(fd, env, FLOWS_CHANNEL);
 	ATF_CHECK(delivered.flows == 1 && delivered.removal == 0);
@@ -547,7 +548,7 @@ TEST(message_without_receiver_keeps_connection)
 	raw_envelope(fd,
 	    (struct envelope){.tag = WIRE_GOSSIP_UNICAST,
 		.source = RAW_NAME + 1,
-		.destination = net.nodes[0].conf.name,
+		.destination = net.nodes[0].conf.peer_id,
 		.data = (const uint8_t *)"x",
 		.len = 1},
 	    REMOVAL_CHANNEL);

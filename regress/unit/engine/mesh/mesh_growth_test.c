@@ -122,16 +122,16 @@ memory_used(void)
 
 /* Makes the record of a peer that has as many connections as possible. */
 static void
-make_record(struct topology_record *record, uint64_t name)
+make_record(struct topology_record *record, uint64_t peer_id)
 {
 	struct topology_conn *conn;
 
-	record->name = record->uid = name;
+	record->peer_id = record->uid = peer_id;
 	record->version = 1;
 	record->conns = calloc(TOPOLOGY_CONNS_MAX, sizeof(*conn));
 	ATF_REQUIRE(record->conns != NULL);
 	for (uint64_t far = 1; record->nconns < TOPOLOGY_CONNS_MAX; far++) {
-		if (far == name)
+		if (far == peer_id)
 			continue;
 		conn = &record->conns[record->nconns++];
 		conn->peer = far;
@@ -174,14 +174,14 @@ TEST(invented_connections_are_bounded)
 	char cause[128];
 
 	ATF_REQUIRE(topo != NULL);
-	for (uint64_t name = 1; name <= most + 10; name++) {
+	for (uint64_t peer_id = 1; peer_id <= most + 10; peer_id++) {
 		struct topology_record *record = calloc(1, sizeof(*record));
 
 		ATF_REQUIRE(record != NULL);
-		make_record(record, name);
+		make_record(record, peer_id);
 		ATF_REQUIRE(topology_merge_records(
 		    topo, 1, record, 1, &update, cause, sizeof(cause)));
-		ATF_CHECK_EQ(name > most, update.left_out);
+		ATF_CHECK_EQ(peer_id > most, update.left_out);
 		topology_update_free(&update);
 		topology_records_free(record, 1);
 	}

@@ -147,7 +147,7 @@ searched_peers(const struct sim_host *host)
 
 	for (peer = topology_first(topo); peer != NULL;
 	    peer = topology_next(peer)) {
-		ATF_CHECK(topology_reaches(topo, peer->name));
+		ATF_CHECK(topology_reaches(topo, peer->peer_id));
 		for (other = topology_first(topo); other != NULL;
 		    other = topology_next(other))
 			sum += other->search == peer->search;

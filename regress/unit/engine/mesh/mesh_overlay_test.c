@@ -22,7 +22,7 @@ begin(void)
 	}
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
-	conn = mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.name);
+	conn = mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.peer_id);
 	ATF_REQUIRE(conn != NULL);
 	return conn;
 }
@@ -34,21 +34,21 @@ TEST(tcp_fallback_probes_connection)
 	struct mesh *mesh = net.nodes[0].mesh;
 
 	for (int i = 0; i < 5; i++) {
-		paths_want(&mesh->paths, conn->features.name, net.now);
+		paths_want(&mesh->paths, conn->features.peer_id, net.now);
 		mesh_overlay_send(mesh, conn->id, WIRE_DATAGRAM, datagram,
 		    sizeof(datagram), net.now);
 		ATF_CHECK(conn->probe_deadline != 0);
 		meshes_run(&net, 1000);
 	}
 	/* While frames go by UDP, a rare probe is enough. */
-	paths_want(&mesh->paths, conn->features.name, net.now);
+	paths_want(&mesh->paths, conn->features.peer_id, net.now);
 	ATF_CHECK_EQ(0, conn->probe_deadline);
 	meshes_run(&net, 6000);
 	/* A single frame causes none. */
-	paths_want(&mesh->paths, conn->features.name, net.now);
+	paths_want(&mesh->paths, conn->features.peer_id, net.now);
 	ATF_CHECK_EQ(0, conn->probe_deadline);
 	meshes_run(&net, 1000);
-	paths_want(&mesh->paths, conn->features.name, net.now);
+	paths_want(&mesh->paths, conn->features.peer_id, net.now);
 	ATF_CHECK(conn->probe_deadline != 0);
 	meshes_free(&net);
 }
@@ -86,14 +86,14 @@ TEST(peer_is_paused_only_while_a_probe_waits)
 static bool
 is_node(void *node, uint64_t peer)
 {
-	return peer == ((struct node *)node)->conf.name;
+	return peer == ((struct node *)node)->conf.peer_id;
 }
 
 /* Returns true if node 1 thinks that "from" reaches "to" only by a relay. */
 static bool
 relayed(size_t from, size_t to)
 {
-	return mesh_any_relayed(net.nodes[1].mesh, net.nodes[from].conf.name,
+	return mesh_any_relayed(net.nodes[1].mesh, net.nodes[from].conf.peer_id,
 	    is_node, &net.nodes[to]);
 }
 

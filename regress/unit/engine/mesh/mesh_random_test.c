@@ -103,7 +103,7 @@ static bool
 established(size_t a, size_t b)
 {
 	const struct connection *conn =
-	    mesh_connection_to(net.nodes[a].mesh, net.nodes[b].conf.name);
+	    mesh_connection_to(net.nodes[a].mesh, net.nodes[b].conf.peer_id);
 
 	return conn != NULL && conn->established;
 }
@@ -137,7 +137,7 @@ knows(size_t a, size_t b)
 	const struct topology_peer *peer =
 	    topology_self(net.nodes[b].mesh->topology);
 	const struct topology_peer *known =
-	    topology_find(net.nodes[a].mesh->topology, peer->name);
+	    topology_find(net.nodes[a].mesh->topology, peer->peer_id);
 
 	return known != NULL && known->uid == peer->uid &&
 	    known->version == peer->version;

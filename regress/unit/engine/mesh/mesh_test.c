@@ -84,9 +84,9 @@ TEST(middle_node_relays)
 	ATF_CHECK(node_reaches(&net, 0, 2));
 	ATF_CHECK(node_reaches(&net, 2, 0));
 	i = mesh_broadcast_hops(
-	    net.nodes[1].mesh, net.nodes[0].conf.name, &hops);
+	    net.nodes[1].mesh, net.nodes[0].conf.peer_id, &hops);
 	ATF_REQUIRE_EQ(1, i);
-	ATF_CHECK_EQ(net.nodes[2].conf.name, hops[0]);
+	ATF_CHECK_EQ(net.nodes[2].conf.peer_id, hops[0]);
 	meshes_free(&net);
 }
 
@@ -102,7 +102,8 @@ TEST(partition_heals)
 	meshes_run(&net, 3000);
 	ATF_CHECK(node_neighbours(&net, 0, 1));
 	ATF_CHECK(!node_reaches(&net, 0, 2));
-	ATF_CHECK(!mesh_peer_known(net.nodes[0].mesh, net.nodes[2].conf.name));
+	ATF_CHECK(
+	    !mesh_peer_known(net.nodes[0].mesh, net.nodes[2].conf.peer_id));
 	ATF_CHECK(node_has_cause(&net, 2, CAUSE_DIAL));
 	meshes_heal(&net, 0, 2);
 	meshes_heal(&net, 1, 2);
@@ -223,12 +224,12 @@ TEST(new_host_at_old_address_is_connected)
 	for (size_t i = 0; i < 5; i++) {
 		start_protocols(protocols[i]);
 		node_stop(&net, 1);
-		net.nodes[2].conf.name = net.nodes[1].conf.name;
+		net.nodes[2].conf.peer_id = net.nodes[1].conf.peer_id;
 		node_start(&net, 2);
 		node_target(&net, 2, 0);
 		meshes_run(&net, 60000);
 		ATF_REQUIRE(node_neighbours(&net, 0, 2));
-		net.nodes[1].conf.name += 8;
+		net.nodes[1].conf.peer_id += 8;
 		node_start(&net, 1);
 		meshes_run(&net, 600000);
 		ATF_CHECK(node_neighbours(&net, 0, 1));
@@ -346,7 +347,7 @@ TEST(name_collision_stops_dialling)
 	unsigned dials;
 
 	meshes_init(&net);
-	net.nodes[1].conf.name = net.nodes[0].conf.name;
+	net.nodes[1].conf.peer_id = net.nodes[0].conf.peer_id;
 	node_start(&net, 0);
 	node_start(&net, 1);
 	node_target(&net, 0, 1);
@@ -600,7 +601,7 @@ TEST(unknown_channel_is_passed_on)
 	meshes_cut(&net, 1, 3);
 	for (size_t i = 0; i < 3; i++)
 		node_target(&net, i, i + 1);
-	ATF_CHECK(!mesh_unicast(net.nodes[0].mesh, net.nodes[3].conf.name,
+	ATF_CHECK(!mesh_unicast(net.nodes[0].mesh, net.nodes[3].conf.peer_id,
 	    (const uint8_t *)"x", 1));
 	meshes_run(&net, 5000);
 	ATF_REQUIRE(node_reaches(&net, 0, 3));
@@ -609,19 +610,19 @@ TEST(unknown_channel_is_passed_on)
 	before = locals[0].gossip;
 	meshes_run(&net, 40000);
 	ATF_CHECK(locals[0].gossip > before);
-	ATF_CHECK(mesh_unicast(net.nodes[0].mesh, net.nodes[3].conf.name,
+	ATF_CHECK(mesh_unicast(net.nodes[0].mesh, net.nodes[3].conf.peer_id,
 	    (const uint8_t *)"\1ar", 4));
 	meshes_run(&net, 1000);
 	ATF_CHECK_EQ(1, locals[3].unicasts);
 	ATF_CHECK_STREQ("\1ar", locals[3].last);
-	ATF_CHECK_EQ(net.nodes[0].conf.name, locals[3].source);
-	mesh_broadcast(net.nodes[0].mesh, net.nodes[0].conf.name);
+	ATF_CHECK_EQ(net.nodes[0].conf.peer_id, locals[3].source);
+	mesh_broadcast(net.nodes[0].mesh, net.nodes[0].conf.peer_id);
 	meshes_run(&net, 1000);
 	ATF_CHECK_EQ(1, locals[2].broadcasts);
 	ATF_CHECK_EQ('a', locals[2].last[0]);
 	ATF_CHECK_EQ(1, locals[3].broadcasts);
 	ATF_CHECK_EQ('c', locals[3].last[0]);
-	ATF_CHECK_EQ(net.nodes[0].conf.name, locals[3].source);
+	ATF_CHECK_EQ(net.nodes[0].conf.peer_id, locals[3].source);
 	ATF_CHECK_EQ(0, locals[0].broadcasts);
 	node_stop(&net, 3);
 	meshes_run(&net, 60000);

@@ -68,14 +68,14 @@ raw_envelope(int fd, struct envelope env, const char *channel)
 static void
 raw_send(int fd, uint8_t number, struct topology *topo)
 {
-	uint64_t name;
+	uint64_t peer_id;
 	struct gob_encoder enc;
 	size_t from = 0;
 
 	ATF_REQUIRE(topo != NULL);
-	name = topology_self(topo)->name;
+	peer_id = topology_self(topo)->peer_id;
 	gob_encode_init(&enc, WIRE_BODY_MAX);
-	ATF_REQUIRE(topology_encode(topo, &name, 1, &from, &enc));
+	ATF_REQUIRE(topology_encode(topo, &peer_id, 1, &from, &enc));
 	raw_envelope(fd,
 	    (struct envelope){.tag = WIRE_GOSSIP,
 		.source = RAW_NAME + number,
@@ -91,11 +91,11 @@ raw_send(int fd, uint8_t number, struct topology *topo)
  * "count" peers, whose names are "first", "first" + 1 and so on.
  */
 static void
-raw_record(int fd, uint64_t name, uint64_t first, size_t count)
+raw_record(int fd, uint64_t peer_id, uint64_t first, size_t count)
 {
 	struct topology *topo;
 
-	topo = topology_new(name, "invented", 5, no_choice, NULL);
+	topo = topology_new(peer_id, "invented", 5, no_choice, NULL);
 	ATF_REQUIRE(topo != NULL);
 	for (size_t i = 0; i < count; i++)
 		ATF_REQUIRE(topology_connect(topo, first + i, "", true));

@@ -11,12 +11,12 @@ raw_claim(int fd, uint64_t uid, unsigned version)
 	struct gob_encoder enc;
 	size_t from = 0;
 
-	topo = topology_new(node->conf.name, "liar", uid, no_choice, NULL);
+	topo = topology_new(node->conf.peer_id, "liar", uid, no_choice, NULL);
 	ATF_REQUIRE(topo != NULL);
 	for (unsigned i = 0; i < version; i++)
 		topology_set_nickname(topo, "liar");
 	gob_encode_init(&enc, WIRE_BODY_MAX);
-	ATF_REQUIRE(topology_encode(topo, &node->conf.name, 1, &from, &enc));
+	ATF_REQUIRE(topology_encode(topo, &node->conf.peer_id, 1, &from, &enc));
 	raw_envelope(fd,
 	    (struct envelope){.tag = WIRE_GOSSIP,
 		.source = RAW_NAME + 1,
@@ -151,7 +151,7 @@ TEST(invented_addresses_do_not_hide_real_one)
 	raw_record(a, RAW_NAME + 1, 1, 9);
 	meshes_run(&net, 3000);
 	topo = topology_new(RAW_NAME + 2, "honest", 5, no_choice, NULL);
-	topology_connect(topo, net.nodes[0].conf.name, "", true);
+	topology_connect(topo, net.nodes[0].conf.peer_id, "", true);
 	topology_connect(topo, far, "10.0.0.77:6783", true);
 	raw_send(b, 2, topo);
 	meshes_run(&net, 60000);
@@ -397,7 +397,7 @@ TEST(late_answers_of_the_key_exchange_are_ignored)
 	meshes_start(&net, 2, "password");
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
-	conn = mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.name);
+	conn = mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.peer_id);
 	connection_kx2_started(conn, 1, key, CAUSE_PASSWORD, net.now);
 	connection_kx2_finished(conn, key, CAUSE_PASSWORD, net.now);
 	ATF_CHECK_EQ(CONNECTION_UP, conn->state);

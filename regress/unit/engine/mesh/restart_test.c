@@ -8,7 +8,7 @@
 
 static struct sim sim;
 static struct mesh *first;
-static uint64_t name, version;
+static uint64_t peer_id, version;
 
 /* All hosts dial the last one. Without discovery it is their relay. */
 static void
@@ -24,7 +24,7 @@ stop_last(bool discovery, bool announced)
 	}
 	sim_run(&sim, 20000);
 	first = sim.hosts[0].mesh;
-	name = sim.hosts[LAST].conf.name;
+	peer_id = sim.hosts[LAST].conf.peer_id;
 	version = topology_self(first->topology)->version;
 	if (announced)
 		mesh_announce_stop(sim.hosts[LAST].mesh, sim.now);
@@ -52,7 +52,7 @@ check_back(void)
 	ATF_CHECK(sim_is_formed(&sim));
 	for (size_t i = 0; i < LAST; i++) {
 		const struct topology_peer *peer =
-		    topology_find(sim.hosts[i].mesh->topology, name);
+		    topology_find(sim.hosts[i].mesh->topology, peer_id);
 
 		ATF_CHECK_EQ(sim.hosts[LAST].mesh->uid, peer->uid);
 		ATF_CHECK_EQ(1, peer->held);
@@ -64,7 +64,7 @@ check_back(void)
 TEST(graceful_restart_changes_no_topology)
 {
 	stop_last(true, true);
-	ATF_CHECK_EQ(name, mesh_next_hop(first, name));
+	ATF_CHECK_EQ(peer_id, mesh_next_hop(first, peer_id));
 	start_last(LAST);
 	ATF_CHECK(mesh_is_rejoining(sim.hosts[LAST].mesh, sim.now));
 	sim_run(&sim, 1000);
@@ -89,9 +89,9 @@ TEST(absent_peer_is_forgotten_and_can_return)
 {
 	stop_last(true, true);
 	sim_run(&sim, 4700);
-	ATF_CHECK(!mesh_awaits(first, name));
+	ATF_CHECK(!mesh_awaits(first, peer_id));
 	sim_run(&sim, 3000);
-	ATF_CHECK(!mesh_peer_known(first, name));
+	ATF_CHECK(!mesh_peer_known(first, peer_id));
 	start_last(LAST);
 	sim_run(&sim, 3000);
 	check_back();
@@ -101,8 +101,8 @@ TEST(absent_peer_is_forgotten_and_can_return)
 TEST(crashed_peer_is_not_awaited)
 {
 	stop_last(true, false);
-	ATF_CHECK(!mesh_awaits(first, name));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, mesh_next_hop(first, name));
+	ATF_CHECK(!mesh_awaits(first, peer_id));
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, mesh_next_hop(first, peer_id));
 	sim_free(&sim);
 }
 
@@ -110,9 +110,9 @@ TEST(crashed_peer_is_not_awaited)
 TEST(stopping_relay_leaves_routes_immediately)
 {
 	stop_last(false, true);
-	ATF_CHECK(mesh_awaits(first, name));
+	ATF_CHECK(mesh_awaits(first, peer_id));
 	ATF_CHECK_EQ(
-	    PEERNAME_UNKNOWN, mesh_next_hop(first, sim.hosts[1].conf.name));
+	    PEER_ID_UNKNOWN, mesh_next_hop(first, sim.hosts[1].conf.peer_id));
 	sim_free(&sim);
 }
 
@@ -120,11 +120,11 @@ TEST(evicted_peer_is_not_awaited)
 {
 	stop_last(true, true);
 	mesh_handle_parent(first, IMSG_EVICTED,
-	    &(struct imsg_evicted){.peer = name, .evicted = 1}, sim.now);
+	    &(struct imsg_evicted){.peer = peer_id, .evicted = 1}, sim.now);
 	mesh_tick(first, sim.now);
-	ATF_CHECK(!mesh_awaits(first, name));
-	ATF_CHECK(
-	    topology_conn_find(topology_self(first->topology), name) == NULL);
+	ATF_CHECK(!mesh_awaits(first, peer_id));
+	ATF_CHECK(topology_conn_find(topology_self(first->topology), peer_id) ==
+	    NULL);
 	sim_free(&sim);
 }
 
@@ -152,7 +152,7 @@ TEST(neighbours_beyond_the_limit_are_not_awaited)
 	sim_run(&sim, 500);
 	ATF_REQUIRE_EQ(RESTARTS_MAX, first->restarts.count);
 	for (size_t i = 1; i < n; i++)
-		awaited += mesh_awaits(first, sim.hosts[i].conf.name);
+		awaited += mesh_awaits(first, sim.hosts[i].conf.peer_id);
 	ATF_CHECK_EQ(RESTARTS_MAX, awaited);
 	sim_free(&sim);
 }
@@ -175,7 +175,7 @@ TEST(truncated_restart_ack_is_ignored)
 	struct connection *conn;
 
 	stop_last(true, true);
-	conn = mesh_connection_to(first, sim.hosts[1].conf.name);
+	conn = mesh_connection_to(first, sim.hosts[1].conf.peer_id);
 	restart_recv(first, conn, ack, 1, sim.now);
 	ATF_CHECK(!neighbour_of(conn)->kept_us);
 	restart_recv(first, conn, ack, 2, sim.now);
@@ -188,11 +188,11 @@ TEST(truncated_restart_ack_is_ignored)
 TEST(wait_ends_when_the_new_daemon_is_connected)
 {
 	stop_last(true, true);
-	ATF_CHECK(!mesh_peer_runs(first, name));
+	ATF_CHECK(!mesh_peer_runs(first, peer_id));
 	start_last(LAST);
 	sim_run(&sim, 2000);
-	ATF_CHECK(!mesh_awaits(first, name));
-	ATF_CHECK(mesh_peer_runs(first, name));
+	ATF_CHECK(!mesh_awaits(first, peer_id));
+	ATF_CHECK(mesh_peer_runs(first, peer_id));
 	sim_free(&sim);
 }
 
@@ -224,9 +224,9 @@ TEST(own_record_is_not_held_back_for_a_dead_neighbour)
 TEST(other_peer_id_at_the_address_ends_the_wait)
 {
 	stop_last(true, true);
-	sim.hosts[LAST].conf.name += 0x100;
+	sim.hosts[LAST].conf.peer_id += 0x100;
 	start_last(LAST);
 	sim_run(&sim, 1500);
-	ATF_CHECK(!mesh_awaits(first, name));
+	ATF_CHECK(!mesh_awaits(first, peer_id));
 	sim_free(&sim);
 }

@@ -71,7 +71,7 @@ expect_gossip(const json_t *item, const struct gossip *got)
 	json_t *list = vectors_get(item, "entries_in_decoded_order"), *one;
 	struct gossip sorted = *got;
 	const struct name_entry *entry;
-	char name[PEERNAME_STRLEN], addr[IPV4_STRLEN];
+	char name[PEER_ID_STRLEN], addr[IPV4_STRLEN];
 	size_t i;
 
 	qsort(sorted.entries, sorted.n, sizeof(*entry), entry_compare);
@@ -79,7 +79,7 @@ expect_gossip(const json_t *item, const struct gossip *got)
 	ATF_REQUIRE_EQ(json_array_size(list), got->n);
 	json_array_foreach(list, i, one) {
 		entry = &sorted.entries[i];
-		peername_format(entry->origin, name);
+		peer_id_format(entry->origin, name);
 		ipv4_format(entry->addr, addr);
 		ATF_CHECK_STREQ(vectors_text(one, "container_id"), entry->id);
 		ATF_CHECK_STREQ(vectors_text(one, "hostname"), entry->name);

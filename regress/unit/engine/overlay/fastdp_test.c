@@ -103,7 +103,7 @@ on_short_id(const struct mesh *mesh, uint64_t peer)
 static uint64_t
 on_short_id_owner(const struct mesh *mesh, uint16_t short_id)
 {
-	return short_id == host.id ? OURS : PEERNAME_UNKNOWN;
+	return short_id == host.id ? OURS : PEER_ID_UNKNOWN;
 }
 
 static uint64_t
@@ -129,7 +129,7 @@ static void
 host_start(void)
 {
 	const struct overlay_conf conf = {
-	    .name = OURS, .port = 6783, .mtu = 1376};
+	    .peer_id = OURS, .port = 6783, .mtu = 1376};
 	int table = memfd_create("fast", 0), pair[2];
 
 	ATF_REQUIRE(sodium_init() != -1);
@@ -240,7 +240,7 @@ copy_put(void *arg, const uint8_t *mac, uint64_t peer)
 static void
 copy_remove(void *arg, const uint8_t *mac)
 {
-	((struct copy *)arg)->peer = PEERNAME_UNKNOWN;
+	((struct copy *)arg)->peer = PEER_ID_UNKNOWN;
 }
 
 static uint64_t
@@ -291,7 +291,7 @@ TEST(kernel_traffic_keeps_mac_alive)
 	ATF_CHECK_EQ(THEIRS, mactable_lookup(table, mac, now));
 	now += MACTABLE_AGE;
 	mactable_sweep(table, now);
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, copy.peer);
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, copy.peer);
 	mactable_free(table);
 }
 

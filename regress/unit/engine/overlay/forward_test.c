@@ -69,7 +69,7 @@ seen_peer_known(void *arg, uint64_t peer)
 static uint64_t
 seen_next_hop(void *arg, uint64_t peer)
 {
-	return peer <= THIRD ? peer : PEERNAME_UNKNOWN;
+	return peer <= THIRD ? peer : PEER_ID_UNKNOWN;
 }
 
 /* Peer N owns 10.0.N.0/24. */
@@ -152,7 +152,7 @@ TEST(test_frames_are_not_injected)
 	forward_remote(&forward, OTHER, &frame, 1000);
 	ATF_CHECK_EQ(1, last_seen.test_frames);
 	owner = mactable_lookup(forward.macs, bytes + FRAME_MAC, 1000);
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, owner);
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, owner);
 
 	/* A test frame for another peer is forwarded like any frame. */
 	frame.last = THIRD;
@@ -389,7 +389,7 @@ TEST(answers_to_probes_are_consumed)
 	saw = (struct last_seen){0};
 	forward_probe(&host, 0x0a000105, 1000);
 	ATF_CHECK(saw.injected == 1 && saw.sent == 2);
-	peername_put(UINT64_C(0xfeffff000000) | OURS, bytes);
+	peer_id_put(UINT64_C(0xfeffff000000) | OURS, bytes);
 	bytes[21] = 2;
 	be32enc(bytes + 28, 0x0a000105);
 	for (uint64_t peer = OURS; peer <= OTHER; peer++) {

@@ -19,12 +19,12 @@ TEST(learn_returns_previous_peer)
 {
 	struct mactable *table = mactable_new(8);
 
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, mactable_lookup(table, mac_a, 0));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, mactable_learn(table, mac_a, 1, 0));
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, mactable_lookup(table, mac_a, 0));
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, mactable_learn(table, mac_a, 1, 0));
 	ATF_CHECK_EQ(1, mactable_lookup(table, mac_a, 0));
 	ATF_CHECK_EQ(1, mactable_learn(table, mac_a, 2, 0));
 	ATF_CHECK_EQ(2, mactable_lookup(table, mac_a, 0));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, mactable_learn(table, mac_b, 2, 0));
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, mactable_learn(table, mac_b, 2, 0));
 	mactable_free(table);
 }
 
@@ -37,13 +37,13 @@ TEST(entries_expire)
 	mactable_learn(table, mac_b, 1, 1000);
 	mactable_learn(table, mac_b, 1, 2000);
 	ATF_CHECK_EQ(1, mactable_lookup(table, mac_a, 999 + MACTABLE_AGE));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN,
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN,
 	    mactable_lookup(table, mac_a, 1000 + MACTABLE_AGE));
 	ATF_CHECK_EQ(1, mactable_lookup(table, mac_b, 1000 + MACTABLE_AGE));
 	mactable_walk(table, 1000 + MACTABLE_AGE, count_visit, &count);
 	ATF_CHECK_EQ(1, count);
 	/* An entry that has expired does not count as the former place. */
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN,
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN,
 	    mactable_learn(table, mac_a, 2, 1000 + MACTABLE_AGE));
 	mactable_sweep(table, 1000 + 2 * MACTABLE_AGE);
 	count = 0;
@@ -69,7 +69,7 @@ TEST(full_table_evicts_oldest)
 	/* The newest entries are kept, the oldest are gone. */
 	ATF_CHECK_EQ(9999 % 7 + 1, mactable_lookup(table, mac, 10000));
 	mac[4] = mac[5] = 0;
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, mactable_lookup(table, mac, 10000));
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, mactable_lookup(table, mac, 10000));
 	mactable_free(table);
 }
 
@@ -88,12 +88,12 @@ TEST(similar_macs_are_distinguished)
 		macs[i][5] = 7;
 		mactable_learn(table, macs[i], 100 + i, i);
 		for (uint8_t k = 0; k < 6; k++)
-			ATF_CHECK_EQ(k > i || k + 1 < i ? PEERNAME_UNKNOWN
+			ATF_CHECK_EQ(k > i || k + 1 < i ? PEER_ID_UNKNOWN
 							: UINT64_C(100) + k,
 			    mactable_lookup(table, macs[k], i));
 	}
 	mactable_remove_peers(table, &(uint64_t){105}, 1);
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, mactable_lookup(table, macs[5], 5));
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, mactable_lookup(table, macs[5], 5));
 	ATF_CHECK_EQ(104, mactable_lookup(table, macs[4], 5));
 	mactable_free(table);
 }
@@ -111,7 +111,7 @@ TEST(entries_of_gone_peers_are_removed)
 	mactable_remove_peers(table, gone, 3);
 	for (uint8_t i = 1; i <= 8; i++) {
 		mac[5] = i;
-		ATF_CHECK_EQ(i == 1 || i == 3 || i == 7 ? PEERNAME_UNKNOWN : i,
+		ATF_CHECK_EQ(i == 1 || i == 3 || i == 7 ? PEER_ID_UNKNOWN : i,
 		    mactable_lookup(table, mac, 0));
 	}
 	mactable_free(table);

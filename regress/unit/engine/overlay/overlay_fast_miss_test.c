@@ -49,7 +49,7 @@ op_broadcast_hops(
 static uint64_t
 op_short_id_owner(const struct mesh *mesh, uint16_t id)
 {
-	return id <= FAR ? id : PEERNAME_UNKNOWN;
+	return id <= FAR ? id : PEER_ID_UNKNOWN;
 }
 
 static void

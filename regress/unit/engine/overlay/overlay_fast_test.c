@@ -85,7 +85,7 @@ receive(struct overlay *overlay, uint32_t type, const uint8_t *body)
 static uint64_t
 on_short_id_owner(const struct mesh *mesh, uint16_t short_id)
 {
-	return short_id <= PEER ? short_id : PEERNAME_UNKNOWN;
+	return short_id <= PEER ? short_id : PEER_ID_UNKNOWN;
 }
 
 static void
@@ -111,7 +111,7 @@ static struct overlay *
 overlay_with_fast(bool always)
 {
 	const struct overlay_conf conf = {
-	    .name = OURS, .port = 6783, .mtu = MTU, .fast_always = always};
+	    .peer_id = OURS, .port = 6783, .mtu = MTU, .fast_always = always};
 	int table = memfd_create("fast", 0), pair[2];
 	struct overlay *overlay;
 
@@ -318,7 +318,7 @@ TEST(failed_fast_path_asks_for_new_keys)
 	ATF_REQUIRE(
 	    socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, pair) == 0);
 	overlay_set_fd(overlay, 0, LANE_DF, pair[0]);
-	peername_put(PEER, packet);
+	peer_id_put(PEER, packet);
 	for (unsigned i = 0; i < 2; i++) {
 		refusal = EPERM;
 		now += 10000;

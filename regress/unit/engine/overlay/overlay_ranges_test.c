@@ -191,7 +191,7 @@ put_address(uint8_t *at, bool ipv6, int host)
 static void
 put_mac(uint8_t *at, int host)
 {
-	peername_put(UINT64_C(0x020000000000) + (uint64_t)host, at);
+	peer_id_put(UINT64_C(0x020000000000) + (uint64_t)host, at);
 }
 
 /* Makes a frame between pods of these hosts; 0 stands for any address. */

@@ -42,9 +42,9 @@ send_frame(uint32_t to, uint64_t first, uint64_t last)
 	size_t len = make_ipv4(at + SLEEVE_FRAME_HEADER, 1, 2, 100, false);
 	struct sockaddr_in sin = address(to, PORT);
 
-	peername_put(NAME(1), bytes);
-	peername_put(first, at);
-	peername_put(last, at + PEERNAME_LEN);
+	peer_id_put(NAME(1), bytes);
+	peer_id_put(first, at);
+	peer_id_put(last, at + PEER_ID_LEN);
 	be16enc(at + 12, len);
 	len += SLEEVE_PLAIN_HEADER + SLEEVE_FRAME_HEADER;
 	ATF_REQUIRE_EQ((ssize_t)len,
@@ -174,7 +174,7 @@ OVERLAY_TEST(truncated_packet_is_no_loop, "both ports must be in the frame")
 	world_start();
 	ATF_REQUIRE(
 	    (overlay = overlay_new(&conf, &ops, NULL, world.now)) != NULL);
-	peername_put(NAME(2), bytes + FRAME_MAC);
+	peer_id_put(NAME(2), bytes + FRAME_MAC);
 	be16enc(bytes + 34, PORT);
 	ATF_CHECK(overlay_catch_loop(overlay, &frame, world.now));
 	frame.len--;

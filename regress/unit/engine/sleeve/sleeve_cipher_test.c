@@ -88,9 +88,9 @@ open_at(struct sleeve_cipher *to, const struct datagram *in, uint64_t now)
 	struct datagram copy = *in;
 	struct sleeve_datagram datagram = {.data = copy.data, .len = copy.len};
 	struct sleeve_opening opening;
-	uint64_t name;
+	uint64_t peer_id;
 
-	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
+	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &peer_id));
 	sleeve_cipher_choose(to, &datagram, 1, &opening);
 	sleeve_cipher_open(&opening, &datagram, 1);
 	sleeve_cipher_accept(to, &datagram, 1, &opening, now);
@@ -121,7 +121,7 @@ CIPHERS_TC(packet_layout_is_as_documented)
 	seal(&b, true);
 	in = seal(&b, true);
 	ATF_CHECK_EQ(SLEEVE_SEALED_HEADER + LEN, in.len);
-	ATF_CHECK_EQ(NAME, peername_get(in.data));
+	ATF_CHECK_EQ(NAME, peer_id_get(in.data));
 	ATF_CHECK(memcmp(in.data + 6, "\x81\0\0\0\0\0\0\1", 8) == 0);
 	memcpy(nonce + (aegis ? 24 : 16), in.data + 6, 8);
 	memcpy(text, in.data + 30, LEN);
@@ -235,7 +235,7 @@ CIPHERS_TC(mixed_batch_is_checked_per_packet)
 	struct sleeve_datagram batch[8] = {{0}};
 	struct sleeve_opening opening;
 	struct datagram in[8];
-	uint64_t name;
+	uint64_t peer_id;
 
 	setup();
 	for (int i = 0; i < 3; i++)
@@ -254,7 +254,7 @@ CIPHERS_TC(mixed_batch_is_checked_per_packet)
 	for (int i = 0; i < 8; i++) {
 		batch[i].data = in[i].data;
 		batch[i].len = in[i].len;
-		ATF_REQUIRE(sleeve_datagram_pull_name(&batch[i], &name));
+		ATF_REQUIRE(sleeve_datagram_pull_name(&batch[i], &peer_id));
 	}
 	sleeve_cipher_choose(&b, batch, 8, &opening);
 	sleeve_cipher_open(&opening, batch, 8);
@@ -272,7 +272,7 @@ CIPHERS_TC(concurrent_changes_cause_no_replay)
 {
 	static const int changes[] = {0, 2, 128};
 	struct sleeve_opening opening;
-	uint64_t name;
+	uint64_t peer_id;
 
 	for (size_t i = 0; i < 3; i++) {
 		struct datagram in, copy;
@@ -281,7 +281,7 @@ CIPHERS_TC(concurrent_changes_cause_no_replay)
 		setup();
 		in = copy = seal(&a, true);
 		datagram.len = copy.len;
-		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
+		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &peer_id));
 		sleeve_cipher_choose(&b, &datagram, 1, &opening);
 		ATF_CHECK_EQ(SLEEVE_OPENED, open_at(&b, &in, 0));
 		for (int n = 0; n < changes[i]; n++) {

@@ -136,7 +136,7 @@ OVERLAY_TEST(random_packets_are_harmless,
 	for (unsigned i = 0; i < 20000; i++) {
 		randombytes_buf(junk, sizeof(junk));
 		if (i % 2 == 0)
-			peername_put(NAME(1), junk);
+			peer_id_put(NAME(1), junk);
 		len = randombytes_uniform(i % 3 == 0 ? 40 : sizeof(junk));
 		sendto(
 		    attacker, junk, len, 0, (struct sockaddr *)&to, sizeof(to));

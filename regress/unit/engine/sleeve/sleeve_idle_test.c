@@ -72,7 +72,7 @@ receive_frame(bool by_fallback, uint8_t ecn)
 	const size_t len = inet_frame_make(data, &(struct inet_frame){0});
 	struct sleeve_datagram datagram;
 	struct sleeve_opening opening;
-	uint64_t name;
+	uint64_t peer_id;
 
 	frame_passed = false;
 	data[FRAME_ETHERNET + 1] = 0;
@@ -82,7 +82,7 @@ receive_frame(bool by_fallback, uint8_t ecn)
 	sleeve_packet_plain(packet, PEER);
 	datagram = (struct sleeve_datagram){
 	    packet->data, packet->len, remote, .ecn = ecn};
-	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
+	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &peer_id));
 	if (by_fallback)
 		sleeve_receive_fallback(sleeve, &datagram, 0);
 	else

@@ -43,10 +43,10 @@ static uint64_t
 name_of(const json_t *object, const char *key)
 {
 	uint8_t *bytes = vectors_bytes(object, key, NULL);
-	uint64_t name = peername_get(bytes);
+	uint64_t peer_id = peer_id_get(bytes);
 
 	free(bytes);
-	return name;
+	return peer_id;
 }
 
 /* "text" is a frame in hex, or "zeros:LENGTH" for a frame of zeros. */
@@ -114,7 +114,7 @@ TEST(plain_packets_match_vectors)
 	json_array_foreach(vectors_get(root, "plain_packets"), i, c) {
 		struct packet *packet = packet_new();
 		struct sleeve_datagram datagram;
-		uint64_t name;
+		uint64_t peer_id;
 		uint8_t *want;
 
 		ATF_REQUIRE(sleeve_packet_begin(packet, false));
@@ -129,8 +129,8 @@ TEST(plain_packets_match_vectors)
 		ATF_CHECK_EQ(0, memcmp(want, packet->data, len));
 		free(want);
 		datagram = (struct sleeve_datagram){packet->data, packet->len};
-		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
-		ATF_CHECK_EQ(OURS, name);
+		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &peer_id));
+		ATF_CHECK_EQ(OURS, peer_id);
 		expect_frames(&datagram, vectors_get(c, "frames"), false);
 		free(packet);
 	}
@@ -164,7 +164,7 @@ TEST(encrypted_packets_match_vectors)
 	json_array_foreach(vectors_get(root, "encrypted_packets"), i, c) {
 		struct packet *packet = packet_new();
 		bool outbound = json_is_true(vectors_get(c, "sender_outbound"));
-		uint64_t seqdf = vectors_u64(c, "seq"), name;
+		uint64_t seqdf = vectors_u64(c, "seq"), peer_id;
 		struct sleeve_datagram datagram;
 		struct cipher_key cipher;
 
@@ -182,7 +182,7 @@ TEST(encrypted_packets_match_vectors)
 		ATF_CHECK_EQ(0, memcmp(want, packet->data, len));
 
 		datagram = (struct sleeve_datagram){packet->data, packet->len};
-		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
+		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &peer_id));
 		sleeve_datagrams_open(&cipher, &datagram, 1);
 		ATF_REQUIRE(datagram.ok);
 		ATF_CHECK_EQ(seqdf, datagram.seqdf);
@@ -203,7 +203,7 @@ receive(const uint8_t *key, bool sender_outbound, struct replay replay[2],
     const char *hex, bool *error)
 {
 	struct sleeve_frame frame;
-	uint64_t name;
+	uint64_t peer_id;
 	unsigned frames = 0;
 	size_t len;
 	uint8_t *bytes = vectors_hex(hex, &len);
@@ -211,7 +211,7 @@ receive(const uint8_t *key, bool sender_outbound, struct replay replay[2],
 	struct cipher_key cipher;
 
 	cipher_key_init(&cipher, key, sender_outbound);
-	if (sleeve_datagram_pull_name(&datagram, &name))
+	if (sleeve_datagram_pull_name(&datagram, &peer_id))
 		sleeve_datagrams_open(&cipher, &datagram, 1);
 	*error = !datagram.ok;
 	if (!*error &&
@@ -347,7 +347,7 @@ TEST(batch_equals_single_packets)
 	struct sleeve_frame frame;
 	struct cipher_key cipher;
 	uint8_t key[CIPHER_KEY_LEN] = {7}, data[200], *p;
-	uint64_t name;
+	uint64_t peer_id;
 
 	cipher_key_init(&cipher, key, true);
 	for (unsigned i = 0; i < PACKET_DATAGRAMS; i++) {
@@ -363,8 +363,8 @@ TEST(batch_equals_single_packets)
 	for (unsigned i = 0; i < PACKET_DATAGRAMS; p += packet->lens[i++]) {
 		datagrams[i].data = p;
 		datagrams[i].len = packet->lens[i];
-		ATF_REQUIRE(sleeve_datagram_pull_name(&datagrams[i], &name));
-		ATF_CHECK_EQ(OURS, name);
+		ATF_REQUIRE(sleeve_datagram_pull_name(&datagrams[i], &peer_id));
+		ATF_CHECK_EQ(OURS, peer_id);
 	}
 	datagrams[3].len = 23; /* shorter than its header */
 	datagrams[9].data[60] ^= 1;

@@ -181,9 +181,9 @@ deliver(struct end *to, uint8_t *data, size_t len)
 	struct sleeve_datagram datagram = {
 	    data, len, address(other(to)), address(to).addr};
 	struct sleeve_opening opening;
-	uint64_t name;
+	uint64_t peer_id;
 
-	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
+	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &peer_id));
 	if (has_key) {
 		sleeve_choose_keys(to->sleeve, &datagram, 1, &opening);
 		sleeve_cipher_open(&opening, &datagram, 1);

@@ -32,9 +32,9 @@ few(void *arg, uint32_t bound)
 }
 
 static struct topology *
-node_new(uint64_t name, const char *nickname, uint64_t uid)
+node_new(uint64_t peer_id, const char *nickname, uint64_t uid)
 {
-	struct topology *topo = topology_new(name, nickname, uid, few, NULL);
+	struct topology *topo = topology_new(peer_id, nickname, uid, few, NULL);
 
 	ATF_REQUIRE(topo != NULL);
 	return topo;
@@ -44,17 +44,17 @@ node_new(uint64_t name, const char *nickname, uint64_t uid)
 static void
 change(struct topology **node, uint64_t *uid)
 {
-	uint64_t name = topology_self(*node)->name;
+	uint64_t peer_id = topology_self(*node)->peer_id;
 	uint64_t peer = NAME + chance(NULL, NODES);
 	char addr[ENDPOINT_STRLEN];
 
 	topology_tick(*node, now);
 	if (chance(NULL, 40) == 0) {
 		topology_free(*node);
-		*node = node_new(name, "again", ++*uid);
+		*node = node_new(peer_id, "again", ++*uid);
 	} else if (chance(NULL, 40) == 0) {
 		topology_set_nickname(*node, "renamed");
-	} else if (peer == name) {
+	} else if (peer == peer_id) {
 		return;
 	} else if (topology_conn_find(topology_self(*node), peer) == NULL) {
 		endpoint_format(
@@ -82,15 +82,15 @@ merge(struct topology *to, uint64_t from, const struct gob_encoder *enc)
 }
 
 static void
-gossip(const struct topology *from, struct topology *to, const uint64_t *names,
-    size_t n)
+gossip(const struct topology *from, struct topology *to,
+    const uint64_t *peer_ids, size_t n)
 {
 	struct gob_encoder enc;
 	size_t at = 0;
 
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	ATF_REQUIRE(topology_encode(from, names, n, &at, &enc));
-	merge(to, topology_self(from)->name, &enc);
+	ATF_REQUIRE(topology_encode(from, peer_ids, n, &at, &enc));
+	merge(to, topology_self(from)->peer_id, &enc);
 	gob_encode_free(&enc);
 }
 
@@ -113,7 +113,7 @@ take_delta(struct topology *to, uint64_t from, const struct gob_encoder *enc)
 }
 
 static bool
-delta(struct topology *from, struct topology *to, const uint64_t *names,
+delta(struct topology *from, struct topology *to, const uint64_t *peer_ids,
     size_t n, size_t *bytes)
 {
 	struct gob_encoder enc;
@@ -121,9 +121,9 @@ delta(struct topology *from, struct topology *to, const uint64_t *names,
 	bool behind;
 
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	ATF_REQUIRE(delta_encode(from, names, n, &at, false, &enc));
+	ATF_REQUIRE(delta_encode(from, peer_ids, n, &at, false, &enc));
 	ATF_REQUIRE_EQ(n, at);
-	behind = take_delta(to, topology_self(from)->name, &enc);
+	behind = take_delta(to, topology_self(from)->peer_id, &enc);
 	*bytes += enc.len;
 	gob_encode_free(&enc);
 	return behind;
@@ -140,7 +140,7 @@ ask(struct topology *from, struct topology *to)
 	ATF_REQUIRE(delta_list(from, &list));
 	ATF_REQUIRE(delta_answer(to, list.data, list.len, &after, &answer));
 	ATF_CHECK_EQ(0, after);
-	ATF_CHECK(!take_delta(from, topology_self(to)->name, &answer));
+	ATF_CHECK(!take_delta(from, topology_self(to)->peer_id, &answer));
 	gob_encode_free(&list);
 	gob_encode_free(&answer);
 }
@@ -148,7 +148,7 @@ ask(struct topology *from, struct topology *to)
 static void
 compare_peers(const struct topology_peer *a, const struct topology_peer *b)
 {
-	ATF_CHECK_EQ(a->name, b->name);
+	ATF_CHECK_EQ(a->peer_id, b->peer_id);
 	ATF_CHECK_EQ(a->uid, b->uid);
 	ATF_CHECK_EQ(a->version, b->version);
 	ATF_CHECK_EQ(a->has_short_id, b->has_short_id);
@@ -177,7 +177,7 @@ check_short_ids(const struct topology *topo)
 		while (peer != NULL &&
 		    (!peer->has_short_id || peer->short_id != id))
 			peer = topology_next(peer);
-		ATF_CHECK_EQ(peer == NULL ? PEERNAME_UNKNOWN : peer->name,
+		ATF_CHECK_EQ(peer == NULL ? PEER_ID_UNKNOWN : peer->peer_id,
 		    topology_short_id_owner(topo, id));
 	}
 }
@@ -216,18 +216,18 @@ static void
 gossip_from_hub(struct topology *hub, struct topology *plain,
     struct topology *brief, size_t *bytes, unsigned *asked)
 {
-	uint64_t names[NODES + 1], *all;
+	uint64_t peer_ids[NODES + 1], *all;
 	size_t n = 0, count;
 
 	for (uint64_t i = 0; i < NODES; i++)
 		if (chance(NULL, 3) > 0)
-			names[n++] = NAME + i;
-	gossip(hub, plain, names, n);
-	if (!delta(hub, brief, names, n, bytes))
+			peer_ids[n++] = NAME + i;
+	gossip(hub, plain, peer_ids, n);
+	if (!delta(hub, brief, peer_ids, n, bytes))
 		return;
 	(*asked)++;
 	ask(brief, hub);
-	ATF_REQUIRE((all = topology_names(hub, &count)) != NULL);
+	ATF_REQUIRE((all = topology_peer_ids(hub, &count)) != NULL);
 	gossip(hub, plain, all, count);
 	free(all);
 }
@@ -235,7 +235,7 @@ gossip_from_hub(struct topology *hub, struct topology *plain,
 TEST(deltas_give_same_topology_as_gossip)
 {
 	struct topology *nodes[NODES], *hub, *plain, *brief;
-	uint64_t uid = 100, name;
+	uint64_t uid = 100, peer_id;
 	size_t bytes = 0;
 	unsigned asked = 0;
 
@@ -256,8 +256,8 @@ TEST(deltas_give_same_topology_as_gossip)
 			topology_tick(hub, now);
 			topology_tick(brief, now);
 			change(&nodes[at], &uid);
-			name = NAME + at;
-			gossip(nodes[at], hub, &name, 1);
+			peer_id = NAME + at;
+			gossip(nodes[at], hub, &peer_id, 1);
 			if (chance(NULL, 2) == 0)
 				gossip_from_hub(
 				    hub, plain, brief, &bytes, &asked);
@@ -282,13 +282,13 @@ TEST(large_record_needs_only_short_messages)
 {
 	struct topology *node = node_new(NAME, "n", 1);
 	struct topology *other = node_new(0x98, "", 2);
-	const uint64_t name = NAME;
+	const uint64_t peer_id = NAME;
 	size_t bytes = 0;
 
 	for (uint64_t i = 1; i <= 300; i++)
 		ATF_REQUIRE(
 		    topology_connect(node, NAME + i, "1.2.3.4:5", true));
-	ATF_CHECK(delta(node, other, &name, 1, &bytes));
+	ATF_CHECK(delta(node, other, &peer_id, 1, &bytes));
 	ATF_CHECK_MSG(bytes < 100, "%zu", bytes);
 	ask(other, node);
 	compare_peers(topology_self(node), topology_find(other, NAME));
@@ -296,7 +296,7 @@ TEST(large_record_needs_only_short_messages)
 	topology_tick(node, 60000);
 	ATF_REQUIRE(topology_set_established(node, NAME + 7, true));
 	ATF_REQUIRE(topology_disconnect(node, NAME + 9));
-	ATF_CHECK(!delta(node, other, &name, 1, &bytes));
+	ATF_CHECK(!delta(node, other, &peer_id, 1, &bytes));
 	ATF_CHECK_MSG(bytes < 100, "%zu", bytes);
 	compare_peers(topology_self(node), topology_find(other, NAME));
 	topology_free(node);
@@ -309,16 +309,16 @@ TEST(long_answer_continues_in_next_message)
 	struct topology *hub = node_new(1, "hub", 1), *node;
 	struct topology *other = node_new(2, "", 2);
 	struct gob_encoder list, answer;
-	uint64_t after = 0, name;
+	uint64_t after = 0, peer_id;
 	unsigned messages = 0;
 
 	for (uint64_t i = 0; i < 200; i++) {
-		name = NAME + i;
-		node = node_new(name, "n", 5 + i);
+		peer_id = NAME + i;
+		node = node_new(peer_id, "n", 5 + i);
 		for (uint64_t j = 0; j < 400; j++)
 			topology_connect(node, NAME + 500 + j,
 			    "123.123.123.123:12345", false);
-		gossip(node, hub, &name, 1);
+		gossip(node, hub, &peer_id, 1);
 		topology_free(node);
 	}
 	do {
@@ -351,7 +351,7 @@ TEST(documented_example_merges)
 	struct topology *node = node_new(NAME + 1, "peer", 5);
 	struct topology *other = node_new(0x98, "", 2);
 	const struct topology_peer *peer;
-	const uint64_t name = NAME + 1;
+	const uint64_t peer_id = NAME + 1;
 	struct gob_encoder enc;
 	uint8_t data[512];
 	size_t bytes = 0;
@@ -360,7 +360,7 @@ TEST(documented_example_merges)
 
 	for (uint64_t i = 0; i < 9; i++)
 		topology_connect(node, NAME + i, "1.2.3.4:5", true);
-	ATF_REQUIRE(delta(node, other, &name, 1, &bytes));
+	ATF_REQUIRE(delta(node, other, &peer_id, 1, &bytes));
 	ask(other, node);
 	snprintf(path, sizeof(path), "%s/regress/fuzz/corpus/delta/changes",
 	    getenv("WEAVED_SRCDIR"));
@@ -368,9 +368,9 @@ TEST(documented_example_merges)
 	gob_encode_init(&enc, sizeof(data));
 	gob_encode_raw(&enc, data, fread(data, 1, sizeof(data), file));
 	fclose(file);
-	ATF_CHECK(!take_delta(other, name, &enc));
+	ATF_CHECK(!take_delta(other, peer_id, &enc));
 	gob_encode_free(&enc);
-	peer = topology_find(other, name);
+	peer = topology_find(other, peer_id);
 	ATF_CHECK_EQ(12, peer->version);
 	ATF_CHECK_EQ(9, peer->nconns);
 	ATF_CHECK(topology_conn_find(peer, NAME + 2) == NULL);
@@ -385,7 +385,7 @@ TEST(malformed_delta_is_refused)
 {
 	struct topology *node = node_new(NAME, "n", 1);
 	struct topology *other = node_new(0x98, "", 2);
-	const uint64_t name = NAME;
+	const uint64_t peer_id = NAME;
 	struct topology_update update;
 	struct gob_encoder enc;
 	size_t from = 0, len;
@@ -395,14 +395,14 @@ TEST(malformed_delta_is_refused)
 	topology_connect(node, NAME + 1, "1.2.3.4:5", true);
 	topology_connect(node, NAME + 2, "1.2.3.4:5", true);
 	gob_encode_init(&enc, TOPOLOGY_UPDATE_MAX);
-	ATF_REQUIRE(delta_encode(node, &name, 1, &from, true, &enc));
+	ATF_REQUIRE(delta_encode(node, &peer_id, 1, &from, true, &enc));
 	for (len = 1; len < enc.len; len++)
 		ATF_CHECK(!delta_merge(other, NAME, enc.data, len, &update,
 		    &wants, cause, sizeof(cause)));
 	ATF_CHECK_STREQ("bad topology delta: unexpected end", cause);
 	/* The same record twice */
 	from = 0;
-	ATF_REQUIRE(delta_encode(node, &name, 1, &from, true, &enc));
+	ATF_REQUIRE(delta_encode(node, &peer_id, 1, &from, true, &enc));
 	ATF_CHECK(!delta_merge(other, NAME, enc.data, enc.len, &update, &wants,
 	    cause, sizeof(cause)));
 	ATF_CHECK_STREQ("bad topology delta: names out of order", cause);
@@ -419,14 +419,14 @@ TEST(excess_records_are_left_out)
 	struct topology_update update;
 	struct delta_wants wants = {0};
 	struct gob_encoder enc;
-	uint8_t record[PEERNAME_LEN + 8 + 8 + TOPOLOGY_CHECK_LEN + 4 + 6] = {0};
+	uint8_t record[PEER_ID_LEN + 8 + 8 + TOPOLOGY_CHECK_LEN + 4 + 6] = {0};
 	char cause[128];
 
-	record[PEERNAME_LEN + 7] = record[PEERNAME_LEN + 15] = 1;
+	record[PEER_ID_LEN + 7] = record[PEER_ID_LEN + 15] = 1;
 	record[sizeof(record) - 7] = 6; /* length of the contents */
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	for (size_t i = 0; i < 2 * TOPOLOGY_RECORDS_MAX; i++) {
-		peername_put(NAME + i, record);
+		peer_id_put(NAME + i, record);
 		gob_encode_raw(&enc, record, sizeof(record));
 	}
 	ATF_REQUIRE(!enc.failed);

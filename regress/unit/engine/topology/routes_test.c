@@ -12,18 +12,18 @@ check_unicast(const struct routes *routes, enum routes_graph graph,
 	const struct topology_peer *peer;
 	const char *to;
 	json_t *via;
-	uint64_t name, hop;
+	uint64_t peer_id, hop;
 	size_t reached = 0;
 
 	json_object_foreach(want, to, via) {
-		ATF_REQUIRE(peername_parse(to, &name));
-		ATF_REQUIRE(peername_parse(json_string_value(via), &hop));
-		ATF_CHECK(routes_reaches(routes, graph, name));
-		ATF_CHECK_EQ(routes_unicast(routes, graph, name), hop);
+		ATF_REQUIRE(peer_id_parse(to, &peer_id));
+		ATF_REQUIRE(peer_id_parse(json_string_value(via), &hop));
+		ATF_CHECK(routes_reaches(routes, graph, peer_id));
+		ATF_CHECK_EQ(routes_unicast(routes, graph, peer_id), hop);
 	}
 	for (peer = topology_first(topo); peer != NULL;
 	    peer = topology_next(peer))
-		reached += routes_reaches(routes, graph, peer->name);
+		reached += routes_reaches(routes, graph, peer->peer_id);
 	ATF_CHECK_EQ(reached, json_object_size(want));
 }
 
@@ -33,17 +33,18 @@ check_broadcast(struct routes *routes, enum routes_graph graph, json_t *want)
 	const uint64_t *hops;
 	const char *source;
 	json_t *list;
-	uint64_t name;
+	uint64_t peer_id;
 	size_t n;
 
 	json_object_foreach(want, source, list) {
-		ATF_REQUIRE(peername_parse(source, &name));
-		n = routes_broadcast(routes, graph, name, &hops);
+		ATF_REQUIRE(peer_id_parse(source, &peer_id));
+		n = routes_broadcast(routes, graph, peer_id, &hops);
 		ATF_REQUIRE_EQ(n, json_array_size(list));
 		for (size_t i = 0; i < n; i++) {
-			ATF_REQUIRE(peername_parse(
-			    json_string_value(json_array_get(list, i)), &name));
-			ATF_CHECK_EQ(hops[i], name);
+			ATF_REQUIRE(peer_id_parse(
+			    json_string_value(json_array_get(list, i)),
+			    &peer_id));
+			ATF_CHECK_EQ(hops[i], peer_id);
 		}
 	}
 }
@@ -84,8 +85,8 @@ star(uint64_t n)
 	struct topology *topo = topology_new(1, "hub", 1, peers_random, NULL);
 
 	ATF_REQUIRE(topo != NULL);
-	for (uint64_t name = 2; name < n + 2; name++)
-		ATF_REQUIRE(topology_connect(topo, name, "", true));
+	for (uint64_t peer_id = 2; peer_id < n + 2; peer_id++)
+		ATF_REQUIRE(topology_connect(topo, peer_id, "", true));
 	return topo;
 }
 
@@ -139,18 +140,18 @@ invent(struct topology *hub)
 	struct gob_encoder enc;
 	char cause[256];
 
-	for (uint64_t name = 1000; name < 1000 + INVENTED; name++) {
-		topo = topology_new(name, "", 1, peers_random, NULL);
+	for (uint64_t peer_id = 1000; peer_id < 1000 + INVENTED; peer_id++) {
+		topo = topology_new(peer_id, "", 1, peers_random, NULL);
 		ATF_REQUIRE(topo != NULL);
 		for (uint64_t i = 1; i <= INVENTED_CONNS; i++)
 			ATF_REQUIRE(topology_connect(
-			    topo, 1000 + (name + i) % INVENTED, "", true));
-		if (name == 1000)
+			    topo, 1000 + (peer_id + i) % INVENTED, "", true));
+		if (peer_id == 1000)
 			ATF_REQUIRE(topology_connect(topo, 1, "", true));
 		gob_encode_init(&enc, TOPOLOGY_UPDATE_MAX);
 		ATF_REQUIRE(
-		    topology_encode(topo, &name, 1, &(size_t){0}, &enc));
-		ATF_REQUIRE(topology_merge(hub, PEERNAME_UNKNOWN, enc.data,
+		    topology_encode(topo, &peer_id, 1, &(size_t){0}, &enc));
+		ATF_REQUIRE(topology_merge(hub, PEER_ID_UNKNOWN, enc.data,
 		    enc.len, &update, cause, sizeof(cause)));
 		topology_update_free(&update);
 		gob_encode_free(&enc);
@@ -164,8 +165,8 @@ count_answers(struct routes *routes)
 	const uint64_t *hops;
 	size_t n = 0;
 
-	for (uint64_t name = 1001; name < 1000 + INVENTED; name++)
-		n += routes_broadcast(routes, ROUTES_ALL, name, &hops);
+	for (uint64_t peer_id = 1001; peer_id < 1000 + INVENTED; peer_id++)
+		n += routes_broadcast(routes, ROUTES_ALL, peer_id, &hops);
 	return n;
 }
 
@@ -216,13 +217,13 @@ chance(void *arg, uint32_t bound)
 static void
 change(struct topology *node, struct topology *hub)
 {
-	const uint64_t name = topology_self(node)->name;
+	const uint64_t peer_id = topology_self(node)->peer_id;
 	uint64_t peer = 1 + chance(NULL, NODES);
 	struct topology_update update;
 	struct gob_encoder enc;
 	char cause[256];
 
-	if (peer == name ||
+	if (peer == peer_id ||
 	    (!topology_connect(node, peer, "", true) &&
 		(chance(NULL, 3) == 0 ? !topology_disconnect(node, peer)
 				      : !topology_set_established(
@@ -231,8 +232,8 @@ change(struct topology *node, struct topology *hub)
 	if (node == hub || chance(NULL, 3) == 0)
 		return;
 	gob_encode_init(&enc, TOPOLOGY_UPDATE_MAX);
-	ATF_REQUIRE(topology_encode(node, &name, 1, &(size_t){0}, &enc));
-	ATF_REQUIRE(topology_merge(hub, PEERNAME_UNKNOWN, enc.data, enc.len,
+	ATF_REQUIRE(topology_encode(node, &peer_id, 1, &(size_t){0}, &enc));
+	ATF_REQUIRE(topology_merge(hub, PEER_ID_UNKNOWN, enc.data, enc.len,
 	    &update, cause, sizeof(cause)));
 	topology_update_free(&update);
 	gob_encode_free(&enc);
@@ -245,13 +246,13 @@ compare(struct routes *a, struct routes *b)
 	size_t n;
 
 	for (int g = 0; g < ROUTES_GRAPHS; g++) {
-		for (uint64_t name = 1; name <= NODES; name++) {
-			ATF_CHECK_EQ(routes_reaches(a, g, name),
-			    routes_reaches(b, g, name));
-			ATF_CHECK_EQ(routes_unicast(a, g, name),
-			    routes_unicast(b, g, name));
-			n = routes_broadcast(a, g, name, &x);
-			ATF_REQUIRE_EQ(n, routes_broadcast(b, g, name, &y));
+		for (uint64_t peer_id = 1; peer_id <= NODES; peer_id++) {
+			ATF_CHECK_EQ(routes_reaches(a, g, peer_id),
+			    routes_reaches(b, g, peer_id));
+			ATF_CHECK_EQ(routes_unicast(a, g, peer_id),
+			    routes_unicast(b, g, peer_id));
+			n = routes_broadcast(a, g, peer_id, &x);
+			ATF_REQUIRE_EQ(n, routes_broadcast(b, g, peer_id, &y));
 			for (size_t i = 0; i < n; i++)
 				ATF_CHECK_EQ(x[i], y[i]);
 		}
@@ -264,16 +265,17 @@ compare_reached(struct topology *topo, const struct routes *routes)
 {
 	uint64_t *removed;
 
-	for (uint64_t name = 1; name <= NODES; name++)
-		ATF_CHECK_EQ(routes_reaches(routes, ROUTES_ESTABLISHED, name),
-		    topology_reaches(topo, name));
+	for (uint64_t peer_id = 1; peer_id <= NODES; peer_id++)
+		ATF_CHECK_EQ(
+		    routes_reaches(routes, ROUTES_ESTABLISHED, peer_id),
+		    topology_reaches(topo, peer_id));
 	if (chance(NULL, 10) > 0)
 		return;
 	topology_collect(topo, &removed);
 	free(removed);
-	for (uint64_t name = 1; name <= NODES; name++)
-		ATF_CHECK_EQ(routes_reaches(routes, ROUTES_ALL, name),
-		    topology_find(topo, name) != NULL);
+	for (uint64_t peer_id = 1; peer_id <= NODES; peer_id++)
+		ATF_CHECK_EQ(routes_reaches(routes, ROUTES_ALL, peer_id),
+		    topology_find(topo, peer_id) != NULL);
 }
 
 /*
@@ -314,7 +316,7 @@ TEST(unknown_peer_has_no_route)
 
 	ATF_REQUIRE(routes != NULL);
 	ATF_CHECK(!routes_reaches(routes, ROUTES_ALL, 1));
-	ATF_CHECK_EQ(routes_unicast(routes, ROUTES_ALL, 2), PEERNAME_UNKNOWN);
+	ATF_CHECK_EQ(routes_unicast(routes, ROUTES_ALL, 2), PEER_ID_UNKNOWN);
 	ATF_CHECK_EQ(routes_broadcast(routes, ROUTES_ALL, 1, &hops), 0);
 	ATF_REQUIRE(routes_compute(routes, topo));
 	ATF_CHECK_EQ(routes_unicast(routes, ROUTES_ALL, 9), 0);

@@ -59,21 +59,21 @@ message_new(enum kind kind, uint64_t from, size_t to)
 }
 
 static void
-post(struct topology *from, size_t to, const uint64_t *names, size_t n)
+post(struct topology *from, size_t to, const uint64_t *peer_ids, size_t n)
 {
 	struct nameset sorted = {0};
 	enum kind kind = with_delta && chance(NULL, 3) > 0 ? DELTA : GOSSIP;
 	struct message *message =
-	    message_new(kind, topology_self(from)->name, to);
+	    message_new(kind, topology_self(from)->peer_id, to);
 	size_t at = 0;
 
-	nameset_add_all(&sorted, names, n);
+	nameset_add_all(&sorted, peer_ids, n);
 	if (kind == DELTA)
-		ATF_REQUIRE(delta_encode(from, sorted.names, sorted.count, &at,
-		    false, &message->enc));
+		ATF_REQUIRE(delta_encode(from, sorted.peer_ids, sorted.count,
+		    &at, false, &message->enc));
 	else
 		ATF_REQUIRE(
-		    topology_encode(from, names, n, &at, &message->enc));
+		    topology_encode(from, peer_ids, n, &at, &message->enc));
 	nameset_free(&sorted);
 }
 
@@ -97,11 +97,11 @@ answer(size_t from, size_t to, const uint8_t *list, size_t len)
 }
 
 static void
-send_all(size_t from, const uint64_t *names, size_t n)
+send_all(size_t from, const uint64_t *peer_ids, size_t n)
 {
 	for (size_t i = 0; i < NODES; i++)
 		if (i != from)
-			post(nodes[from], i, names, n);
+			post(nodes[from], i, peer_ids, n);
 }
 
 /* Merges a message and passes on the news, as gossip.c does. */
@@ -110,7 +110,7 @@ take(enum kind kind, size_t to, uint64_t from, const uint8_t *data, size_t len)
 {
 	struct topology *topo = nodes[to];
 	struct topology_update update;
-	uint64_t names[2 * NODES + 8];
+	uint64_t peer_ids[2 * NODES + 8];
 	struct delta_wants wants = {0};
 	size_t n = 0;
 	char cause[128];
@@ -126,15 +126,15 @@ take(enum kind kind, size_t to, uint64_t from, const uint8_t *data, size_t len)
 	delta_wants_free(&wants);
 	if (topology_resolve_short_id(topo) || update.self_raised ||
 	    update.noutdone > 0)
-		names[n++] = topology_self(topo)->name;
+		peer_ids[n++] = topology_self(topo)->peer_id;
 	ATF_REQUIRE(update.nfresh + update.noutdone < NODES + 4);
 	for (size_t i = 0; i < update.nfresh; i++)
-		names[n++] = update.fresh[i];
+		peer_ids[n++] = update.fresh[i];
 	for (size_t i = 0; i < update.noutdone; i++)
-		names[n++] = update.outdone[i];
+		peer_ids[n++] = update.outdone[i];
 	topology_update_free(&update);
 	if (n > 0)
-		send_all(to, names, n);
+		send_all(to, peer_ids, n);
 }
 
 static void
@@ -173,18 +173,18 @@ fall_silent(uint64_t seed)
 static void
 lie(void)
 {
-	uint64_t name = NAME + chance(NULL, NODES + 1);
+	uint64_t peer_id = NAME + chance(NULL, NODES + 1);
 	uint64_t uid = 1 + chance(NULL, 5);
-	struct topology *forged = topology_new(name, "x", uid, chance, NULL);
+	struct topology *forged = topology_new(peer_id, "x", uid, chance, NULL);
 
 	ATF_REQUIRE(forged != NULL);
 	for (uint32_t i = chance(NULL, 12); i > 0; i--) {
 		uint64_t peer = NAME + chance(NULL, NODES);
 
-		if (peer != name)
+		if (peer != peer_id)
 			topology_connect(forged, peer, "10.0.0.9:6783", true);
 	}
-	post(forged, chance(NULL, NODES), &name, 1);
+	post(forged, chance(NULL, NODES), &peer_id, 1);
 	topology_free(forged);
 }
 
@@ -192,7 +192,7 @@ lie(void)
 static void
 lie_far(void)
 {
-	char name[PEERNAME_STRLEN], version[24];
+	char name[PEER_ID_STRLEN], version[24];
 	uint64_t from = NAME + chance(NULL, NODES + 1);
 	const char *uid = chance(NULL, 2) == 0 ? "1" : "9";
 	size_t to = chance(NULL, NODES);
@@ -203,7 +203,7 @@ lie_far(void)
 	snprintf(version, sizeof(version), "%llu",
 	    (unsigned long long)(chance(NULL, 9) + 1) << 40);
 	peers = json_pack("[{s:s,s:s,s:s,s:s,s:i,s:b,s:[]}]", "name",
-	    peername_format(NAME + chance(NULL, NODES + 1), name), "nickname",
+	    peer_id_format(NAME + chance(NULL, NODES + 1), name), "nickname",
 	    "far", "uid", uid, "version", version, "short_id", 1,
 	    "has_short_id", 1, "connections");
 	payload = peers_payload(peers, &len);
@@ -216,12 +216,12 @@ lie_far(void)
 static void
 send_everything(void)
 {
-	uint64_t names[NODES + 1];
+	uint64_t peer_ids[NODES + 1];
 
 	for (size_t i = 0; i <= NODES; i++)
-		names[i] = NAME + i;
+		peer_ids[i] = NAME + i;
 	for (size_t i = 0; i < NODES; i++)
-		send_all(i, names, NODES + 1);
+		send_all(i, peer_ids, NODES + 1);
 }
 
 /*
@@ -240,26 +240,26 @@ ask_everything(void)
 static void
 start(void)
 {
-	uint64_t name;
+	uint64_t peer_id;
 
 	for (size_t i = 0; i < NODES; i++) {
 		nodes[i] = topology_new(NAME + i, "n", 1 + i, chance, NULL);
 		ATF_REQUIRE(nodes[i] != NULL);
 		for (size_t j = 0; j < NODES; j++) {
-			name = NAME + j;
+			peer_id = NAME + j;
 			if (j == i)
 				continue;
-			topology_add(nodes[i], name, "n", 1 + j, false, 0);
-			ATF_REQUIRE(topology_hold(nodes[i], name));
+			topology_add(nodes[i], peer_id, "n", 1 + j, false, 0);
+			ATF_REQUIRE(topology_hold(nodes[i], peer_id));
 			ATF_REQUIRE(topology_connect(
-			    nodes[i], name, "10.0.0.1:6783", i < j));
+			    nodes[i], peer_id, "10.0.0.1:6783", i < j));
 			ATF_REQUIRE(
-			    topology_set_established(nodes[i], name, true));
+			    topology_set_established(nodes[i], peer_id, true));
 		}
 	}
 	for (size_t i = 0; i < NODES; i++) {
-		name = NAME + i;
-		send_all(i, &name, 1);
+		peer_id = NAME + i;
+		send_all(i, &peer_id, 1);
 	}
 }
 
@@ -268,12 +268,12 @@ start(void)
  * the same version of that record.
  */
 static void
-compare(uint64_t seed, uint64_t name)
+compare(uint64_t seed, uint64_t peer_id)
 {
 	const struct topology_peer *first = NULL, *peer;
 
 	for (size_t i = 0; i < NODES; i++) {
-		peer = topology_find(nodes[i], name);
+		peer = topology_find(nodes[i], peer_id);
 		if (peer == NULL || peer->nconns == 0)
 			continue;
 		if (first == NULL)

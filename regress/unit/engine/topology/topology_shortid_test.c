@@ -14,7 +14,7 @@ TEST(lowest_peer_id_owns_short_id)
 	json_t *file = vectors_load("short_ids_vni.json"), *c, *steps;
 	struct topology *topo;
 	uint32_t own = 4000;
-	uint64_t name, owner, *removed;
+	uint64_t peer_id, owner, *removed;
 	size_t i;
 
 	topo = topology_new(1, "self", 1, peers_random, &own);
@@ -24,15 +24,15 @@ TEST(lowest_peer_id_owns_short_id)
 		uint16_t id = (uint16_t)vectors_u64(c, "short_id");
 		bool add = strcmp(vectors_text(c, "op"), "add") == 0;
 
-		name = peers_name(c, "name");
-		owner = PEERNAME_UNKNOWN;
-		peername_parse(vectors_text(c, "owner_after"), &owner);
+		peer_id = peers_name(c, "name");
+		owner = PEER_ID_UNKNOWN;
+		peer_id_parse(vectors_text(c, "owner_after"), &owner);
 		if (add) {
-			ATF_REQUIRE(topology_add(topo, name, "", 2, id != 0,
+			ATF_REQUIRE(topology_add(topo, peer_id, "", 2, id != 0,
 					id) != NULL);
-			ATF_REQUIRE(topology_hold(topo, name));
+			ATF_REQUIRE(topology_hold(topo, peer_id));
 		} else {
-			topology_release(topo, name);
+			topology_release(topo, peer_id);
 			ATF_CHECK_EQ(topology_collect(topo, &removed), 1);
 			free(removed);
 		}
@@ -74,7 +74,7 @@ TEST(no_short_id_until_one_is_free)
 	struct topology *topo;
 	uint64_t *removed;
 
-	topo = topology_new(PEERNAME_MAX, "self", 1, peers_random, NULL);
+	topo = topology_new(PEER_ID_MAX, "self", 1, peers_random, NULL);
 	ATF_REQUIRE(topo != NULL);
 	for (uint64_t i = 0; i < SHORT_IDS - 1; i++) {
 		ATF_REQUIRE(topology_add(

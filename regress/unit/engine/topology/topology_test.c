@@ -27,22 +27,23 @@ copy_all(const struct topology *topo, struct topology *to)
 {
 	struct topology_update update;
 	struct gob_encoder enc;
-	uint64_t *names;
+	uint64_t *peer_ids;
 	size_t count, from = 0;
 	char cause[128];
 
-	ATF_REQUIRE((names = topology_names(topo, &count)) != NULL);
+	ATF_REQUIRE((peer_ids = topology_peer_ids(topo, &count)) != NULL);
 	while (from < count) {
 		gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-		ATF_REQUIRE(topology_encode(topo, names, count, &from, &enc));
+		ATF_REQUIRE(
+		    topology_encode(topo, peer_ids, count, &from, &enc));
 		ATF_REQUIRE(enc.len <= TOPOLOGY_UPDATE_MAX);
-		ATF_REQUIRE_MSG(topology_merge(to, PEERNAME_UNKNOWN, enc.data,
+		ATF_REQUIRE_MSG(topology_merge(to, PEER_ID_UNKNOWN, enc.data,
 				    enc.len, &update, cause, sizeof(cause)),
 		    "%s", cause);
 		topology_update_free(&update);
 		gob_encode_free(&enc);
 	}
-	free(names);
+	free(peer_ids);
 }
 
 TEST(gossip_matches_vectors)
@@ -58,7 +59,7 @@ TEST(gossip_matches_vectors)
 		uint8_t *payload = vectors_bytes(c, "payload", &len);
 
 		topo = topology_new(0x99, "x", 1, peers_random, NULL);
-		ATF_REQUIRE_MSG(topology_merge(topo, PEERNAME_UNKNOWN, payload,
+		ATF_REQUIRE_MSG(topology_merge(topo, PEER_ID_UNKNOWN, payload,
 				    len, &update, cause, sizeof(cause)),
 		    "%s: %s", vectors_text(c, "label"), cause);
 		ATF_CHECK_EQ(
@@ -83,7 +84,7 @@ check_names(const json_t *want, const uint64_t *got, size_t count)
 
 	ATF_CHECK_EQ(json_array_size(want), count);
 	json_array_foreach(want, i, name) {
-		ATF_REQUIRE(peername_parse(json_string_value(name), &n));
+		ATF_REQUIRE(peer_id_parse(json_string_value(name), &n));
 		for (j = 0; j < count && got[j] != n; j++)
 			;
 		ATF_CHECK(j < count);
@@ -103,7 +104,7 @@ check_merge(const json_t *c)
 
 	topo = peers_topology(vectors_get(c, "before"), peers_name(c, "self"));
 	ATF_REQUIRE(topology_merge(
-	    topo, PEERNAME_UNKNOWN, data, len, &update, cause, sizeof(cause)));
+	    topo, PEER_ID_UNKNOWN, data, len, &update, cause, sizeof(cause)));
 	check_names(
 	    vectors_get(c, "named_in_update"), update.named, update.nnamed);
 	check_names(
@@ -164,7 +165,7 @@ merge_json(struct topology *topo, json_t *peers, struct topology_update *update,
 	bool ok;
 
 	ok = topology_merge(
-	    topo, PEERNAME_UNKNOWN, payload, len, update, cause, size);
+	    topo, PEER_ID_UNKNOWN, payload, len, update, cause, size);
 	free(payload);
 	json_decref(peers);
 	return ok;
@@ -319,11 +320,11 @@ merge_peers(struct topology *topo, uint64_t count)
 {
 	struct topology_update update;
 	json_t *peers = json_array();
-	char cause[128], name[PEERNAME_STRLEN];
+	char cause[128], name[PEER_ID_STRLEN];
 
 	for (uint64_t i = 0; i < count; i++)
 		json_array_append_new(
-		    peers, peer_json(peername_format(0x100 + i, name), 1, 1));
+		    peers, peer_json(peer_id_format(0x100 + i, name), 1, 1));
 	ATF_REQUIRE(merge_json(topo, peers, &update, cause, sizeof(cause)));
 	topology_update_free(&update);
 }
@@ -357,12 +358,12 @@ TEST(topology_is_bounded)
 	struct topology *topo = lonely();
 	struct topology_update update;
 	json_t *peers = json_array(), *peer;
-	char cause[128], name[PEERNAME_STRLEN];
+	char cause[128], name[PEER_ID_STRLEN];
 	uint8_t *zero = calloc(1, TOPOLOGY_RECEIVE_MAX + 1);
 
 	for (uint64_t i = 0; i < TOPOLOGY_PEERS_MAX; i++)
 		json_array_append_new(
-		    peers, peer_json(peername_format(0x100 + i, name), 1, 1));
+		    peers, peer_json(peer_id_format(0x100 + i, name), 1, 1));
 	json_array_append_new(
 	    peers, peer_json("0a:00:00:00:00:01", 5, 70)); /* ourselves */
 	ATF_REQUIRE(merge_json(topo, peers, &update, cause, sizeof(cause)));
@@ -391,7 +392,7 @@ TEST(topology_is_bounded)
 	topology_update_free(&update);
 	topology_free(topo);
 	topo = lonely();
-	ATF_CHECK(!topology_merge(topo, PEERNAME_UNKNOWN, zero,
+	ATF_CHECK(!topology_merge(topo, PEER_ID_UNKNOWN, zero,
 	    TOPOLOGY_RECEIVE_MAX + 1, &update, cause, sizeof(cause)));
 	ATF_CHECK_MSG(strstr(cause, "too long") != NULL, "%s", cause);
 	ATF_CHECK_EQ(topology_count(topo), 1);
@@ -402,10 +403,10 @@ TEST(topology_is_bounded)
 static json_t *
 conn_json(uint64_t peer, const char *addr)
 {
-	char name[PEERNAME_STRLEN];
+	char name[PEER_ID_STRLEN];
 
 	return json_pack("{s:s,s:s,s:b,s:b}", "remote",
-	    peername_format(peer, name), "remote_tcp_addr", addr, "outbound", 1,
+	    peer_id_format(peer, name), "remote_tcp_addr", addr, "outbound", 1,
 	    "established", 1);
 }
 
@@ -451,12 +452,12 @@ static const struct gob_schema list = {.kind = GOB_SLICE, .elem = &named};
 
 /* Encodes a peer's record with this many connections that have no fields. */
 static void
-put_empty(struct gob_encoder *enc, uint64_t name, size_t conns)
+put_empty(struct gob_encoder *enc, uint64_t peer_id, size_t conns)
 {
 	struct gob_fields fields = {0};
-	uint8_t bytes[PEERNAME_LEN];
+	uint8_t bytes[PEER_ID_LEN];
 
-	peername_put(name, bytes);
+	peer_id_put(peer_id, bytes);
 	gob_encode_begin(enc, &named);
 	gob_encode_field(enc, &fields, 0);
 	gob_encode_bytes(enc, bytes, sizeof(bytes));
@@ -625,7 +626,7 @@ TEST(restarted_peer_learns_its_version)
 	ATF_CHECK_EQ(1, outdone(topo, 6, 1));
 	/*
 	 * A record with UID 0 and version 0 does not mean that the peer has
-	 * restarted: the sender of this record knows only the peer's name.
+	 * restarted: the sender of this record knows only the peer's ID.
 	 */
 	ATF_CHECK_EQ(0, outdone(topo, 0, 0));
 	ATF_CHECK_EQ(0, outdone(topo, 6, 101));
@@ -643,15 +644,15 @@ TEST(restarted_peer_learns_its_version)
 TEST(large_topology_is_split)
 {
 	struct topology *topo = lonely(), *copy;
-	uint64_t name;
+	uint64_t peer_id;
 
 	for (int part = 0; part < 250; part++) {
 		copy = topology_new(
 		    (uint64_t)part + 0x1000, "part", 1, peers_random, NULL);
-		for (name = 0x1000; name < 0x1000 + 250; name++)
-			if (name != (uint64_t)part + 0x1000)
-				ATF_REQUIRE(topology_connect(
-				    copy, name, "100.100.100.100:56783", true));
+		for (peer_id = 0x1000; peer_id < 0x1000 + 250; peer_id++)
+			if (peer_id != (uint64_t)part + 0x1000)
+				ATF_REQUIRE(topology_connect(copy, peer_id,
+				    "100.100.100.100:56783", true));
 		copy_all(copy, topo);
 		topology_free(copy);
 	}
@@ -665,9 +666,10 @@ TEST(large_topology_is_split)
 
 /* Tells topo that a peer has established connections to these two peers. */
 static void
-link_peer(struct topology *topo, uint64_t name, uint64_t a, uint64_t b)
+link_peer(struct topology *topo, uint64_t peer_id, uint64_t a, uint64_t b)
 {
-	struct topology *of = topology_new(name, "peer", 7, peers_random, NULL);
+	struct topology *of =
+	    topology_new(peer_id, "peer", 7, peers_random, NULL);
 
 	ATF_REQUIRE(of != NULL && topology_connect(of, a, "", true) &&
 	    topology_connect(of, b, "", true) &&

@@ -319,7 +319,7 @@ TEST(defaults_are_as_released)
 	ATF_REQUIRE_EQ(0, gethostname(host, sizeof(host) - 1));
 	ATF_CHECK_STREQ("weave", conf->set.mesh);
 	ATF_CHECK_EQ(CONF_PROTOCOL_HARDENED, conf->set.protocol);
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, conf->set.name);
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, conf->set.peer_id);
 	ATF_CHECK_STREQ(host, conf->set.nickname);
 	ATF_CHECK(conf->set.listen.automatic);
 	ATF_CHECK_EQ(6783, conf->set.port);

@@ -41,7 +41,7 @@ expect_derivation(const json_t *item)
 	struct esp_key key;
 	uint64_t receiver;
 
-	ATF_REQUIRE(peername_parse(
+	ATF_REQUIRE(peer_id_parse(
 	    vectors_text(item, "receiving_peer_name"), &receiver));
 	esp_derive_key(&key, session_key, nonce, receiver);
 	expect_bytes(item, "key_material", &key, sizeof(key));

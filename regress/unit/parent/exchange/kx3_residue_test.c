@@ -56,7 +56,7 @@ setup(void)
 
 	residue_init();
 	engine = residue_child();
-	parent.name = 1;
+	parent.peer_id = 1;
 	parent.conf = &conf;
 	ATF_REQUIRE(parent_start_exchanges());
 	kx3_set_slots(parent.kx3, prs, NULL);

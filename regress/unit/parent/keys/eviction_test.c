@@ -13,10 +13,10 @@
 
 /* Makes this host stop telling others that it misses the peer. */
 static void
-write_off(uint64_t name)
+write_off(uint64_t peer_id)
 {
-	members_left(NAME(name));
-	members_set_up(NAME(name), false);
+	members_left(NAME(peer_id));
+	members_set_up(NAME(peer_id), false);
 }
 
 static void
@@ -30,13 +30,13 @@ sign(struct session_body *body, uint8_t signer)
 }
 
 static struct session_body
-evict(uint8_t signer, uint64_t name)
+evict(uint8_t signer, uint64_t peer_id)
 {
 	struct session_body body = {
-	    .kind = ROTATE_MESH_EVICT, .len = EVICT_NAMES + PEERNAME_LEN};
+	    .kind = ROTATE_MESH_EVICT, .len = EVICT_NAMES + PEER_ID_LEN};
 
 	ATF_REQUIRE(kx3_mark(parent.kx3, 0, body.payload + EVICT_MARKS));
-	peername_put(NAME(name), body.payload + EVICT_NAMES);
+	peer_id_put(NAME(peer_id), body.payload + EVICT_NAMES);
 	sign(&body, signer);
 	return body;
 }
@@ -90,7 +90,7 @@ TEST(forged_eviction_is_ignored)
 	leader = join(2, 2);
 	thief = join(3, 3);
 	body = evict(2, 3);
-	body.payload[EVICT_NAMES + PEERNAME_LEN - 1] = 2; /* another victim */
+	body.payload[EVICT_NAMES + PEER_ID_LEN - 1] = 2; /* another victim */
 	say(thief, body);
 	say(thief, evict(9, 2)); /* nobody has this key */
 	body = evict(3, 2);
@@ -215,7 +215,7 @@ TEST(second_password_fails_eviction)
 
 TEST(only_chosen_hosts_get_new_password)
 {
-	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
+	struct ctl_evict request = {.count = 1, .peer_ids = {NAME(3)}};
 	const struct session_body stage = {.kind = ROTATE_MESH_STAGE};
 	const struct session_body state = {.kind = ROTATE_MESH_STATE};
 	struct rotation_peer peers[ROTATION_PEERS_MAX];
@@ -238,7 +238,7 @@ TEST(only_chosen_hosts_get_new_password)
 	request.serial ^= UINT64_C(1) << 63;
 	eviction_handle(NULL, &imsg);
 	ATF_REQUIRE(eviction_leading() && stolen_in_force());
-	ATF_CHECK(eviction_view(peers) == 1 && peers[0].name == NAME(2));
+	ATF_CHECK(eviction_view(peers) == 1 && peers[0].peer_id == NAME(2));
 	good->sent = 0;
 	rotation_driver_handle_peers_end(NULL, NULL);
 	ATF_CHECK_EQ_MSG(2, good->sent, "EVICT and ASK");
@@ -283,28 +283,28 @@ copy_password(void)
 
 /* Returns what a member tells of an eviction that has marked our password. */
 static struct session_body
-over(uint8_t signer, uint64_t name)
+over(uint8_t signer, uint64_t peer_id)
 {
-	struct session_body body = evict(signer, name);
+	struct session_body body = evict(signer, peer_id);
 
 	body.step = EVICT_OVER;
 	return body;
 }
 
 static bool
-is_evicted(uint64_t name)
+is_evicted(uint64_t peer_id)
 {
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		if (hosts_table_at(i)->name == NAME(name))
+		if (hosts_table_at(i)->peer_id == NAME(peer_id))
 			return hosts_table_at(i)->state == CTL_HOST_EVICTED;
 	return false;
 }
 
 /* Returns a session that has proved our second password. */
 static struct session *
-join_second(uint64_t name)
+join_second(uint64_t peer_id)
 {
-	struct session *session = join(name, (uint8_t)name);
+	struct session *session = join(peer_id, (uint8_t)peer_id);
 
 	session->keys.serial =
 	    keyring_slot(passwords_keyring(PASSWORD_COMMON), 1).serial;
@@ -321,8 +321,8 @@ returns(void)
 	setup();
 	ATF_REQUIRE(admits(2, 2));
 	body = over(2, 3);
-	peername_put(NAME(7), body.payload + body.len);
-	body.len += PEERNAME_LEN;
+	peer_id_put(NAME(7), body.payload + body.len);
+	body.len += PEER_ID_LEN;
 	sign(&body, 2);
 	thief = join(3, 3);
 	addr6 = join(4, 4);
@@ -403,9 +403,9 @@ TEST(staged_password_of_old_release_is_dropped)
 
 /* Returns a finished eviction of passwords that this host never had. */
 static struct session_body
-foreign(uint8_t signer, uint64_t name)
+foreign(uint8_t signer, uint64_t peer_id)
 {
-	struct session_body body = over(signer, name);
+	struct session_body body = over(signer, peer_id);
 
 	randombytes_buf(body.payload + EVICT_MARKS, KX3_MARK_LEN);
 	sign(&body, signer);
@@ -506,7 +506,7 @@ begins(struct ctl_evict *request)
 TEST(unsafe_eviction_marks_nothing)
 {
 	struct ctl_evict request = {
-	    .count = CTL_EVICT_MAX + 1, .names = {NAME(3)}};
+	    .count = CTL_EVICT_MAX + 1, .peer_ids = {NAME(3)}};
 	struct password *next;
 	struct reason why;
 
@@ -534,14 +534,14 @@ TEST(unsafe_eviction_marks_nothing)
 	flush();
 	ATF_REQUIRE(begins(&request));
 	/* A second command must wait for the first. */
-	request.names[0] = NAME(4);
+	request.peer_ids[0] = NAME(4);
 	begins(&request);
 	ATF_CHECK(!is_evicted(4));
 }
 
 TEST(eviction_needs_host_key)
 {
-	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
+	struct ctl_evict request = {.count = 1, .peer_ids = {NAME(3)}};
 
 	/* The daemon cannot read its key. */
 	ATF_REQUIRE(
@@ -554,7 +554,7 @@ TEST(eviction_needs_host_key)
 
 TEST(eviction_beyond_limit_of_hosts_is_refused)
 {
-	struct ctl_evict request = {.count = 1, .names = {NAME(100)}};
+	struct ctl_evict request = {.count = 1, .peer_ids = {NAME(100)}};
 
 	setup();
 	for (uint64_t i = 0; i < ROTATION_PEERS_MAX + 2; i++)
@@ -569,7 +569,7 @@ TEST(eviction_beyond_limit_of_hosts_is_refused)
 /* A failed rotation ends the command, but the thief stays out. */
 TEST(failed_rotation_keeps_thief_out)
 {
-	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
+	struct ctl_evict request = {.count = 1, .peer_ids = {NAME(3)}};
 
 	setup();
 	join(3, 3);
@@ -686,7 +686,7 @@ TEST(host_restored_from_a_backup_obeys_its_own_eviction)
 	setup();
 	ATF_REQUIRE(admits(3, 3));
 	ATF_REQUIRE_EQ(
-	    0, state_host_seed(parent.state, parent.name, seed, &lost));
+	    0, state_host_seed(parent.state, parent.peer_id, seed, &lost));
 	body = foreign(2, 3);
 	crypto_sign_seed_keypair(body.payload, secret, seed);
 	eviction_hash(&body, hash);
@@ -734,8 +734,8 @@ TEST(evicted_peer_id_stays_reserved_after_restart)
 TEST(new_peer_ids_push_no_reserved_one_out)
 {
 	invent_eviction();
-	for (uint64_t name = 10; name < 10 + CTL_HOSTS_MAX; name++)
-		admits(name, 9);
+	for (uint64_t peer_id = 10; peer_id < 10 + CTL_HOSTS_MAX; peer_id++)
+		admits(peer_id, 9);
 	ATF_CHECK(admits(2, 2));
 }
 

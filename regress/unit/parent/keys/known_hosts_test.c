@@ -59,7 +59,7 @@ TEST(own_key_lasts_but_not_in_copy)
 	memcpy(key, kx3_host_key(parent.kx3), sizeof(key));
 	known_hosts_start();
 	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) == 0);
-	parent.name++;
+	parent.peer_id++;
 	known_hosts_start();
 	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) != 0);
 }
@@ -80,7 +80,7 @@ TEST(bad_lines_are_skipped)
 	known_hosts_start();
 	ATF_CHECK(pinned(2) && !stolen_in_force());
 	ATF_CHECK_STREQ("good", hosts_table_at(0)->nickname);
-	ATF_CHECK_EQ(0, hosts_table_at(1)->name);
+	ATF_CHECK_EQ(0, hosts_table_at(1)->peer_id);
 }
 
 /* Many new names push out no member, and with strict-keys no pin at all. */
@@ -168,7 +168,7 @@ TEST(key_of_zeros_is_a_damaged_line)
 	    0);
 	write_file("state/hosts", text);
 	known_hosts_start();
-	ATF_CHECK_EQ(NAME(4), hosts_table_at(0)->name);
+	ATF_CHECK_EQ(NAME(4), hosts_table_at(0)->peer_id);
 }
 
 /* Starts with a file of "n" hosts without a key. Later ones are older. */
@@ -190,10 +190,10 @@ TEST(full_table_replaces_the_oldest_keyless_host_even_with_strict_keys)
 	setup();
 	load_keyless(CTL_HOSTS_MAX + 1);
 	ATF_CHECK_EQ(NAME(0x10000 + CTL_HOSTS_MAX - 1),
-	    hosts_table_at(CTL_HOSTS_MAX - 1)->name);
+	    hosts_table_at(CTL_HOSTS_MAX - 1)->peer_id);
 	conf.set.strict_keys = true;
 	ATF_CHECK(admits(2, 2));
-	ATF_CHECK_EQ(NAME(2), hosts_table_at(CTL_HOSTS_MAX - 1)->name);
+	ATF_CHECK_EQ(NAME(2), hosts_table_at(CTL_HOSTS_MAX - 1)->peer_id);
 }
 
 TEST(session_without_a_peer_id_gets_no_pin)
@@ -235,9 +235,9 @@ TEST(host_without_a_key_is_forgotten_when_it_leaves)
 
 	setup();
 	old = join(3, NO_KEY);
-	ATF_REQUIRE_EQ(NAME(3), hosts_table_at(0)->name);
+	ATF_REQUIRE_EQ(NAME(3), hosts_table_at(0)->peer_id);
 	say(old, (struct session_body){.kind = ROTATE_MESH_LEAVE});
-	ATF_CHECK_EQ(0, hosts_table_at(0)->name);
+	ATF_CHECK_EQ(0, hosts_table_at(0)->peer_id);
 	/* A free entry has the name 0, but is no host. */
 	ATF_CHECK_EQ(0, left_by_removal(0, false));
 }

@@ -6,13 +6,13 @@
 #include "weaved/parent/keys/hosts_table.h"
 
 static struct session_body
-misses(uint64_t name, uint16_t minutes)
+misses(uint64_t peer_id, uint16_t minutes)
 {
 	struct session_body body = {
-	    .kind = ROTATE_MESH_MISSING, .len = PEERNAME_LEN + 2};
+	    .kind = ROTATE_MESH_MISSING, .len = PEER_ID_LEN + 2};
 
-	peername_put(NAME(name), body.payload);
-	be16enc(body.payload + PEERNAME_LEN, minutes);
+	peer_id_put(NAME(peer_id), body.payload);
+	be16enc(body.payload + PEER_ID_LEN, minutes);
 	return body;
 }
 
@@ -26,7 +26,7 @@ TEST(peers_missing_hosts_are_awaited)
 	peer = join(2, 2);
 	say(peer, misses(3, 1439));
 	ATF_CHECK(members_has(NAME(3)));
-	ATF_CHECK_EQ_MSG(NAME(3), hosts_table_at(1)->name, "evict lists it");
+	ATF_CHECK_EQ_MSG(NAME(3), hosts_table_at(1)->peer_id, "evict lists it");
 	say(peer, misses(1, 1)); /* this host */
 	say(peer, misses(4, 1440));
 	members_left(NAME(5));
@@ -44,7 +44,8 @@ TEST(peers_missing_hosts_are_awaited)
 	for (uint64_t i = 4; i <= 8; i++)
 		ATF_CHECK_MSG(!members_has(NAME(i)), "%d", (int)i);
 	ATF_CHECK(!members_has(NAME(1)));
-	ATF_CHECK_EQ_MSG(0, hosts_table_at(3)->name, "nothing more is listed");
+	ATF_CHECK_EQ_MSG(
+	    0, hosts_table_at(3)->peer_id, "nothing more is listed");
 	/* Invented names push no real one out. */
 	members_set_up(NAME(9), false);
 	for (uint64_t i = 0; i < 2 * ROTATION_PEERS_MAX; i++)
@@ -84,7 +85,7 @@ TEST(departure_survives_a_power_cut)
 	join(2, 2);
 	say(join(3, 3), (struct session_body){.kind = ROTATE_MESH_LEAVE});
 	ATF_REQUIRE_EQ(1, state_load_members(parent.state, saved));
-	ATF_CHECK_EQ(NAME(2), saved[0].name);
+	ATF_CHECK_EQ(NAME(2), saved[0].peer_id);
 }
 
 TEST(absent_host_is_awaited_for_one_day)
@@ -133,7 +134,7 @@ TEST(routers_of_weave_net_are_listed_as_such)
 	members_handle_part(NULL, &(struct imsg){.data = &list});
 	members_end_list();
 	ATF_REQUIRE_EQ(2, members_list(peers));
-	ATF_CHECK(peers[0].name == NAME(2) && !peers[0].is_weave_net);
+	ATF_CHECK(peers[0].peer_id == NAME(2) && !peers[0].is_weave_net);
 	ATF_CHECK(peers[1].is_weave_net);
 }
 
@@ -143,7 +144,7 @@ TEST(missing_host_without_a_peer_id_is_ignored)
 	struct session_body nobody = misses(3, 1);
 
 	setup();
-	memset(nobody.payload, 0, PEERNAME_LEN);
+	memset(nobody.payload, 0, PEER_ID_LEN);
 	say(join(2, 2), nobody);
 	ATF_CHECK_EQ(1, members_list(peers));
 }

@@ -81,10 +81,10 @@ static struct session_body
 notice(uint64_t peer, uint32_t id)
 {
 	struct session_body body = {
-	    .kind = ROTATE_MESH_REMOVED, .len = 4 + PEERNAME_LEN};
+	    .kind = ROTATE_MESH_REMOVED, .len = 4 + PEER_ID_LEN};
 
 	be32enc(body.payload, id);
-	peername_put(NAME(peer), body.payload + 4);
+	peer_id_put(NAME(peer), body.payload + 4);
 	return body;
 }
 

@@ -43,11 +43,11 @@ keep_left(void *wanted, uint32_t left)
 }
 
 static inline uint32_t
-left_by_removal(uint64_t name, bool verified)
+left_by_removal(uint64_t peer_id, bool verified)
 {
 	uint32_t left = UINT32_MAX;
 
-	hosts_forget_removed(name, verified, keep_left, &left);
+	hosts_forget_removed(peer_id, verified, keep_left, &left);
 	return left;
 }
 

@@ -72,7 +72,7 @@ TEST(command_counts_only_from_a_host_that_may_lead)
 TEST(leader_of_an_eviction_sends_nothing_to_a_chosen_name_with_another_key)
 {
 	struct ctl_evict evict = {
-	    .count = 1, .names = {NAME(4)}, .chosen = {3}};
+	    .count = 1, .peer_ids = {NAME(4)}, .chosen = {3}};
 	struct session *impostor, *good;
 	uint64_t to_impostor, to_good;
 

@@ -85,7 +85,7 @@ keep_old(const struct conf *conf, const char *old, uint64_t left)
 	ATF_REQUIRE((entries[0].password = password_new()) != NULL);
 	entries[0].password->len = strlen(old);
 	strlcpy(entries[0].password->bytes, old, PASSWORD_MAX);
-	entries[0].ends = prev_password_now() + left;
+	entries[0].ends = prev_password_uptime() + left;
 	prev_password_save(previous, entries);
 	prev_password_free(previous);
 }
@@ -116,7 +116,7 @@ setup_after(const char *old, uint64_t left)
 	residue_init();
 	TAILQ_INIT(&parent.targets);
 	parent.conf = &conf;
-	parent.name = 1;
+	parent.peer_id = 1;
 	parent.state = state_open(directory, error);
 	ATF_REQUIRE(parent.state != NULL);
 	ATF_REQUIRE(parent_start_exchanges() && parent_start_esp());
@@ -323,7 +323,7 @@ TEST(invented_names_evict_no_neighbour)
 TEST(peers_from_before_restart_are_awaited)
 {
 	struct state_member member = {
-	    .name = PEER + 1, .last_peer_time = time(NULL)};
+	    .peer_id = PEER + 1, .last_peer_time = time(NULL)};
 
 	setup();
 	ATF_REQUIRE_EQ(0, state_save_members(parent.state, &member, 1));
@@ -379,9 +379,9 @@ count(void *arg, enum log_level level, const char *line)
 TEST(other_leader_is_named)
 {
 	static struct imsg_peers peers = {
-	    .n = 1, .peers = {{.name = PEER, .nickname = "host\n2"}}};
+	    .n = 1, .peers = {{.peer_id = PEER, .nickname = "host\n2"}}};
 	struct imsg imsg = {.data = &peers, .len = sizeof(peers)};
-	uint8_t refusal[8 + PEERNAME_LEN];
+	uint8_t refusal[8 + PEER_ID_LEN];
 
 	setup();
 	log_init(count, NULL);
@@ -390,7 +390,7 @@ TEST(other_leader_is_named)
 	members_handle_part(NULL, &imsg);
 	list();
 	memcpy(refusal, residue_random, 8);
-	peername_put(PEER, refusal + 8);
+	peer_id_put(PEER, refusal + 8);
 	body.step = ROTATE_MESH_LED;
 	say_body(ROTATE_MESH_REFUSE, (const char *)refusal, sizeof(refusal));
 	ATF_CHECK(strstr(last, "00:00:00:00:00:02(host\\n2)") != NULL);

@@ -33,7 +33,7 @@ struct state {
 
 struct sim_node {
 	struct rotation *rotation; /* NULL if not running */
-	uint64_t name;
+	uint64_t peer_id;
 	/* stored on disk, like the password files */
 	struct rotation_saved record;
 	struct state files;
@@ -196,7 +196,7 @@ op_keep(void *arg, const struct rotation_saved *record)
 static void
 op_describe(uint64_t peer, char text[ROTATION_NAME_MAX])
 {
-	peername_format(peer, text);
+	peer_id_format(peer, text);
 }
 
 static void
@@ -247,7 +247,7 @@ node_start(int i)
 	node->crash = 0;
 	node->apply = 0;
 	node->live = node->files;
-	node->rotation = rotation_new(node->name, &node->record, &ops, node);
+	node->rotation = rotation_new(node->peer_id, &node->record, &ops, node);
 	ATF_REQUIRE(node->rotation != NULL);
 }
 
@@ -294,7 +294,7 @@ setup(uint64_t seed)
 	memset(nodes, 0, sizeof(nodes));
 	memset(last_at, 0, sizeof(last_at));
 	for (int i = 0; i < NODES; i++) {
-		nodes[i].name = (uint64_t)i + 1;
+		nodes[i].peer_id = (uint64_t)i + 1;
 		nodes[i].files = (struct state){CTL_ROTATION_BEFORE, 1, 0};
 		node_start(i);
 		for (int j = 0; j < NODES; j++)
@@ -355,7 +355,7 @@ view(int i)
 
 	for (int j = 0; j < NODES; j++)
 		if (j != i && (!nodes[j].unknown || links[i][j]))
-			peers[n++] = (struct rotation_peer){nodes[j].name,
+			peers[n++] = (struct rotation_peer){nodes[j].peer_id,
 			    links[i][j] && nodes[j].rotation != NULL &&
 				!nodes[j].weave_net,
 			    nodes[j].weave_net};
@@ -378,8 +378,8 @@ deliver(uint64_t seed)
 		m->from = m->to = -1;
 		if (nodes[copy.to].rotation == NULL)
 			continue;
-		rotation_receive(nodes[copy.to].rotation, nodes[copy.from].name,
-		    false, &copy.body, now);
+		rotation_receive(nodes[copy.to].rotation,
+		    nodes[copy.from].peer_id, false, &copy.body, now);
 		flush_node(copy.to, seed);
 	}
 }

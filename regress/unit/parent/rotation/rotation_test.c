@@ -94,7 +94,7 @@ run_forced(void)
 				continue;
 			m->from = m->to = -1;
 			rotation_receive(nodes[copy.to].rotation,
-			    nodes[copy.from].name, false, &copy.body, now);
+			    nodes[copy.from].peer_id, false, &copy.body, now);
 		}
 		for (int i = 0; i < NODES; i++) {
 			if (nodes[i].apply != 0 && now >= nodes[i].apply) {
@@ -736,12 +736,12 @@ TEST(late_answer_does_not_permit_abort)
 		link_set(i, 4, true);
 	ATF_REQUIRE(lead(4, CTL_ROTATE_ABORT, 0, false));
 	ask = intercept(4, 0);
-	rotation_receive(nodes[0].rotation, nodes[4].name, false, &ask, now);
+	rotation_receive(nodes[0].rotation, nodes[4].peer_id, false, &ask, now);
 	late = intercept(0, 4);
 	ATF_REQUIRE_EQ(ROTATE_MESH_STATE, late.kind);
 	for (int i = 0; i < 20000 / STEP; i++) {
 		rotation_receive(
-		    nodes[4].rotation, nodes[0].name, false, &late, now);
+		    nodes[4].rotation, nodes[0].peer_id, false, &late, now);
 		intercept(4, 0);
 		run_step(1);
 	}

@@ -97,7 +97,7 @@ TEST(host_key_of_an_older_release_is_kept)
 	ATF_REQUIRE_EQ(0, state_host_seed(state, 2, first, &lost));
 	/* That file ends before the checksum. */
 	ATF_REQUIRE_EQ(
-	    0, truncate("state/host-key", PEERNAME_LEN + KX3_KEY_LEN));
+	    0, truncate("state/host-key", PEER_ID_LEN + KX3_KEY_LEN));
 	ATF_REQUIRE_EQ(0, state_host_seed(state, 2, second, &lost));
 	ATF_CHECK(!lost && memcmp(first, second, sizeof(first)) == 0);
 }

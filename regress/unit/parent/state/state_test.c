@@ -39,11 +39,11 @@ TEST(peer_name_is_saved_privately)
 	struct state *state = open_state();
 	struct stat st;
 
-	ATF_CHECK_EQ(state_load_name(state), PEERNAME_UNKNOWN);
-	ATF_REQUIRE(state_save_name(state, 0x020304050607) == 0);
-	ATF_CHECK_EQ(state_load_name(state), 0x020304050607);
-	ATF_REQUIRE(state_save_name(state, 0x020304050608) == 0);
-	ATF_CHECK_EQ(state_load_name(state), 0x020304050608);
+	ATF_CHECK_EQ(state_load_peer_id(state), PEER_ID_UNKNOWN);
+	ATF_REQUIRE(state_save_peer_id(state, 0x020304050607) == 0);
+	ATF_CHECK_EQ(state_load_peer_id(state), 0x020304050607);
+	ATF_REQUIRE(state_save_peer_id(state, 0x020304050608) == 0);
+	ATF_CHECK_EQ(state_load_peer_id(state), 0x020304050608);
 	ATF_REQUIRE(stat("a/b", &st) == 0);
 	ATF_CHECK_EQ(st.st_mode & 07777, 0700);
 	ATF_REQUIRE(stat("a/b/name", &st) == 0);
@@ -55,11 +55,11 @@ TEST(damaged_peer_name_is_ignored)
 	struct state *state = open_state();
 
 	write_file("a/b/name", "not a name\n");
-	ATF_CHECK_EQ(state_load_name(state), PEERNAME_UNKNOWN);
+	ATF_CHECK_EQ(state_load_peer_id(state), PEER_ID_UNKNOWN);
 	write_file("a/b/name", "");
-	ATF_CHECK_EQ(state_load_name(state), PEERNAME_UNKNOWN);
+	ATF_CHECK_EQ(state_load_peer_id(state), PEER_ID_UNKNOWN);
 	write_file("a/b/name", "01:02:03:04:05:06\n");
-	ATF_CHECK_EQ(state_load_name(state), PEERNAME_UNKNOWN);
+	ATF_CHECK_EQ(state_load_peer_id(state), PEER_ID_UNKNOWN);
 }
 
 TEST(targets_are_kept)
@@ -147,7 +147,7 @@ TEST(members_are_kept)
 	    "00:00:00:00:00:02 7\nnonsense 8\n00:00:00:00:00:03 9\n"
 	    "00:00:00:00:00:04:05 6\n");
 	ATF_CHECK_EQ(2, state_load_members(state, got));
-	ATF_CHECK_EQ(3, got[1].name);
+	ATF_CHECK_EQ(3, got[1].peer_id);
 	ATF_CHECK_EQ(9, got[1].last_peer_time);
 }
 
@@ -190,7 +190,7 @@ TEST(erase_removes_every_file)
 	struct state *state = open_state();
 	struct stat st;
 
-	ATF_REQUIRE(state_save_name(state, 1) == 0);
+	ATF_REQUIRE(state_save_peer_id(state, 1) == 0);
 	ATF_REQUIRE(state_save_targets(state, targets, 1) == 0);
 	ATF_REQUIRE(state_save_exposed(state, &address, 1) == 0);
 	ATF_REQUIRE(state_save_rotation(state, false, &record) == 0);
@@ -214,9 +214,9 @@ TEST(erase_leaves_the_files_of_others)
 	struct state *state = open_state();
 
 	write_file("a/b/other", "");
-	ATF_REQUIRE(state_save_name(state, 1) == 0);
+	ATF_REQUIRE(state_save_peer_id(state, 1) == 0);
 	ATF_CHECK_EQ(0, state_erase(state, "a/b"));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, state_load_name(state));
+	ATF_CHECK_EQ(PEER_ID_UNKNOWN, state_load_peer_id(state));
 	ATF_REQUIRE(unlink("a/b/other") == 0);
 	ATF_CHECK_EQ(0, rmdir("a/b"));
 }
@@ -329,7 +329,7 @@ TEST(host_key_in_quarantine_is_not_lost)
 	uint8_t seed[KX3_KEY_LEN];
 	bool lost;
 
-	ATF_REQUIRE_EQ(0, state_save_name(state, 2));
+	ATF_REQUIRE_EQ(0, state_save_peer_id(state, 2));
 	ATF_REQUIRE_EQ(0, state_save_hosts(state, "\n", 1));
 	ATF_REQUIRE_EQ(0, state_host_seed(state, 1, seed, &lost));
 	ATF_CHECK(lost);
@@ -338,7 +338,7 @@ TEST(host_key_in_quarantine_is_not_lost)
 	ATF_REQUIRE_EQ(0, state_host_seed(state, 2, seed, &lost));
 	ATF_CHECK(!lost);
 	/* A second quarantine keeps the first one under another name. */
-	ATF_REQUIRE_EQ(0, state_save_name(state, 4));
+	ATF_REQUIRE_EQ(0, state_save_peer_id(state, 4));
 	ATF_CHECK_EQ(0, state_quarantine(state));
 	ATF_CHECK_EQ(0, access("a/b/original.000000000004/name", F_OK));
 }

@@ -37,15 +37,15 @@ report_of(const struct ctl_connection *row)
 {
 	const struct ctl_status status = {.protocol_min = 3,
 	    .protocol_max = 3,
-	    .name = NAME1,
+	    .peer_id = NAME1,
 	    .port = 6783,
 	    .encryption = 1,
 	    .mtu = 1376,
 	    .password_source = "/etc/weaved/password"};
 	const struct ctl_peer self = {
-	    .name = NAME1, .nickname = "host1", .self = 1};
-	const struct ctl_peer relay = {.name = NAME2, .nickname = "host2"};
-	const struct ctl_peer far = {.name = NAME3, .nickname = "ho\033st3"};
+	    .peer_id = NAME1, .nickname = "host1", .self = 1};
+	const struct ctl_peer relay = {.peer_id = NAME2, .nickname = "host2"};
+	const struct ctl_peer far = {.peer_id = NAME3, .nickname = "ho\033st3"};
 	const struct ctl_peer_connection link = {.peer = NAME3,
 	    .address = "192.168.77.13:6790",
 	    .outbound = 1,
@@ -491,7 +491,8 @@ TEST(bad_port_invalidates_address)
  */
 TEST(unknown_or_ambiguous_peer_is_refused)
 {
-	const struct ctl_peer other = {.name = NAME3 + 1, .nickname = "host2"};
+	const struct ctl_peer other = {
+	    .peer_id = NAME3 + 1, .nickname = "host2"};
 	struct report report = report_of(NULL);
 	struct doctor doctor = find(&report, "8a:3e:00:00:00:99");
 

@@ -7,7 +7,7 @@
 
 #include "common/ctl_hosts.h"
 
-#define LINE_SIZE (PEERNAME_STRLEN + ENDPOINT_STRLEN)
+#define LINE_SIZE (PEER_ID_STRLEN + ENDPOINT_STRLEN)
 
 static void
 drop_at(struct addrbook *book, size_t i)
@@ -225,10 +225,9 @@ parse_entry(struct addrbook *book, char *line, bool joined)
 	struct addrbook_entry entry = {.joined = joined};
 	const char *name = strsep(&line, " ");
 
-	if (line == NULL || !peername_parse(name, &entry.peer) ||
-	    entry.peer == PEERNAME_UNKNOWN ||
-	    !endpoint_parse(line, &entry.at) || entry.at.port == 0 ||
-	    !ipaddr_is_dialable(entry.at.addr))
+	if (line == NULL || !peer_id_parse(name, &entry.peer) ||
+	    entry.peer == PEER_ID_UNKNOWN || !endpoint_parse(line, &entry.at) ||
+	    entry.at.port == 0 || !ipaddr_is_dialable(entry.at.addr))
 		return;
 	if (joined ? !addrbook_has_joined(book, entry.at)
 		   : addrbook_find(book, entry.peer) == NULL)
@@ -273,12 +272,12 @@ addrbook_parse(
 static void
 print_entries(const struct addrbook *book, bool joined, FILE *out)
 {
-	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN];
+	char name[PEER_ID_STRLEN], at[ENDPOINT_STRLEN];
 
 	for (size_t i = 0; i < book->count; i++)
 		if (book->entries[i].joined == joined)
 			fprintf(out, "%s %s\n",
-			    peername_format(book->entries[i].peer, name),
+			    peer_id_format(book->entries[i].peer, name),
 			    endpoint_format(book->entries[i].at, at));
 }
 

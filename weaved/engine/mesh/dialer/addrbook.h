@@ -88,7 +88,7 @@ const struct addrbook_entry *addrbook_find_at(
     const struct addrbook *book, struct endpoint at);
 /*
  * Records that a dial of this address has failed. "peer" is the ID that the
- * host there has shown, or PEERNAME_UNKNOWN.
+ * host there has shown, or PEER_ID_UNKNOWN.
  */
 void addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
     const struct reason *why, uint64_t now);

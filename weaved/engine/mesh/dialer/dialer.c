@@ -309,7 +309,7 @@ dialer_may_introduce(const struct dialer *dialer, uint32_t dial, uint64_t peer)
 	if (attempt->may_introduce)
 		return true;
 	return attempt->is_redial &&
-	    (attempt->redial_peer == PEERNAME_UNKNOWN ||
+	    (attempt->redial_peer == PEER_ID_UNKNOWN ||
 		attempt->redial_peer == peer);
 }
 
@@ -545,7 +545,7 @@ attempt_try_yield(
 		return false;
 	for (size_t i = 0; i < view->nheld; i++) {
 		if (view->held[i].outbound ||
-		    view->held[i].peer != PEERNAME_UNKNOWN ||
+		    view->held[i].peer != PEER_ID_UNKNOWN ||
 		    !ipaddr_equal(view->held[i].remote.addr, attempt->at.addr))
 			continue;
 		attempt->yields++;

@@ -104,7 +104,7 @@ struct dialer_held {
 	struct endpoint remote;
 	bool outbound;
 	/*
-	 * name of the peer, or PEERNAME_UNKNOWN until its features have arrived
+	 * name of the peer, or PEER_ID_UNKNOWN until its features have arrived
 	 */
 	uint64_t peer;
 	struct ipaddr local; /* unset until the connection is established */
@@ -116,7 +116,7 @@ struct dialer_held {
 /* An address at which others reach a peer, so we may reach it there too. */
 struct dialer_found {
 	struct endpoint at;
-	uint64_t peer; /* or PEERNAME_UNKNOWN */
+	uint64_t peer; /* or PEER_ID_UNKNOWN */
 	/*
 	 * ms to wait before the first dial. DIALER_IDLE means that we have
 	 * enough connections: the address is then not dialled, even if it
@@ -154,9 +154,9 @@ struct dialer_row {
 	bool added; /* see dialer_target_mark_added() */
 	uint32_t age; /* how long the address has been in this state, seconds */
 	uint32_t retry_in; /* seconds until the next dial, or CTL_NEVER */
-	/* the peer that last answered at this address, or PEERNAME_UNKNOWN */
+	/* the peer that last answered at this address, or PEER_ID_UNKNOWN */
 	uint64_t peer;
-	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
+	/* the peer that others reach at this address, or PEER_ID_UNKNOWN */
 	uint64_t expected;
 	const struct reason *reason;
 };
@@ -221,7 +221,7 @@ void dialer_resolved(struct dialer *dialer, uint32_t id,
     const struct ipaddr *addrs, size_t naddrs, const char *error, uint64_t now);
 /*
  * Dials an address after "wait" ms, unless "peer" is given (not
- * PEERNAME_UNKNOWN) and is connected by then. If nobody answers, the dialer
+ * PEER_ID_UNKNOWN) and is connected by then. If nobody answers, the dialer
  * forgets the address, or tries again soon if the address belongs to a target
  * or was discovered.
  */

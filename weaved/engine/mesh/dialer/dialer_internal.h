@@ -82,7 +82,7 @@ struct attempt {
 	bool is_redial; /* dialer_redial() has caused the current dial */
 	uint64_t invited_until; /* the address is wanted until this time */
 	bool invites_anybody;
-	/* the peer that the address book had here, or PEERNAME_UNKNOWN */
+	/* the peer that the address book had here, or PEER_ID_UNKNOWN */
 	uint64_t remembered;
 	/*
 	 * the dial in progress or, if there is none, the next one uses the
@@ -95,7 +95,7 @@ struct attempt {
 	bool recalled_or_invited;
 	uint64_t redial_peer; /* the peer that this dial expects, if any */
 	uint64_t redial_next; /* ignore dialer_redial() until this time */
-	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
+	/* the peer that others reach at this address, or PEER_ID_UNKNOWN */
 	uint64_t expected;
 	/* how often we waited for an inbound connection from this address */
 	unsigned yields;

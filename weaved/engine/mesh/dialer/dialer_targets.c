@@ -280,16 +280,16 @@ dialer_remember(struct dialer *dialer, struct endpoint at, uint64_t peer)
 
 /*
  * Returns the peer that was last at this address, by the most recent evidence
- * that we have, or PEERNAME_UNKNOWN. "attempt" can be NULL.
+ * that we have, or PEER_ID_UNKNOWN. "attempt" can be NULL.
  */
 static uint64_t
 last_peer(const struct attempt *attempt)
 {
 	if (attempt == NULL)
-		return PEERNAME_UNKNOWN;
-	if (attempt->peer != PEERNAME_UNKNOWN)
+		return PEER_ID_UNKNOWN;
+	if (attempt->peer != PEER_ID_UNKNOWN)
 		return attempt->peer;
-	if (attempt->established_peer != PEERNAME_UNKNOWN)
+	if (attempt->established_peer != PEER_ID_UNKNOWN)
 		return attempt->established_peer;
 	return attempt->remembered;
 }
@@ -314,7 +314,7 @@ dialer_targets_of(const struct dialer *dialer, uint64_t peer,
 			    (attempt->state == ATTEMPT_CONNECTED ||
 				attempt->state == ATTEMPT_SUSPENDED))
 				in_use = true;
-			if (last != PEERNAME_UNKNOWN)
+			if (last != PEER_ID_UNKNOWN)
 				found |= last == peer;
 			else
 				found |= endpoint_equal(to, at);

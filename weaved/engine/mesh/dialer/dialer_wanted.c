@@ -19,7 +19,7 @@
 const struct dialer_held *
 dialer_connection_of_peer(const struct dialer_view *view, uint64_t peer)
 {
-	if (peer == PEERNAME_UNKNOWN)
+	if (peer == PEER_ID_UNKNOWN)
 		return NULL;
 	for (size_t i = 0; i < view->nheld; i++) {
 		if (view->held[i].peer == peer)
@@ -35,7 +35,7 @@ is_connected_at(
 {
 	for (size_t i = 0; i < view->nheld; i++)
 		if (!(inbound_only && view->held[i].outbound) &&
-		    view->held[i].peer != PEERNAME_UNKNOWN &&
+		    view->held[i].peer != PEER_ID_UNKNOWN &&
 		    ipaddr_equal(view->held[i].remote.addr, addr))
 			return true;
 	return false;
@@ -229,7 +229,7 @@ skip_connected_peer(
 	/* Forget a peer that has moved to another address. */
 	held = dialer_connection_of_peer(view, attempt->established_peer);
 	if (held != NULL && !ipaddr_equal(held->remote.addr, attempt->at.addr))
-		attempt->established_peer = PEERNAME_UNKNOWN;
+		attempt->established_peer = PEER_ID_UNKNOWN;
 	held = dialer_connection_of_peer(view, attempt->peer);
 	if (held != NULL)
 		attempt_plan_identify(attempt, held, now);

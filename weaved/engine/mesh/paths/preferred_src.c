@@ -46,9 +46,9 @@ restore_preference(
 	struct connection *other;
 
 	for (size_t i = 0; i < SAVED_SRCS_MAX; i++)
-		if (paths->saved_srcs.list[i].peer == conn->features.name) {
+		if (paths->saved_srcs.list[i].peer == conn->features.peer_id) {
 			*preferred_src = paths->saved_srcs.list[i];
-			paths->saved_srcs.list[i].peer = PEERNAME_UNKNOWN;
+			paths->saved_srcs.list[i].peer = PEER_ID_UNKNOWN;
 			return true;
 		}
 	RB_FOREACH(other, neighbour_tree, paths->neighbours) {
@@ -76,7 +76,7 @@ enum address_rank
 preferred_src_rank(const struct paths *paths, const struct connection *conn)
 {
 	struct ipaddr local =
-	    dialer_local_address(paths->dialer, conn->features.name);
+	    dialer_local_address(paths->dialer, conn->features.peer_id);
 	bool given =
 	    dialer_is_target(paths->dialer, path_dial_address(paths, conn));
 	bool has_left = ipaddr_is_set(local) &&
@@ -100,7 +100,7 @@ preferred_src_record(
 	struct ipaddr first = conn->shortcut ? local : conn->local.addr;
 	struct endpoint remote = path_dial_address(paths, conn);
 
-	if ((preferred_src->peer == PEERNAME_UNKNOWN &&
+	if ((preferred_src->peer == PEER_ID_UNKNOWN &&
 		!restore_preference(paths, conn, first)) ||
 	    (dialer_is_target(paths->dialer, remote) &&
 		!dialer_is_target(paths->dialer, preferred_src->remote))) {
@@ -109,7 +109,7 @@ preferred_src_record(
 		preferred_src->follows_default =
 		    ipaddr_equal(first, default_route_src(paths, first));
 	}
-	preferred_src->peer = conn->features.name;
+	preferred_src->peer = conn->features.peer_id;
 	preferred_src->used = local;
 }
 
@@ -124,7 +124,7 @@ preferred_src_is_backup(
 	    &path_of(conn)->preferred_src;
 	struct ipaddr addr = preferred_address(paths, preferred_src);
 
-	return preferred_src->peer != PEERNAME_UNKNOWN &&
+	return preferred_src->peer != PEER_ID_UNKNOWN &&
 	    !ipaddr_equal(local, addr) && offer_has(&paths->offer.own, addr);
 }
 
@@ -153,7 +153,7 @@ preferred_src_save(struct paths *paths, struct connection *conn)
 	const bool on_backup = !ipaddr_equal(
 	    preferred_src->used, preferred_address(paths, preferred_src));
 
-	if (preferred_src->peer != PEERNAME_UNKNOWN &&
+	if (preferred_src->peer != PEER_ID_UNKNOWN &&
 	    (ends_by_fault(conn) || on_backup || has_successor))
 		paths->saved_srcs
 		    .list[paths->saved_srcs.next++ % SAVED_SRCS_MAX] =

@@ -346,7 +346,7 @@ row_add_rules(struct compiler *compiler, const struct intern *row)
 	struct policy_rule rule = {
 	    .action = row->len > 0 ? action->action : POLICY_ACCEPT,
 	    .lower = row->len > 0 ? action->lower : compiler->rules.tiered};
-	const struct range *ranges = NULL;
+	const struct interval *ranges = NULL;
 	const struct set *set;
 	size_t n = 0;
 

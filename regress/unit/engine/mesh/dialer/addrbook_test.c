@@ -80,7 +80,7 @@ TEST(no_refusal_ends_the_dials)
 	for (uint64_t now = 1, due; now <= HOUR; now = due)
 		if (addrbook_next(&book, true, true, odd, NULL, now, &due) !=
 		    NULL)
-			addrbook_failed(&book, AT(1), PEERNAME_UNKNOWN,
+			addrbook_failed(&book, AT(1), PEER_ID_UNKNOWN,
 			    refusals[dials[1]++ % 2], now);
 	ATF_CHECK_EQ(HOUR / ADDRBOOK_REFUSED, dials[1]);
 }
@@ -160,7 +160,7 @@ reinstall_joined_host(bool discovery)
 	ATF_REQUIRE(sim_is_formed(&sim));
 	sim_stop(&sim, 0);
 	sim_run(&sim, HOUR);
-	sim.hosts[0].conf.name += 100;
+	sim.hosts[0].conf.peer_id += 100;
 	sim_start(&sim, 0);
 	sim_run(&sim, 2 * ADDRBOOK_ROUND_CUT_OFF);
 	ATF_CHECK(sim_is_formed(&sim));
@@ -267,7 +267,7 @@ TEST(host_of_another_mesh_at_a_remembered_address_stays_apart)
 	sim_run(&sim, 20000);
 	/* The first dial after the loss of the connection meets it, too. */
 	sim_stop(&sim, 1);
-	sim.hosts[1].conf.name += 100;
+	sim.hosts[1].conf.peer_id += 100;
 	sim.hosts[1].targets[0] = 2;
 	sim_start(&sim, 1);
 	sim_run(&sim, HOUR);
@@ -285,7 +285,7 @@ TEST(known_host_is_accepted_at_the_address_of_another)
 	sim_start(&sim, 0);
 	sim_start(&sim, 1);
 	addrbook_record(mesh_addrbook(sim.hosts[0].mesh),
-	    sim.hosts[1].conf.name, AT(9), nobody, NULL);
+	    sim.hosts[1].conf.peer_id, AT(9), nobody, NULL);
 	addrbook_record(
 	    mesh_addrbook(sim.hosts[0].mesh), 7, AT(2), nobody, NULL);
 	sim_run(&sim, 20000);

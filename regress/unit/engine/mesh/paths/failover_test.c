@@ -35,7 +35,7 @@ begin(void)
 	meshes_run(&net, 1000);
 	ATF_REQUIRE(node_neighbours(&net, 1, 0));
 	addrbook_drop_peer(
-	    mesh_addrbook(net.nodes[1].mesh), net.nodes[0].conf.name);
+	    mesh_addrbook(net.nodes[1].mesh), net.nodes[0].conf.peer_id);
 	NODE_RECV(&net, 1, IMSG_HOST_ADDRESS,
 	    (struct imsg_host_address){ipaddr_from_ipv4(net.nodes[1].addr), 1});
 	node_stop(&net, 0);
@@ -87,7 +87,7 @@ TEST(removed_target_is_not_dialled)
 TEST(removed_peer_is_not_dialled)
 {
 	begin();
-	failover_cancel(&net.nodes[1].mesh->paths, net.nodes[0].conf.name);
+	failover_cancel(&net.nodes[1].mesh->paths, net.nodes[0].conf.peer_id);
 	ATF_CHECK_EQ(0, dials_in(60000));
 	meshes_free(&net);
 }
@@ -117,7 +117,7 @@ answer_and_lose(int fd)
 	ATF_REQUIRE(len <= FEATURES_MAX && raw_read(&net, fd, intro + 12, len));
 	ATF_REQUIRE(
 	    features_decode(intro + 12, len, &features, cause, sizeof(cause)));
-	features = (struct features){.name = UINT64_C(0x0b0000000001),
+	features = (struct features){.peer_id = UINT64_C(0x0b0000000001),
 	    .uid = net.raw_uid,
 	    .conn_id = ~features.conn_id};
 	len = features_encode(&features, intro + 12, FEATURES_MAX);
@@ -160,7 +160,7 @@ TEST(discovery_off_drops_announced_addresses)
 	    (struct imsg_uplinks){{IPADDR4(0xcb007109)}});
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
-	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
+	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.peer_id);
 	ATF_REQUIRE_EQ(2, path_of(conn)->addresses.count);
 	mesh_address_lost(node->mesh, conn->local.addr, net.now);
 	node_stop(&net, 0);
@@ -202,10 +202,11 @@ dials_for(
 	peer->addr = from;
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
-	ATF_REQUIRE((conn = mesh_connection_to(mesh, peer->conf.name)) != NULL);
+	ATF_REQUIRE(
+	    (conn = mesh_connection_to(mesh, peer->conf.peer_id)) != NULL);
 	/* An empty datagram tells that the peer takes part in checks. */
 	mesh_overlay_send(peer->mesh,
-	    mesh_connection_to(peer->mesh, net.nodes[1].conf.name)->id,
+	    mesh_connection_to(peer->mesh, net.nodes[1].conf.peer_id)->id,
 	    WIRE_DATAGRAM, NULL, 0, net.now);
 	meshes_run(&net, 1000);
 	offer_recv(&mesh->paths, conn, body, offer_write(&offered, body));
@@ -222,7 +223,7 @@ dials_for(
 		    &mesh->paths, conn, answer, sizeof(answer));
 		offer_tick(&mesh->paths, net.now);
 	}
-	addrbook_drop_peer(mesh_addrbook(mesh), peer->conf.name);
+	addrbook_drop_peer(mesh_addrbook(mesh), peer->conf.peer_id);
 	mesh_address_lost(mesh, conn->local.addr, net.now);
 	node_stop(&net, 0);
 	dials = dials_in(300000);
@@ -261,7 +262,7 @@ TEST(udp_failure_is_announced_once)
 	for (size_t i = 0; i < 2; i++) {
 		mesh = net.nodes[i].mesh;
 		mesh_overlay_set_suspicion(mesh,
-		    mesh_connection_to(mesh, net.nodes[!i].conf.name)->id,
+		    mesh_connection_to(mesh, net.nodes[!i].conf.peer_id)->id,
 		    CAUSE_UDP_SENT, net.now);
 	}
 	meshes_run(&net, 40000);
@@ -273,7 +274,7 @@ TEST(udp_failure_is_announced_once)
 static void
 connect_and_fail(uint32_t addr)
 {
-	const struct features features = {.name = addr,
+	const struct features features = {.peer_id = addr,
 	    .uid = net.raw_uid,
 	    .has_overlays = true,
 	    .overlays = "sleeve"};
@@ -333,11 +334,12 @@ TEST(unencrypted_hosts_offer_no_addresses)
 		    (struct imsg_uplinks){{IPADDR4(MESHES_NET + 7 + i)}});
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
-	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
+	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.peer_id);
 	ATF_CHECK_EQ(0, path_of(conn)->addresses.count);
 	offer_recv(
 	    &node->mesh->paths, conn, body, offer_write(&advertised, body));
-	addrbook_drop_peer(mesh_addrbook(node->mesh), net.nodes[0].conf.name);
+	addrbook_drop_peer(
+	    mesh_addrbook(node->mesh), net.nodes[0].conf.peer_id);
 	mesh_address_lost(node->mesh, conn->local.addr, net.now);
 	node_stop(&net, 0);
 	meshes_run(&net, 3600000);
@@ -361,7 +363,8 @@ TEST(connection_at_target_address_wins)
 		peer->addr = MESHES_NET + 1;
 		node_target(&net, 1, 0);
 		meshes_run(&net, 1000);
-		conn = mesh_connection_to(net.nodes[1].mesh, peer->conf.name);
+		conn =
+		    mesh_connection_to(net.nodes[1].mesh, peer->conf.peer_id);
 		ATF_CHECK(conn != NULL && conn->established &&
 		    ipaddr_ipv4(conn->remote.addr) == peer->addr);
 		meshes_free(&net);

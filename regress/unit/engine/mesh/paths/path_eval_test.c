@@ -51,7 +51,7 @@ static struct connection *
 conn_of(size_t node)
 {
 	return mesh_connection_to(
-	    net.nodes[node].mesh, net.nodes[!node].conf.name);
+	    net.nodes[node].mesh, net.nodes[!node].conf.peer_id);
 }
 
 static void
@@ -108,8 +108,8 @@ each_second(void)
 		mesh_overlay_send(net.nodes[i].mesh, conn_of(i)->id,
 		    WIRE_DATAGRAM, NULL, 0, net.now);
 	if (flowing)
-		paths_want(
-		    &net.nodes[0].mesh->paths, net.nodes[1].conf.name, net.now);
+		paths_want(&net.nodes[0].mesh->paths, net.nodes[1].conf.peer_id,
+		    net.now);
 }
 
 static void

@@ -36,7 +36,7 @@ static struct shortcut *
 shortcut(size_t from)
 {
 	return shortcut_find(
-	    &net.nodes[from].mesh->paths, net.nodes[3 - from].conf.name);
+	    &net.nodes[from].mesh->paths, net.nodes[3 - from].conf.peer_id);
 }
 
 static struct path *
@@ -48,8 +48,8 @@ end_of(size_t from)
 static void
 want(size_t from)
 {
-	paths_want(&net.nodes[from].mesh->paths, net.nodes[3 - from].conf.name,
-	    net.now);
+	paths_want(&net.nodes[from].mesh->paths,
+	    net.nodes[3 - from].conf.peer_id, net.now);
 }
 
 static bool
@@ -111,7 +111,7 @@ TEST(shortcut_ends_on_gap_or_direct_connection)
 	meshes_run(&net, 100);
 	ATF_REQUIRE(is_up(1) && is_up(2));
 	/* We cannot fill the peer's gap. The next frame opens a new stream. */
-	inject(net.nodes[2].conf.name, 3, shortcut(1)->stream, 1 << 20);
+	inject(net.nodes[2].conf.peer_id, 3, shortcut(1)->stream, 1 << 20);
 	meshes_run(&net, 100);
 	ATF_CHECK(!is_up(1) && !is_up(2));
 	want(2);
@@ -162,7 +162,8 @@ path_kind(void)
 {
 	struct ctl_path row;
 
-	path_describe(&net.nodes[1].mesh->paths, net.nodes[2].conf.name, &row);
+	path_describe(
+	    &net.nodes[1].mesh->paths, net.nodes[2].conf.peer_id, &row);
 	return (enum ctl_path_kind)row.kind;
 }
 
@@ -196,7 +197,7 @@ TEST(lost_bytes_are_resent)
 		connection_probe(conn, net.now);
 		mesh_connection_changed(net.nodes[1].mesh, conn);
 		relay = mesh_connection_to(
-		    net.nodes[0].mesh, net.nodes[to].conf.name);
+		    net.nodes[0].mesh, net.nodes[to].conf.peer_id);
 		/* For a moment, the relay has no connection to send on. */
 		RB_REMOVE(
 		    neighbour_tree, &net.nodes[0].mesh->neighbours, relay);
@@ -209,7 +210,7 @@ TEST(lost_bytes_are_resent)
 		ATF_CHECK_EQ(0, conn->probe_deadline);
 	}
 	/* Nobody can ask for more than was kept. */
-	inject(net.nodes[2].conf.name, 3, stream, shortcut(1)->sent + 1);
+	inject(net.nodes[2].conf.peer_id, 3, stream, shortcut(1)->sent + 1);
 	ATF_CHECK(!is_up(1));
 	meshes_free(&net);
 }
@@ -261,8 +262,8 @@ TEST(punching_pauses_until_nat_entry_expires)
 
 	begin();
 	mesh = net.nodes[2].mesh;
-	path_of(mesh_connection_to(mesh, net.nodes[0].conf.name))->reflexive =
-	    outer;
+	path_of(mesh_connection_to(mesh, net.nodes[0].conf.peer_id))
+	    ->reflexive = outer;
 	mesh->paths.offer.stale = mesh->urgent = true;
 	ATF_CHECK_EQ(1, next_attempt(outer));
 	punch_refused(&net.nodes[1].mesh->paths, own, net.now);
@@ -365,8 +366,9 @@ TEST(nearest_relay_is_chosen)
 		for (size_t node = 1; node < 4; node++)
 			node_target(&net, node, 0);
 		meshes_run(&net, 10000);
-		ATF_CHECK_EQ(net.nodes[cases[i].relay].conf.name,
-		    mesh_next_hop(net.nodes[1].mesh, net.nodes[2].conf.name));
+		ATF_CHECK_EQ(net.nodes[cases[i].relay].conf.peer_id,
+		    mesh_next_hop(
+			net.nodes[1].mesh, net.nodes[2].conf.peer_id));
 		meshes_free(&net);
 	}
 }
@@ -374,7 +376,8 @@ TEST(nearest_relay_is_chosen)
 static struct connection *
 link_to(size_t node)
 {
-	return mesh_connection_to(net.nodes[0].mesh, net.nodes[node].conf.name);
+	return mesh_connection_to(
+	    net.nodes[0].mesh, net.nodes[node].conf.peer_id);
 }
 
 static void
@@ -393,7 +396,7 @@ passed_to(size_t node, const struct connection *from)
 
 	for (int i = 0; i < 1000; i++)
 		count += path_next_hop_conn(&net.nodes[0].mesh->paths,
-			     net.nodes[3].conf.name, from) == link_to(node);
+			     net.nodes[3].conf.peer_id, from) == link_to(node);
 	return count;
 }
 
@@ -454,7 +457,7 @@ TEST(forbidden_addresses_are_not_probed)
 
 	begin();
 	mesh = net.nodes[1].mesh;
-	peer = net.nodes[2].conf.name;
+	peer = net.nodes[2].conf.peer_id;
 	mesh_set_range(
 	    mesh, (struct subnet){0x0a200000, 12}, (struct ipnet){0});
 	ATF_CHECK(!shortcuts_reach_all(&mesh->paths, net.now));
@@ -492,8 +495,8 @@ TEST(invented_peers_are_bounded)
 	begin();
 	mesh = net.nodes[1].mesh;
 	inject(UNKNOWN_PEERS, 0, 1, 0);
-	inject(net.nodes[0].conf.name, 0, 1, 0);
-	inject(net.nodes[1].conf.name, 0, 1, 0);
+	inject(net.nodes[0].conf.peer_id, 0, 1, 0);
+	inject(net.nodes[1].conf.peer_id, 0, 1, 0);
 	ATF_CHECK_EQ(0, mesh->paths.shortcuts.open);
 	for (uint64_t i = 0; i < 1500; i++) {
 		ATF_REQUIRE(topology_add(mesh->topology, UNKNOWN_PEERS + i, "",
@@ -551,7 +554,7 @@ TEST(shortcuts_open_in_order_of_need)
 
 	begin();
 	paths = &net.nodes[1].mesh->paths;
-	peer = net.nodes[2].conf.name;
+	peer = net.nodes[2].conf.peer_id;
 	for (uint64_t i = 0; i < 50; i++) {
 		ATF_REQUIRE(topology_add(paths->topology, UNKNOWN_PEERS + i, "",
 				1, false, 0) != NULL);
@@ -592,7 +595,7 @@ TEST(piece_of_unknown_kind_is_ignored)
 	want(1);
 	meshes_run(&net, 100);
 	ATF_REQUIRE(is_up(1));
-	inject(net.nodes[2].conf.name, 4, shortcut(1)->stream, 0);
+	inject(net.nodes[2].conf.peer_id, 4, shortcut(1)->stream, 0);
 	ATF_CHECK(is_up(1));
 	meshes_free(&net);
 }
@@ -602,8 +605,8 @@ static bool
 has_relay(void)
 {
 	return paths_next_relay(&net.nodes[1].mesh->paths,
-		   net.nodes[2].conf.name,
-		   PEERNAME_UNKNOWN) == net.nodes[0].conf.name;
+		   net.nodes[2].conf.peer_id,
+		   PEER_ID_UNKNOWN) == net.nodes[0].conf.peer_id;
 }
 
 TEST(neighbour_that_loses_udp_on_either_side_is_no_relay)
@@ -615,7 +618,7 @@ TEST(neighbour_that_loses_udp_on_either_side_is_no_relay)
 		ATF_REQUIRE(has_relay());
 		relay = net.nodes[0].mesh;
 		mesh_overlay_set_suspicion(relay,
-		    mesh_connection_to(relay, net.nodes[side].conf.name)->id,
+		    mesh_connection_to(relay, net.nodes[side].conf.peer_id)->id,
 		    CAUSE_UDP_SENT, net.now);
 		meshes_run(&net, 1000);
 		ATF_CHECK_MSG(!has_relay(), "side %zu", side);

@@ -64,11 +64,11 @@ is_copied(void)
 static uint64_t
 random_name(void)
 {
-	uint8_t bytes[PEERNAME_LEN];
+	uint8_t bytes[PEER_ID_LEN];
 
 	randombytes_buf(bytes, sizeof(bytes));
 	bytes[0] = (uint8_t)((bytes[0] & ~MAC_MULTICAST) | MAC_LOCAL);
-	return peername_get(bytes);
+	return peer_id_get(bytes);
 }
 
 void
@@ -88,8 +88,8 @@ write_name(struct disk_job *job)
 {
 	uint8_t machine[STATE_MACHINE_LEN];
 
-	if (parent.name != state_load_name(parent.state) &&
-	    state_save_name(parent.state, parent.name) == -1)
+	if (parent.peer_id != state_load_peer_id(parent.state) &&
+	    state_save_peer_id(parent.state, parent.peer_id) == -1)
 		return -1;
 	if (hash_machine_uuid(machine) &&
 	    state_save_machine(parent.state, machine) == -1)
@@ -114,7 +114,7 @@ name_written(struct disk_job *job, int error)
 }
 
 void
-parent_save_name(void)
+parent_save_peer_id(void)
 {
 	static struct disk_job job = {
 	    DISK_RECORDS, .write = write_name, .done = name_written};
@@ -133,28 +133,28 @@ pick_name(uint64_t saved, bool copied)
 {
 	uint64_t bridge;
 
-	if (parent.conf->set.name != PEERNAME_UNKNOWN)
-		return parent.conf->set.name;
-	if (saved != PEERNAME_UNKNOWN && !copied)
+	if (parent.conf->set.peer_id != PEER_ID_UNKNOWN)
+		return parent.conf->set.peer_id;
+	if (saved != PEER_ID_UNKNOWN && !copied)
 		return saved;
 	bridge = descriptors_bridge_mac(parent.conf->set.bridge);
-	if (bridge == PEERNAME_UNKNOWN || (copied && bridge == saved))
+	if (bridge == PEER_ID_UNKNOWN || (copied && bridge == saved))
 		return random_name();
 	return bridge;
 }
 
 bool
-parent_choose_name(char error[CONF_ERROR_MAX])
+parent_choose_peer_id(char error[CONF_ERROR_MAX])
 {
-	const uint64_t saved = state_load_name(parent.state);
-	const bool copied = parent.conf->set.name == PEERNAME_UNKNOWN &&
-	    saved != PEERNAME_UNKNOWN && is_copied();
-	char text[PEERNAME_STRLEN];
+	const uint64_t saved = state_load_peer_id(parent.state);
+	const bool copied = parent.conf->set.peer_id == PEER_ID_UNKNOWN &&
+	    saved != PEER_ID_UNKNOWN && is_copied();
+	char text[PEER_ID_STRLEN];
 
-	parent.name = pick_name(saved, copied);
+	parent.peer_id = pick_name(saved, copied);
 	if (copied)
 		log_warn("%s has changed, so this machine is a copy of %s",
-		    PRODUCT_UUID, peername_format(saved, text));
+		    PRODUCT_UUID, peer_id_format(saved, text));
 	if (copied && state_quarantine(parent.state) == -1) {
 		snprintf(error, CONF_ERROR_MAX,
 		    "state-directory %s: cannot set another machine's files aside: %s",
@@ -162,8 +162,8 @@ parent_choose_name(char error[CONF_ERROR_MAX])
 		return false;
 	}
 	parent_warn_quarantine();
-	parent_save_name();
-	log_info("Our name is %s(%s)", peername_format(parent.name, text),
+	parent_save_peer_id();
+	log_info("Our name is %s(%s)", peer_id_format(parent.peer_id, text),
 	    parent.conf->set.nickname);
 	return true;
 }
