@@ -270,11 +270,10 @@ clients(struct pair *pair)
 				    tcp ? "@127.0.0.1 +tcp a.invalid"
 					: "@127.0.0.1 a.invalid"),
 			     "SERVFAIL") != NULL);
-	NET_WAIT(
-	    net_try(pair->a->ns,
-		"curl -sf -d {} --unix-socket %s/docker/plugins/weave.sock "
-		"http://plugin/IpamDriver.RequestPool | grep -q PoolID",
-		pair->a->directory) == 0);
+	NET_WAIT(net_try(pair->a->ns,
+		     "curl -s -d {} --unix-socket %s/docker/plugins/weave.sock "
+		     "http://plugin/IpamDriver.RequestPool | grep -q subnet",
+		     pair->a->directory) == 0);
 	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "hide"));
 }
 

@@ -17,7 +17,7 @@ SAMPLES = {'TIME': '1d', 'LEVEL': 'debug', 'SUBNET': '10.32.1.0/24', 'ADDRESS': 
 # Without "weavectl", these are commands of ip(8) and of "kubectl weave".
 FOREIGN = re.compile('ip (link|neigh|route|rule)|policy suggest')
 # In a sentence, these words end a command.
-PROSE = set('''again and as at before does finds first for from had has here if in instead is lists names on or
+PROSE = set('''again and as at before did does finds first for from had has here if in instead is lists names on or
     prints ran say says shows so takes tells that then there to with without'''.split())
 # "weavectl" is the subject of these sentences.
 NO_COMMANDS = re.compile(r'(%s|itself|must|cannot|can|had|only|reads|runs|version\b.+|COMMAND|\[|-s %)')
@@ -46,13 +46,14 @@ def in_sentences(text):
 
 
 def in_shell(line):
+    line = re.sub(r'\$\((?:docker|podman) inspect [^()]*\)', '1', line)
     for command in re.findall(r'(?<![\w/-])weavectl ((?:[^|;&<>#)]|\\\|)+)', line):
         yield shlex.split(command.removesuffix(' 2').rstrip('"\' '))
 
 
 def printed():
     """Yields the file, the words, and whether the text may only name the command, without its arguments."""
-    nouns = set(re.findall(r'^ +([a-z]+) [a-z-]+ .*', weavectl(['help', '--all']).stdout, re.M))
+    nouns = set(re.findall(r'^ {1,4}([a-z]+) [a-z-]+ .*', weavectl(['help', '--all']).stdout, re.M))
     for path, text in files('common/**/*.[ch]', 'weave*/**/*.c'):
         text = re.sub(r'/\*.*?\*/', '', text, flags=re.S).replace(' net:%s', ' net:SUBNET')
         text = text.replace('--gateway %s', '--gateway ADDRESS/LENGTH')

@@ -24,10 +24,12 @@
 /*
  * Lists all rules, and the elements that no packet has added. Leaves out the
  * numbers that a new table gives to itself, its sets and its chains, and the
- * element by which the scope remembers that its table was missing.
+ * element by which the scope remembers that its table was missing. The chain
+ * "wait" is left out, because it has rules for a while after a pod has come.
  */
 #define LIST_TABLES                                                      \
 	"nft -sj list ruleset | jq -c '.nftables[] | del(.[].handle) | " \
+	"select(.rule.chain != \"wait\") | "                             \
 	"del(.set | select(.size or .name == \"lookalikes\").elem) | "   \
 	"(.[].elem | arrays) |= sort' | "                                \
 	"sed 's/policy-[12]/policy/' | sort"
