@@ -8,17 +8,18 @@ weave" need, too:
     virtualNodes   the labels of Linux nodes that cannot run weaved
     volatileLabels the labels that differ between the pods of one workload
     nameLabels     the labels that name a workload
+    refusing       the verdicts of policies by which a connection is refused
 """
 import json
 import pathlib
 import re
 
-SOURCE = pathlib.Path(__file__).resolve().parents[2] / "weaved"
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
 
 
 def array(path, name):
     """Returns the text between the braces of a C array's definition."""
-    return re.search(rf"\b{name}\[\][^=]*= \{{(.*?)\}};", (SOURCE / path).read_text(), re.S)[1]
+    return re.search(rf"\b{name}\[\w*\][^=]*= \{{(.*?)\}};", (SOURCE / path).read_text(), re.S)[1]
 
 
 def strings(text):
@@ -30,11 +31,12 @@ def default(key):
     return found[1] if found else ""
 
 
-keys = array("parent/conf/key.c", "conf_keys").split("\n    {")
-virtual = strings(array("kube/core/node_parse.c", "virtual"))
+keys = array("weaved/parent/conf/key.c", "conf_keys").split("\n    {")
+virtual = strings(array("weaved/kube/core/node_parse.c", "virtual"))
 print(json.dumps({
     "vital": {strings(key)[0]: default(key) for key in keys if ".vital = true" in key},
     "virtualNodes": [{"key": key, "value": value} for key, value in zip(virtual[::2], virtual[1::2])],
-    "volatileLabels": strings(array("kube/flows/workload.c", "volatile_labels")),
-    "nameLabels": strings(array("kube/flows/workload.c", "name_labels")),
+    "volatileLabels": strings(array("weaved/kube/flows/workload.c", "volatile_labels")),
+    "nameLabels": strings(array("weaved/kube/flows/workload.c", "name_labels")),
+    "refusing": re.findall(r'\{"([a-z-]+)",\s*"refused', array("common/output/policy.c", "verdicts")),
 }, indent=2))
