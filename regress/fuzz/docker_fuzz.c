@@ -202,7 +202,7 @@ static void
 run(const char *const texts[DOCKER_QUESTIONS], size_t answers)
 {
 	for (int idle = 0; idle < TURNS; idle++) {
-		event_base_loop(fake.base, EVLOOP_NONBLOCK);
+		event_base_loop(fake.base, EVLOOP_NONBLOCK | EVLOOP_ONCE);
 		if (fake.nasked > 0 && answers > 0) {
 			answer(texts[fake.asked[0]]);
 			answers--;

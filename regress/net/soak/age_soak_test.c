@@ -219,9 +219,9 @@ measure(struct host *node)
 	usage.series = number(node,
 	    "curl -s --noproxy '*' 127.0.0.1:6782/metrics | grep -c ^weave");
 	usage.files = number(node, "ls $s | grep -vc '\\.new$'");
-	usage.flows = number(node, "wc -c <$s/flows");
+	usage.flows = number(node, "cat $s/flows $s/refusals | wc -c");
 	usage.state = number(
-	    node, "cat $(ls -d $s/* | grep -v '/flows\\|\\.new$') | wc -c");
+	    node, "cat $(ls -d $s/* | grep -v '/flows\\|/refusals\\|\\.new$') | wc -c");
 	usage.written = number(node, "sed -n 's/^wchar: //p' /proc/$p/io") -
 	    number(node, "grep . $h/log | wc -c");
 	usage.gossip =
@@ -262,8 +262,9 @@ churn(unsigned seconds, unsigned pods, unsigned guests)
 }
 
 /*
- * Only the record of flows is a history, of eight days. The list of members
- * has a day's nodes, and the ring keeps the ranges that they got apart.
+ * Only the records of flows and refusals are a history, of eight days. The list
+ * of members has a day's nodes, and the ring keeps the ranges that they got
+ * apart.
  */
 static void
 evaluate(const struct usage usage[PARTS], long pods, long guests)
