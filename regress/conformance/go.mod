@@ -1,6 +1,6 @@
 module weaved/regress/conformance
 
-go 1.26.6
+go 1.27
 
 require (
 	k8s.io/kubernetes v1.34.3
