@@ -38,7 +38,8 @@ each_command_names_node_and_cause_body() {
 
 failure_is_over_once_the_pod_pulls_its_image_body() {
 	cluster_with_failure
-	change events.json '.items += [.items[0] | .reason = "Pulling" | .lastTimestamp = (1 | todate)]'
+	# The kubelet's next attempt often comes within the same second.
+	change events.json '.items += [.items[0] | .reason = "Pulling"]'
 	weave_says 0 '^b  *ok' status
 	has_failed web 'disk full again'
 	weave_says 1 'no network for the pod shop/web: disk full again$' status

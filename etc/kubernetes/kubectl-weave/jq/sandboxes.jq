@@ -26,8 +26,9 @@ def cause: (map(select(.reason == "FailedCreatePodSandBox")) | max_by(.lastTimes
 	(select(any(.count > 2)) | "the kubelet keeps trying to replace the sandbox, and its log has the cause") // null;
 
 # Takes a pod's events. Up to 1.35, the kubelet reports a new sandbox only after the
-# images are pulled. But it pulls only for a pod that has its sandbox.
-def is_pulling: max_by(.lastTimestamp).reason == "Pulling";
+# images are pulled. But it pulls only for a pod that has its sandbox. The
+# events' times are whole seconds, and the pull may begin in that of the failure.
+def is_pulling: max_by([.lastTimestamp, .reason == "Pulling"]).reason == "Pulling";
 
 (reduce ($pulls[], $events[]).items[] as $event ({};
     .["\($event.metadata.namespace) \($event.involvedObject.uid)"] += [$event])) as $events_of |
