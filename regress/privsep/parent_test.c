@@ -19,7 +19,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/test.h"
-#include "weaved/parent/confine.h"
+#include "weaved/parent/process/confine.h"
 
 /* A confined process cannot write ATF's files, so it reports on stderr. */
 #define EXPECT(condition) expect(condition, #condition)

@@ -238,7 +238,7 @@ read_trace(const char *path)
 			strstr(line, "clone3") != NULL ||
 			strstr(line, "landlock") != NULL ||
 			strstr(line, "close_range") != NULL,
-		    "missing in weaved/parent/confine.c: %s", line);
+		    "missing in weaved/parent/process/confine.c: %s", line);
 	}
 	fclose(f);
 }

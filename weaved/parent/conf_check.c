@@ -9,7 +9,7 @@
 
 #include "common/files/membership.h"
 #include "common/net/netcheck.h"
-#include "weaved/parent/host_ranges.h"
+#include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
 

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/files.h"
-#include "weaved/parent/host_ranges.h"
+#include "weaved/parent/core/files.h"
+#include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/parent_internal.h"
 
 static bool ipam_damage_reported; /* by the current engine */

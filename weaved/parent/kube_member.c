@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/files.h"
+#include "weaved/parent/core/files.h"
 #include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/privsep/child.h"

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/host_ranges.h"
-#include "weaved/parent/http_sockets.h"
+#include "weaved/parent/core/host_ranges.h"
+#include "weaved/parent/core/http_sockets.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"

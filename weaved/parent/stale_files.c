@@ -5,7 +5,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/parent/host_ranges.h"
+#include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
 

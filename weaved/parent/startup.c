@@ -20,11 +20,11 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "weaved/parent/detach.h"
+#include "weaved/parent/process/detach.h"
 #include "weaved/parent/fast.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/pins.h"
-#include "weaved/parent/logging.h"
+#include "weaved/parent/process/logging.h"
 #include "weaved/parent/parent_internal.h"
 
 void

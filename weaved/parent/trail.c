@@ -6,7 +6,7 @@
 
 #include "common/log.h"
 #include "common/ratelimit.h"
-#include "weaved/parent/logging.h"
+#include "weaved/parent/process/logging.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/privsep/child.h"
 #include "weaved/shared/trail.h"

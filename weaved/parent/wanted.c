@@ -1,5 +1,5 @@
 /* Decides which processes the configuration needs, also after a reload. */
-#include "weaved/parent/http_sockets.h"
+#include "weaved/parent/core/http_sockets.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/shared/health.h"
 

@@ -5,7 +5,7 @@
 #include <seccomp.h>
 
 #include "regress/unit/process_fixture.h"
-#include "weaved/parent/confine.h"
+#include "weaved/parent/process/confine.h"
 
 #define CREATE_RULESET 444 /* older headers lack this system call */
 #define BASE "root, six capabilities"

@@ -5,7 +5,7 @@
 #include <syslog.h>
 
 #include "regress/unit/process_fixture.h"
-#include "weaved/parent/logging.h"
+#include "weaved/parent/process/logging.h"
 
 static unsigned syslog_lines;
 

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "regress/unit/parent/children_fixture.h"
-#include "weaved/parent/logging.h"
+#include "weaved/parent/process/logging.h"
 #include "weaved/shared/trail.h"
 
 static void

@@ -11,7 +11,7 @@
 
 #include "regress/lib/hosts/quota.h"
 #include "regress/lib/test.h"
-#include "weaved/parent/workers.h"
+#include "weaved/parent/process/workers.h"
 
 #define TOP "/sys/fs/cgroup"
 

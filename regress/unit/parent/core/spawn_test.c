@@ -13,7 +13,7 @@
 
 #include "common/log.h"
 #include "regress/lib/test.h"
-#include "weaved/parent/files.h"
+#include "weaved/parent/core/files.h"
 #include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/privsep/child.h"

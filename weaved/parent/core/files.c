@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "common/array.h"
-#include "weaved/parent/files.h"
-#include "weaved/parent/host_ranges.h"
-#include "weaved/parent/parent_internal.h"
+#include "weaved/parent/core/files.h"
+#include "weaved/parent/core/host_ranges.h"
+#include "weaved/parent/core/context.h"
 
 static struct file {
 	struct spawn *owner;

@@ -2,8 +2,8 @@
  * Decides how many lanes (data path threads) the engine gets, from the setting
  * "workers" of weaved.conf(5).
  */
-#ifndef PARENT_WORKERS_H
-#define PARENT_WORKERS_H
+#ifndef PARENT_PROCESS_WORKERS_H
+#define PARENT_PROCESS_WORKERS_H
 
 #include "weaved/parent/conf/conf.h"
 

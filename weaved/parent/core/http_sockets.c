@@ -13,8 +13,8 @@
 
 #include "common/finding.h"
 #include "common/log.h"
-#include "weaved/parent/http_sockets.h"
-#include "weaved/parent/parent_internal.h"
+#include "weaved/parent/core/http_sockets.h"
+#include "weaved/parent/core/context.h"
 
 struct http_socket {
 	struct endpoint address; /* its port is 0 if there is no socket */

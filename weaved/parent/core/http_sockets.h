@@ -2,8 +2,8 @@
  * The parent's part of the HTTP server. Keeps the listening sockets while the
  * http process restarts.
  */
-#ifndef PARENT_HTTP_SOCKETS_H
-#define PARENT_HTTP_SOCKETS_H
+#ifndef PARENT_CORE_HTTP_SOCKETS_H
+#define PARENT_CORE_HTTP_SOCKETS_H
 
 #include "weaved/parent/conf/conf.h"
 #include "weaved/parent/core/spawn.h"

@@ -2,8 +2,8 @@
  * Sends the log to standard error with -d, and to syslog without it. If the
  * reader stalls, lines are dropped, and a later line counts them.
  */
-#ifndef PARENT_LOGGING_H
-#define PARENT_LOGGING_H
+#ifndef PARENT_PROCESS_LOGGING_H
+#define PARENT_PROCESS_LOGGING_H
 
 #include <stdbool.h>
 

@@ -2,8 +2,8 @@
  * Tells the engine how long its threads have run and have waited for a CPU,
  * because its sandbox has no /proc. See engine/overlay/lane_load.h.
  */
-#ifndef PARENT_LANE_TIMES_H
-#define PARENT_LANE_TIMES_H
+#ifndef PARENT_CORE_LANE_TIMES_H
+#define PARENT_CORE_LANE_TIMES_H
 
 #include "weaved/privsep/dispatch.h"
 

@@ -2,8 +2,8 @@
  * Confines the parent, once it has opened its sockets and devices. The children
  * inherit these limits, and add their own (sandbox.h).
  */
-#ifndef PARENT_CONFINE_H
-#define PARENT_CONFINE_H
+#ifndef PARENT_PROCESS_CONFINE_H
+#define PARENT_PROCESS_CONFINE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* The list of host ranges that is in force. */
-#ifndef PARENT_HOST_RANGES_H
-#define PARENT_HOST_RANGES_H
+#ifndef PARENT_CORE_HOST_RANGES_H
+#define PARENT_CORE_HOST_RANGES_H
 
 #include "weaved/parent/conf/conf.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/detach.h"
+#include "weaved/parent/process/detach.h"
 
 /* pipe to the process that waits in the foreground, or -1 */
 static int waiting = -1;

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "weaved/parent/workers.h"
+#include "weaved/parent/process/workers.h"
 
 #define AUTO_MAX 4 /* most lanes that "workers auto" chooses */
 #define CGROUPS "/sys/fs/cgroup"

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/parent/host_ranges.h"
-#include "weaved/parent/parent_internal.h"
+#include "weaved/parent/core/host_ranges.h"
+#include "weaved/parent/core/context.h"
 #include "weaved/shared/ranges.h"
 
 #define RANGES_FILE_MAX (2u << 20) /* bytes */

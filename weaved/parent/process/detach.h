@@ -4,8 +4,8 @@
  * swap space. The exit status of the process that the user started tells
  * whether the daemon has started.
  */
-#ifndef PARENT_DETACH_H
-#define PARENT_DETACH_H
+#ifndef PARENT_PROCESS_DETACH_H
+#define PARENT_PROCESS_DETACH_H
 
 /*
  * Forks. Returns 0 in the new process, which leads its own session, or -1 with

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "common/files/landlock.h"
-#include "weaved/parent/confine.h"
+#include "weaved/parent/process/confine.h"
 #include "weaved/privsep/sandbox.h"
 
 #define REPLACE (LANDLOCK_WRITE | LANDLOCK_MAKE_FILE | LANDLOCK_REMOVE_FILE)

@@ -2,8 +2,8 @@
  * Loads and saves files for children (enum state_file). The parent never parses
  * these files.
  */
-#ifndef PARENT_FILES_H
-#define PARENT_FILES_H
+#ifndef PARENT_CORE_FILES_H
+#define PARENT_CORE_FILES_H
 
 #include "weaved/parent/conf/conf.h"
 #include "weaved/parent/core/spawn.h"

@@ -4,7 +4,7 @@
 
 #include "common/clock.h"
 #include "weaved/parent/core/spawn.h"
-#include "weaved/parent/lane_times.h"
+#include "weaved/parent/core/lane_times.h"
 
 /* A kernel without CONFIG_SCHED_INFO has no such file. It counts in ns. */
 static struct imsg_thread_times

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/parent/logging.h"
+#include "weaved/parent/process/logging.h"
 #include "weaved/parent/state/writer.h"
 
 /*
