@@ -101,12 +101,13 @@ optional_peers_appear_only_if_measured_body() {
 }
 
 readme_names_the_fastest_peer_body() {
+	headline='/^<!-- bench: headline/,/^<!-- end/p'
 	prepare
 	write raw
-	atf_check -o match:'is Nebula 1.11.0, ' -o not-match:wireguard-go cat README.md
+	atf_check -o match:'is Nebula 1.11.0, ' -o not-match:wireguard-go sed -n "$headline" README.md
 	sed 's/^nebula-nat ten .*/nebula-nat ten 100/' raw >other
 	write other
-	atf_check -o match:'is wireguard-go 0.0.20250522, ' -o not-match:Nebula cat README.md
+	atf_check -o match:'is wireguard-go 0.0.20250522, ' -o not-match:Nebula sed -n "$headline" README.md
 }
 
 broken_block_marker_is_an_error_head() {
