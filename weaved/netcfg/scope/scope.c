@@ -334,20 +334,20 @@ wait_for_list(void)
 	commit(&batch);
 }
 
-/* A kernel that refuses these rules must not keep the scope from encrypting. */
-static void
-add_reset_rules(void)
+/*
+ * The rules that reset older connections are part of the same transaction,
+ * because one segment that passed without them would leave its client hanging.
+ */
+static bool
+write_table(bool exempt_mounts, bool with_reset)
 {
-	char text[CAUSE_TEXT_MAX];
 	struct nft_batch batch;
-	struct reason why;
 
-	nft_begin(&batch, NFPROTO_INET, scope.table);
-	scope_table_write_reset(&batch, &scope.conf.set, &scope.list);
-	if (!nft_commit(&batch, &why))
-		log_warn("pods' open connections to a node can hang when its "
-			 "encryption begins: %s",
-		    reason_text(&why, text));
+	begin_table(&batch);
+	scope_table_write(&batch, &scope.conf.set, &scope.list, exempt_mounts);
+	if (with_reset)
+		scope_table_write_reset(&batch, &scope.conf.set, &scope.list);
+	return commit(&batch);
 }
 
 /* Adds routes before the table needs them, and deletes them afterwards. */
@@ -356,18 +356,19 @@ write_all(void)
 {
 	/* Ask before set_up_rules() leaves its trace. */
 	const bool exempt_mounts = may_exempt_mounts();
-	struct nft_batch batch;
 
 	set_up_links();
 	set_up_rules();
 	add_routes();
-	begin_table(&batch);
-	scope_table_write(&batch, &scope.conf.set, &scope.list, exempt_mounts);
-	scope.written = commit(&batch);
-	if (!scope.written)
-		return;
-	add_reset_rules();
-	scope_routes_sweep(links_netlink(), &scope.list);
+	scope.written = write_table(exempt_mounts, true);
+	if (!scope.written && write_table(exempt_mounts, false)) {
+		scope.written = true;
+		log_warn("pods' open connections to a node can hang when its "
+			 "encryption begins, because the kernel refuses the "
+			 "rules that reset them; use Linux 5.9 or later");
+	}
+	if (scope.written)
+		scope_routes_sweep(links_netlink(), &scope.list);
 }
 
 /*
