@@ -11,6 +11,7 @@
 #include "regress/fuzz/parent.h"
 #include "weaved/parent/keys/admission.h"
 #include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/eviction_message.h"
 #include "weaved/parent/keys/hosts_file.h"
 #include "weaved/parent/keys/hosts_save.h"
 #include "weaved/parent/keys/hosts_table.h"

@@ -114,7 +114,7 @@ inline catch_up(h, n) {
 	fi
 }
 
-/* eviction_send_latest(), in a session that host b has dialled or re-authenticated */
+/* eviction_store_send(), in a session that host b has dialled or re-authenticated */
 inline greet(a, b) {
 	p = (accepts(a, first(b)) -> first(b) : second(b));
 	for (e : 0 .. EVICTIONS - 1) {

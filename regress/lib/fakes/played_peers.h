@@ -15,6 +15,7 @@
 #include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/peer_messages.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -122,7 +123,7 @@ leave(struct session *session)
 static inline void
 say(struct session *from, struct session_body body)
 {
-	rotation_driver_receive(from, &body);
+	peer_messages_receive(from, &body);
 }
 
 #endif

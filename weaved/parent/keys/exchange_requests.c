@@ -14,8 +14,9 @@
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/admission.h"
-#include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/eviction_store.h"
 #include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/peer_messages.h"
 #include "weaved/parent/keys/requests.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
@@ -178,7 +179,7 @@ parent_handle_session_up(void *arg, struct imsg *imsg)
 		revocation_sweep();
 		return;
 	}
-	eviction_send_latest(session);
+	eviction_store_send(session);
 	rotation_driver_peer_changed(session);
 	members_on_connect(session);
 }
@@ -217,7 +218,7 @@ session_renewed(const struct session *session)
 	if (session == NULL || !session->up)
 		return;
 	/* This finds the same session, without the const. */
-	eviction_send_latest(sessions_find(parent.sessions, session->id));
+	eviction_store_send(sessions_find(parent.sessions, session->id));
 	rotation_driver_peer_changed(session);
 	parent_renew_esp(session);
 }
@@ -267,6 +268,6 @@ parent_handle_message(void *arg, struct imsg *imsg)
 	    !session_take_rx_token(session, proc_now()) ||
 	    !session_open(session, message->bytes, message->len, &body))
 		return;
-	rotation_driver_receive(session, &body);
+	peer_messages_receive(session, &body);
 	sodium_memzero(&body, sizeof(body));
 }

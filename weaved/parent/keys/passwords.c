@@ -28,12 +28,10 @@
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/keys/stretch.h"
-#include "weaved/parent/password/placeholder.h"
 #include "weaved/parent/password/previous.h"
 #include "weaved/privsep/child.h"
 
 #define HOUR_MS 3600000
-#define PASSWORD_LEN_MIN 8
 
 static struct {
 	/* saves passwords for the next daemon, or NULL if none are saved */
@@ -90,174 +88,6 @@ static void reauthenticate(void);
 static void watch_expiry(void);
 static void expire(evutil_socket_t, short, void *);
 
-/*
- * The common password is not needed if only version 3 of the protocol is in use
- * and the option password-hardened names another password for that version.
- */
-static bool
-needs_common(const struct conf *conf)
-{
-	return conf->set.encryption != CONF_ENCRYPTION_NONE &&
-	    (conf->password_hardened == NULL ||
-		conf->set.protocol != CONF_PROTOCOL_HARDENED);
-}
-
-static bool
-needs_hardened(const struct conf *conf)
-{
-	return conf->set.encryption != CONF_ENCRYPTION_NONE &&
-	    conf->password_hardened != NULL &&
-	    conf->set.protocol != CONF_PROTOCOL_WEAVE;
-}
-
-static void
-explain_no_password(const struct conf *conf, char error[CONF_ERROR_MAX])
-{
-	const char *commands = "run weavectl init or weavectl join, or ";
-	const char *variable = "set WEAVE_PASSWORD";
-
-	if (conf->set.kubernetes) {
-		commands = "";
-		variable =
-		    "create the Secret that the manifest names for WEAVE_PASSWORD";
-	}
-	snprintf(error, CONF_ERROR_MAX,
-	    "no password: %swrite one to %s (mode 0600), %s, or "
-	    "set encryption: none",
-	    commands, PASSWORD_PATH, variable);
-}
-
-bool
-passwords_read(const struct conf *conf, struct passwords_read *read,
-    char error[CONF_ERROR_MAX])
-{
-	struct password_source *source = &read->source[PASSWORD_HARDENED];
-
-	memset(read, 0, sizeof(*read));
-	if (needs_common(conf)) {
-		read->password[PASSWORD_COMMON] =
-		    password_load(conf, &read->source[PASSWORD_COMMON], error);
-		if (read->password[PASSWORD_COMMON] == NULL) {
-			if (error[0] == '\0')
-				explain_no_password(conf, error);
-			return false;
-		}
-	}
-	if (!needs_hardened(conf))
-		return true;
-	source->origin = PASSWORD_FILE;
-	strlcpy(source->path, conf->password_hardened, sizeof(source->path));
-	read->password[PASSWORD_HARDENED] = password_read(source->path, error);
-	if (read->password[PASSWORD_HARDENED] != NULL)
-		return true;
-	passwords_free_read(read);
-	return false;
-}
-
-/*
- * Returns advice if anybody can guess the password, or else NULL. A mesh that
- * comes from Weave Net must be able to start with the short one that it has.
- */
-static const char *
-guessable_advice(const struct conf *conf, const struct password *password)
-{
-	if (password->len < PASSWORD_LEN_MIN &&
-	    conf->set.protocol == CONF_PROTOCOL_HARDENED)
-		return "give all hosts one of at least 8 characters; a mesh "
-		       "that runs gets it by: weavectl password rotate --mesh "
-		       "--generate";
-	return password_placeholder_advice(password);
-}
-
-bool
-passwords_is_guessable(const struct password *password)
-{
-	return guessable_advice(parent.conf, password) != NULL;
-}
-
-/* Returns true if the daemon saves its passwords for its next start. */
-static bool
-keeps_passwords(const struct conf *conf)
-{
-	return conf->set.kubernetes ||
-	    conf->set.password_reload == CONF_PASSWORD_ROTATE;
-}
-
-/* Returns the password that was last in use; see save_for_restart(). */
-static const struct password *
-last_in_use(const struct prev_password_entry entries[PREV_PASSWORDS_MAX])
-{
-	return entries[0].password != NULL ? entries[0].password
-					   : entries[1].password;
-}
-
-/* Returns true if the previous daemon has saved a password that is secret. */
-static bool
-has_saved_secret(
-    const struct conf *conf, const struct state *state, size_t kind)
-{
-	struct prev_password_entry entries[PREV_PASSWORDS_MAX];
-	struct prev_password_file *file = NULL;
-	uint8_t secret[MEMFILE_SECRET_LEN];
-	const struct password *last;
-	bool has;
-
-	if (state != NULL && keeps_passwords(conf) &&
-	    state_secret(state, secret, sizeof(secret)) == 0)
-		file = prev_password_new(
-		    conf->control_socket, secret, kind == PASSWORD_HARDENED);
-	explicit_bzero(secret, sizeof(secret));
-	prev_password_load(file, entries);
-	last = last_in_use(entries);
-	has = last != NULL && guessable_advice(conf, last) == NULL;
-	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
-		password_free(entries[i].password);
-	prev_password_free(file);
-	return has;
-}
-
-bool
-passwords_are_secret(const struct conf *conf, const struct state *state,
-    const struct passwords_read *read, char error[CONF_ERROR_MAX])
-{
-	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		const char *advice = read->password[i] == NULL
-		    ? NULL
-		    : guessable_advice(conf, read->password[i]);
-
-		if (advice == NULL || has_saved_secret(conf, state, i))
-			continue;
-		snprintf(error, CONF_ERROR_MAX,
-		    "the password in %.200s is a public text or too short, so anybody could join this mesh; %s",
-		    read->source[i].path, advice);
-		return false;
-	}
-	return true;
-}
-
-/* Returns true, with a warning, if the password just read is guessable. */
-static bool
-refuse_guessable(
-    const struct passwords_read *read, size_t kind, struct reason *warning)
-{
-	const char *advice =
-	    guessable_advice(parent.conf, read->password[kind]);
-
-	if (advice != NULL)
-		reason_set(warning, CAUSE_PASSWORD_KEPT,
-		    DETAIL("%.80s", read->source[kind].path), advice);
-	return advice != NULL;
-}
-
-void
-passwords_check_read(const struct passwords_read *read, struct reason *warning)
-{
-	for (size_t i = 0; i < PASSWORD_KINDS; i++)
-		if (read->password[i] != NULL)
-			password_warn_of_stray_text(
-			    read->password[i], &read->source[i], warning);
-}
-
 void
 passwords_check(struct reason *warning)
 {
@@ -268,15 +98,6 @@ passwords_check(struct reason *warning)
 			    keyring_source(keyrings[i]), warning);
 	if (passwords.not_used.cause != CAUSE_NONE)
 		*warning = passwords.not_used;
-}
-
-void
-passwords_free_read(struct passwords_read *read)
-{
-	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		password_free(read->password[i]);
-		read->password[i] = NULL;
-	}
 }
 
 void
@@ -293,7 +114,7 @@ passwords_keep(const struct conf *conf, const struct state *state)
 				i == PASSWORD_HARDENED);
 	}
 	explicit_bzero(secret, sizeof(secret));
-	if (!keeps_passwords(conf) ||
+	if (!passwords_are_kept(conf) ||
 	    conf->set.encryption == CONF_ENCRYPTION_NONE)
 		passwords_forget();
 	else if (passwords.previous[PASSWORD_COMMON] == NULL)
@@ -329,10 +150,10 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 
 	prev_password_load(passwords.previous[kind], entries);
 	/* Go on with the last password instead of a guessable one. */
-	if (refuse_guessable(read, kind, &passwords.not_used)) {
-		if (last_in_use(entries) == NULL)
+	if (passwords_refuse_guessable(read, kind, &passwords.not_used)) {
+		if (passwords_last_in_use(entries) == NULL)
 			fatalx("the saved password has gone");
-		**password = *last_in_use(entries);
+		**password = *passwords_last_in_use(entries);
 	}
 	keyrings[kind] = keyring_new(&read->source[kind], *password);
 	if (keyrings[kind] == NULL)
@@ -503,7 +324,7 @@ passwords_reload(struct passwords_read *read, const struct conf *conf,
 		const struct keyring *keyring = keyrings[i];
 
 		if (keyring == NULL ||
-		    refuse_guessable(read, i, &change.not_used))
+		    passwords_refuse_guessable(read, i, &change.not_used))
 			continue;
 		if ((change.next[i] = keyring_copy(keyring, &change.why)) ==
 		    NULL) {

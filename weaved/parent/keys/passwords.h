@@ -12,16 +12,9 @@
 #include "common/cause.h"
 #include "weaved/parent/conf/conf.h"
 #include "weaved/parent/keys/keyrings.h"
+#include "weaved/parent/keys/passwords_read.h"
 #include "weaved/parent/password/keyring.h"
 #include "weaved/parent/state/state.h"
-
-/*
- * The passwords as read from their sources. Those that are not needed are NULL.
- */
-struct passwords_read {
-	struct password *password[PASSWORD_KINDS];
-	struct password_source source[PASSWORD_KINDS];
-};
 
 /*
  * Gets the result of a reload or step, when its files are written. If it needs
@@ -30,31 +23,8 @@ struct passwords_read {
  */
 typedef void passwords_result(const struct reason *why);
 
-/*
- * Reads the passwords that the configuration demands. On failure, for example
- * if there is no password, returns false with the reason in error, and leaves
- * nothing to free.
- */
-bool passwords_read(const struct conf *conf, struct passwords_read *read,
-    char error[CONF_ERROR_MAX]);
-/*
- * Returns false, with the reason in "error", if a password that was read is a
- * well-known placeholder, or too short. With a "state", it passes if the
- * previous daemon has saved a secret one, which passwords_start() then takes.
- */
-bool passwords_are_secret(const struct conf *conf, const struct state *state,
-    const struct passwords_read *read, char error[CONF_ERROR_MAX]);
-/* Returns true if the daemon would not start with this password. */
-bool passwords_is_guessable(const struct password *password);
-/*
- * Sets *warning if a password has stray text, such as an editor's whitespace.
- * passwords_check_read() checks those that were just read,
- * passwords_check() those in use.
- */
-void passwords_check_read(
-    const struct passwords_read *read, struct reason *warning);
+/* Like passwords_check_read(), for the passwords in use. */
 void passwords_check(struct reason *warning);
-void passwords_free_read(struct passwords_read *read);
 
 /*
  * If the configuration says so, passwords_keep() makes the daemon save its

@@ -20,7 +20,6 @@
 #include "common/ratelimit.h"
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/core/target_requests.h"
-#include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/keys/session_send.h"
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/privsep/child.h"

@@ -1,7 +1,7 @@
 /* Ends the connections that are no longer admitted; see revocation.h. */
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/admission.h"
-#include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/eviction_store.h"
 #include "weaved/parent/keys/hosts_save.h"
 #include "weaved/parent/keys/keyrings.h"
 #include "weaved/parent/keys/revocation.h"
@@ -63,7 +63,7 @@ end_grace(evutil_socket_t fd, short what, void *arg)
 	 * ended, so resend the evictions to all peers.
 	 */
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
-		eviction_send_latest(session);
+		eviction_store_send(session);
 }
 
 static void

@@ -6,7 +6,8 @@
  *    operator, this host only  change_here(); rotation_driver_applied() answers
  *    operator, whole mesh      lead(), op_change(); op_ended() answers
  *    a peer that leads         rotation_driver_receive(), op_change()
- *    an eviction               rotation_driver_lead(), rotation_driver_step()
+ *    an eviction               rotation_driver_lead_eviction(), or
+ *                              rotation_driver_step()
  *    the end of the previous   give_up_old()
  *    daemon's password
  *
@@ -24,20 +25,17 @@
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/admission.h"
-#include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/eviction_leader.h"
+#include "weaved/parent/keys/eviction_store.h"
 #include "weaved/parent/keys/members.h"
-#include "weaved/parent/keys/pins.h"
-#include "weaved/parent/keys/removal.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/password/rotation_watch.h"
 #include "weaved/parent/keys/session_send.h"
 #include "weaved/parent/keys/stolen.h"
 #include "weaved/privsep/child.h"
 
-/* bit in the "kind" of messages that rotate PASSWORD_HARDENED */
-#define HARDENED_BIT 0x40
+#define BUSY_MS 100 /* wait while a change of our password is not in use yet */
 #define LIST_MS 1000 /* time between requests for the engine's list of peers */
-#define REAUTH_MS 20000 /* minimum time between re-authentications */
 /* time between checks whether an old password can be given up, ms */
 #define OLD_CHECK_MS 10000
 /*
@@ -49,10 +47,10 @@
 static struct {
 	struct rotation *rotation[PASSWORD_KINDS];
 	struct event *timer;
+	struct event *eviction_timer; /* starts the next phase of an eviction */
 	struct event *old_timer; /* for giving up an old password */
 	uint64_t peers_asked_at; /* time of our last IMSG_PEERS from tick() */
 	bool awaits_peers; /* the engine's first list is not complete yet */
-	uint64_t reauth_at; /* time of our last IMSG_REAUTH_ALL */
 	/*
 	 * IDs of the pending control requests, or 0, and the kinds of their
 	 * passwords. One request is for the whole mesh; the local one waits
@@ -81,6 +79,7 @@ static void op_keep(void *, const struct rotation_saved *);
 static void op_progress(const struct ctl_rotation_node *);
 static void op_ended(void *, const struct reason *, const char *);
 static void expire_old_passwords(evutil_socket_t, short, void *);
+static void lead_eviction(evutil_socket_t, short, void *);
 static void tick(evutil_socket_t, short, void *);
 
 static const struct rotation_ops ops = {
@@ -96,28 +95,6 @@ static const struct rotation_ops ops = {
 };
 
 /*
- * Returns true if the session's password was revoked. Such sessions live on for
- * a while, although an attacker may know the password. Until the side that
- * dialled has re-authenticated the session, the peer may ask for the state of
- * our rotation, but must neither change that state nor learn the next password.
- * So this function also asks the engine to re-authenticate.
- */
-static bool
-reauth_if_revoked(const struct session *session)
-{
-	uint64_t now = proc_now();
-
-	if (keyrings_accept(session->keys.serial))
-		return false;
-	if (driver.reauth_at == 0 || now - driver.reauth_at >= REAUTH_MS) {
-		driver.reauth_at = now;
-		spawn_send(
-		    parent.procs[PROC_ENGINE], IMSG_REAUTH_ALL, 0, -1, NULL, 0);
-	}
-	return true;
-}
-
-/*
  * Drops the message if the peer has no session, if an eviction excludes the
  * peer, or if it would give the new password to a session with a revoked one.
  */
@@ -129,11 +106,12 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 
 	if (session == NULL || !eviction_prepare_send(session, body))
 		return;
-	if (body->kind == ROTATE_MESH_STAGE && reauth_if_revoked(session))
+	if (body->kind == ROTATE_MESH_STAGE &&
+	    session_reauth_if_revoked(session))
 		return;
 	copy = *body;
 	if (KIND(arg) == PASSWORD_HARDENED)
-		copy.kind |= HARDENED_BIT;
+		copy.kind |= ROTATE_HARDENED_BIT;
 	session_send(session, &copy);
 	sodium_memzero(&copy, sizeof(copy));
 }
@@ -278,8 +256,10 @@ op_ended(void *arg, const struct reason *result, const char *step)
 	if (eviction_leading() && why->cause == CAUSE_MESH_FORCE)
 		why->cause = CAUSE_MESH_MISSING;
 	/* An eviction has several rotations; answer only after the last. */
-	if (eviction_advance(why->cause))
+	if (eviction_advance(why->cause)) {
+		event_after(driver.eviction_timer, 0);
 		return;
+	}
 	if (why->cause == CAUSE_NONE)
 		log_info(LOG_PREFIX "%s", step);
 	else
@@ -307,9 +287,10 @@ rotation_driver_start(void)
 			fatalx("no memory for rotations");
 	}
 	driver.timer = timer_new(parent.base, tick, NULL);
+	driver.eviction_timer = timer_new(parent.base, lead_eviction, NULL);
 	driver.old_timer = timer_new(parent.base, expire_old_passwords, NULL);
 	members_start();
-	eviction_start();
+	eviction_store_load();
 	rotation_driver_configure();
 	rotation_driver_warn();
 	expire_old_passwords(-1, 0, NULL);
@@ -321,6 +302,7 @@ rotation_driver_free(void)
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
 		rotation_free(driver.rotation[i]);
 	event_free(driver.timer);
+	event_free(driver.eviction_timer);
 	event_free(driver.old_timer);
 	memset(&driver, 0, sizeof(driver));
 	members_free();
@@ -553,7 +535,7 @@ receive_rotation(struct session *from, const struct session_body *body,
 		    .kind = ROTATE_MESH_REFUSE, .step = ROTATE_MESH_DISABLED};
 
 		if (kind == PASSWORD_HARDENED)
-			refusal.kind |= HARDENED_BIT;
+			refusal.kind |= ROTATE_HARDENED_BIT;
 		session_send(from, &refusal);
 		return;
 	}
@@ -562,57 +544,22 @@ receive_rotation(struct session *from, const struct session_body *body,
 	/* The leader must know our absent hosts before it has our state. */
 	if (body->kind == ROTATE_MESH_ASK)
 		members_send(from);
-	revoked = reauth_if_revoked(from);
+	revoked = session_reauth_if_revoked(from);
 	rotation_receive(
 	    driver.rotation[kind], from->peer, revoked, body, proc_now());
 }
 
-/*
- * Hands a peer's authenticated message to its module. Leaving, evictions,
- * removals and lists of absent hosts use the same channel as rotations.
- */
 void
-rotation_driver_receive(struct session *from, struct session_body *body)
+rotation_driver_receive(
+    struct session *from, const struct session_body *body, bool hardened)
 {
-	const enum password_kind kind = kind_of(body->kind & HARDENED_BIT);
-
-	body->kind &= (uint8_t)~HARDENED_BIT;
-	switch (body->kind) {
-	case ROTATE_MESH_LEAVE:
-		members_left(from->peer);
-		pins_left(from);
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_LEFT, 0, -1,
-		    &from->peer, sizeof(from->peer));
-		break;
-	case ROTATE_MESH_EVICT:
-		if (!reauth_if_revoked(from))
-			eviction_receive(from, body);
-		break;
-	case ROTATE_MESH_REMOVED:
-		if (!reauth_if_revoked(from))
-			removal_receive(from, body);
-		break;
-	case ROTATE_MESH_MISSING:
-		if (!reauth_if_revoked(from))
-			members_recv(body);
-		update_view();
-		break;
-	default:
-		receive_rotation(from, body, kind);
+	if (body->kind != ROTATE_MESH_MISSING) {
+		receive_rotation(from, body, kind_of(hardened));
+		return;
 	}
-}
-
-void
-rotation_driver_leave(void)
-{
-	const struct session_body body = {.kind = ROTATE_MESH_LEAVE};
-	struct pipe *engine = spawn_pipe(parent.procs[PROC_ENGINE]);
-	struct session *session = NULL;
-
-	while ((session = sessions_next(parent.sessions, session)) != NULL)
-		session_send(session, &body);
-	if (engine != NULL)
-		pipe_flush(engine);
+	if (!session_reauth_if_revoked(from))
+		members_recv(body);
+	update_view();
 }
 
 /* Returns why this host cannot lead the mesh now, or CAUSE_NONE. */
@@ -716,25 +663,36 @@ rotation_driver_take_over(uint32_t request)
 }
 
 void
-rotation_driver_lead(enum ctl_rotate_action goal, bool generate)
+rotation_driver_lead_eviction(void)
 {
 	const enum password_kind kind = keyrings_kind_of_v3();
 	/* the request that the operator would send */
 	const struct ctl_rotate message = {
-	    .action = goal, .hardened = kind == PASSWORD_HARDENED};
+	    .action = eviction_goal(), .hardened = kind == PASSWORD_HARDENED};
 	struct password *password = NULL;
 	struct reason why;
 	bool started;
 
-	if (generate) {
+	if (passwords_changing()) {
+		event_after(driver.eviction_timer, BUSY_MS);
+		return;
+	}
+	if (eviction_ends_old_rotation())
+		started = lead(driver.mesh_request, &message, NULL, &why);
+	else {
 		password = new_password(NULL, 0, &why);
 		started = password != NULL &&
 		    lead(driver.mesh_request, &message, password, &why);
-	} else
-		started = lead(driver.mesh_request, &message, NULL, &why);
+	}
 	if (!started)
 		op_ended((void *)(uintptr_t)kind, &why, "");
 	password_free(password);
+}
+
+static void
+lead_eviction(evutil_socket_t fd, short what, void *arg)
+{
+	rotation_driver_lead_eviction();
 }
 
 /*

@@ -10,6 +10,9 @@
 #include "weaved/parent/exchange/session.h"
 #include "weaved/parent/keys/passwords.h"
 
+/* bit in the "kind" of messages that rotate PASSWORD_HARDENED */
+#define ROTATE_HARDENED_BIT 0x40
+
 /* Needs passwords_start() and parent.base. */
 void rotation_driver_start(void);
 void rotation_driver_free(void);
@@ -19,22 +22,18 @@ void rotation_driver_engine_gone(void);
 void rotation_driver_control_gone(void);
 /* Called when a session has come up, was re-authenticated, or is to end. */
 void rotation_driver_peer_changed(const struct session *session);
-/* Handles a message from the peer's parent. */
-void rotation_driver_receive(struct session *from, struct session_body *body);
-/*
- * Notifies the neighbours that this host leaves the mesh permanently, so that
- * later rotations do not wait for it. Call this before the engine is stopped.
- */
-void rotation_driver_leave(void);
+/* Handles a peer's message of a rotation, or its list of absent hosts. */
+void rotation_driver_receive(
+    struct session *from, const struct session_body *body, bool hardened);
 /*
  * For evictions. rotation_driver_yield() stops leading in favour of a peer's
  * eviction. rotation_driver_take_over() does so for our own eviction, whose
- * result answers this control request. rotation_driver_lead() leads one of the
- * eviction's rotations.
+ * result answers this control request. rotation_driver_lead_eviction() runs the
+ * rotation of its current phase, once our passwords are settled.
  */
 void rotation_driver_yield(uint64_t peer, const struct reason *why);
 void rotation_driver_take_over(uint32_t request);
-void rotation_driver_lead(enum ctl_rotate_action goal, bool generate);
+void rotation_driver_lead_eviction(void);
 /* Takes a step of version 3's password on this host alone. */
 void rotation_driver_step(
     enum ctl_rotate_action action, passwords_result *done);

@@ -8,6 +8,9 @@
 #include "regress/lib/test.h"
 #include "regress/unit/parent/keys/results_fixture.h"
 #include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/eviction_leader.h"
+#include "weaved/parent/keys/eviction_message.h"
+#include "weaved/parent/keys/eviction_store.h"
 #include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/stolen.h"
 
@@ -340,10 +343,10 @@ returns(void)
 	/* It tells others once, and each peer that connects after a restart. */
 	say(member, body);
 	ATF_CHECK_EQ(1, other->sent);
-	eviction_start();
+	eviction_store_load();
 	write_off(4);
 	ATF_CHECK_EQ(1, join(9, 9)->sent);
-	eviction_send_latest(other);
+	eviction_store_send(other);
 	ATF_CHECK_EQ(2, other->sent);
 	/* An eviction that it knows does not cut a later rotation short. */
 	take(CTL_ROTATE_STAGE);
@@ -468,7 +471,7 @@ TEST(damaged_eviction_harms_only_itself)
 	ATF_REQUIRE_EQ(2, pwrite(fd, "\xff\xfe", 2, 0));
 	ATF_REQUIRE_EQ(8, pwrite(fd, "a second", 8, 600));
 	close(fd);
-	eviction_start();
+	eviction_store_load();
 	ATF_CHECK_EQ(1, join(4, 4)->sent);
 	for (int i = 0; i < 40; i++)
 		say(member, foreign(2, 3));
