@@ -97,6 +97,7 @@ parent_switch_conf(struct conf *conf)
 		if (i != PROC_ENGINE && i != PROC_NETCFG)
 			parent_configure(i);
 	}
+	passwords_configure();
 	rotation_driver_configure();
 	revocation_sweep();
 	kx2_forget_failures(parent.kx2);

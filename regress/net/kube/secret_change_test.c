@@ -181,6 +181,36 @@ TEST(rolling_restart_changes_password)
 	net_check(net);
 }
 
+static void
+reload_with(struct host *host, const char *text)
+{
+	net_write_file(host->file, text);
+	ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "config reload"));
+}
+
+TEST(saving_of_the_password_follows_a_reload)
+{
+	static char file[256];
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *host;
+
+	host_start(node(net));
+	host = net_host(net);
+	host_peer(host, net->hosts[0].address);
+	snprintf(file, sizeof(file), "%s/weaved.conf", host->directory);
+	host->file = file;
+	net_write_file(file, "password-reload: replace\n");
+	host_start(host);
+	NET_WAIT(net_full_mesh(net));
+	ATF_CHECK(!has_file(host));
+	reload_with(host, "password-reload: rotate\n");
+	restart(host, NEW);
+	NET_WAIT(net_full_mesh(net));
+	ATF_CHECK(has_file(host));
+	reload_with(host, "password-reload: replace\n");
+	ATF_CHECK(!has_file(host));
+}
+
 /*
  * A node that is restarted with a wrong password, which no other node has, is
  * not cut off, because it still accepts its old password for a time. Further

@@ -105,7 +105,7 @@ passwords_keep(const struct conf *conf, const struct state *state)
 {
 	uint8_t secret[MEMFILE_SECRET_LEN];
 
-	/* Also needed if not wanted, to remove what an earlier run saved. */
+	/* Also needed if not wanted, because a reload can change that. */
 	if (state_secret(state, secret, sizeof(secret)) == 0) {
 		stretch_keep(conf->control_socket, secret);
 		for (size_t i = 0; i < PASSWORD_KINDS; i++)
@@ -114,9 +114,11 @@ passwords_keep(const struct conf *conf, const struct state *state)
 				i == PASSWORD_HARDENED);
 	}
 	explicit_bzero(secret, sizeof(secret));
-	if (!passwords_are_kept(conf) ||
-	    conf->set.encryption == CONF_ENCRYPTION_NONE)
+	if (conf->set.encryption == CONF_ENCRYPTION_NONE)
 		passwords_forget();
+	else if (!passwords_are_kept(conf))
+		for (size_t i = 0; i < PASSWORD_KINDS; i++)
+			prev_password_remove(passwords.previous[i]);
 	else if (passwords.previous[PASSWORD_COMMON] == NULL)
 		log_warn(
 		    "the directory of %s is not a tmpfs, so weaved does not "
@@ -187,6 +189,10 @@ save_for_restart(enum password_kind kind)
 
 	if (keyring == NULL || passwords.previous[kind] == NULL)
 		return;
+	if (!passwords_are_kept(parent.conf)) {
+		prev_password_remove(passwords.previous[kind]);
+		return;
+	}
 	if (passwords.peer_accepted[kind] == keyring_slot(keyring, 0).serial)
 		entries[0].password =
 		    password_copy(keyring_slot(keyrings[kind], 0).password);
@@ -198,6 +204,13 @@ save_for_restart(enum password_kind kind)
 	prev_password_save(passwords.previous[kind], entries);
 	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
 		password_free(entries[i].password);
+}
+
+void
+passwords_configure(void)
+{
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
+		save_for_restart(i);
 }
 
 void

@@ -34,6 +34,8 @@ void passwords_check(struct reason *warning);
  */
 void passwords_keep(const struct conf *conf, const struct state *state);
 void passwords_forget(void);
+/* Applies the setting "password-reload" after a reload. */
+void passwords_configure(void);
 /*
  * Takes over the passwords in *read. Called once, at start. If the previous
  * daemon has saved another password, peers can still use that one for some
