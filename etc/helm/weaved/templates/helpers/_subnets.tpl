@@ -1,4 +1,7 @@
-{{/* Arithmetic with IPv4 subnets, for which Helm has no functions. */}}
+{{/*
+Arithmetic with IPv4 subnets, for which Helm has no functions. It serves the checks
+of a first installation and of the move from Flannel, which no daemon can make.
+*/}}
 
 {{/* An IPv4 address or subnet as a string of the bits of its prefix; "none" for IPv6. */}}
 {{- define "weaved.bits" -}}
