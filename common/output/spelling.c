@@ -41,7 +41,8 @@ spelling_offer(struct spelling *spelling, const char *word, size_t len)
 		return;
 	memcpy(offer, word, len);
 	distance = edit_distance(spelling->typed, offer);
-	if (distance > SPELLING_TYPOS_MAX || distance > len / 2)
+	if (distance > SPELLING_TYPOS_MAX ||
+	    distance > len / SPELLING_LETTERS_PER_TYPO)
 		return;
 	if (spelling->nearest[0] == '\0' ||
 	    distance < edit_distance(spelling->typed, spelling->nearest))

@@ -5,7 +5,9 @@
 #include <stddef.h>
 
 #define SPELLING_WORD_MAX 32
-#define SPELLING_TYPOS_MAX 2 /* largest edit distance of a suggestion */
+/* A suggestion's largest edit distance, and its least length for each edit. */
+#define SPELLING_TYPOS_MAX 2
+#define SPELLING_LETTERS_PER_TYPO 2
 
 /*
  * Returns the number of insertions, deletions and replacements that turn a into

@@ -9,6 +9,7 @@ weave" need, too:
     volatileLabels the labels that differ between the pods of one workload
     nameLabels     the labels that name a workload
     refusing       the verdicts of policies by which a connection is refused
+    typos          how far a word may be from the one that is suggested for it
 """
 import json
 import pathlib
@@ -20,6 +21,10 @@ SOURCE = pathlib.Path(__file__).resolve().parents[2]
 def array(path, name):
     """Returns the text between the braces of a C array's definition."""
     return re.search(rf"\b{name}\[\w*\][^=]*= \{{(.*?)\}};", (SOURCE / path).read_text(), re.S)[1]
+
+
+def constant(path, name):
+    return int(re.search(rf"#define {name} (\d+)", (SOURCE / path).read_text())[1])
 
 
 def strings(text):
@@ -39,4 +44,6 @@ print(json.dumps({
     "volatileLabels": strings(array("weaved/kube/flows/workload.c", "volatile_labels")),
     "nameLabels": strings(array("weaved/kube/flows/workload.c", "name_labels")),
     "refusing": re.findall(r'\{"([a-z-]+)",\s*"refused', array("common/output/policy.c", "verdicts")),
+    "typos": {"most": constant("common/output/spelling.h", "SPELLING_TYPOS_MAX"),
+              "lettersForEach": constant("common/output/spelling.h", "SPELLING_LETTERS_PER_TYPO")},
 }, indent=2))

@@ -7,6 +7,8 @@ def is_policy: .kind == "NetworkPolicy" and
 		(.apiVersion | test("^(networking\\.k8s\\.io/.*|[^.]*)$")) or
 	.kind == "ClusterNetworkPolicy" and (.apiVersion | startswith("policy.networking.k8s.io/"));
 def contained_in($labels): all(to_entries[]; $labels[.key] == .value);
+# Kubernetes' label selectors, for what no daemon sees: controllers' templates, and
+# objects that are only in a file. Whether a policy allows a flow is left to the daemons.
 def selects($labels): (.matchLabels // {} | contained_in($labels)) and
 	all(.matchExpressions[]?; $labels[.key] as $value |
 		if .operator == "Exists" then $value != null
