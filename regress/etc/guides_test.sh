@@ -174,10 +174,10 @@ hosts_guide_works_body() {
 	two_pods
 	holds host1 '! ip netns exec pod ping -c 1 198.51.100.1'
 	holds host1 'ip netns exec pod sh -c "grep -x 1 /proc/sys/net/ipv4/conf/eth*/arp_ignore"'
-	follow hosts 'Reach the Internet'
+	follow gateways 'Reach the Internet'
 	reaches host1 198.51.100.1
 	holds host1 'ping -c 1 10.32.0.202'
-	follow hosts 'Reach a LAN'
+	follow gateways 'Reach a LAN'
 	reaches host2 192.168.5.1
 	holds router 'ping -c 1 10.32.0.202'
 	follow hosts 'Attach a virtual machine'
@@ -201,17 +201,17 @@ recipes_for_hosts_work_head() {
 }
 recipes_for_hosts_work_body() {
 	two_pods
-	follow host-reference 'One host in two meshes'
+	follow hosts 'One host in two meshes'
 	holds host1 'weavectl -s /run/weaved-blue/weaved.sock test'
-	follow hosts 'Reach the Internet'
+	follow gateways 'Reach the Internet'
 	holds host2 'ip -n pod route add default via 10.32.0.100'
 	reaches host2 198.51.100.1
 
-	follow hosts 'Reach a LAN'
+	follow gateways 'Reach a LAN'
 	syn='curl -s --noproxy "*" 10.32.0.202'
 	holds host2 'ip netns exec pod tcpdump --immediate-mode -lni ethwe tcp >../syns &'
 	await "the LAN's MSS" on router "$syn; grep 'mss 1460' ../syns"
-	follow host-reference 'Clamp the MSS between LANs'
+	follow gateways 'Clamp the MSS between LANs'
 	await "a clamped MSS" on router "$syn; grep 'mss 1336' ../syns"
 
 	wire host1 eth2 172.20.0.11/24 host2 eth2 172.20.0.12/24
