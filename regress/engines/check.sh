@@ -45,12 +45,12 @@ commands() {
 	section "$@" | sed -n '/^```/,/^```/d; s,PASSWORD,'"$password"',; s/^    *\( \)//p'
 }
 
-# follow TITLE: runs the lines of this section of hosts.md on the hosts that they
+# follow PAGE TITLE: runs the lines of this section on the hosts that they
 # name. One whose output the page shows is repeated until it prints that.
 follow() {
 	local lines i n where command
-	mapfile -t lines < <(section hosts "$1" | sed -n 's/^    //p')
-	[ ${#lines[@]} -gt 0 ] || fail "hosts.md has no commands under $1"
+	mapfile -t lines < <(section "$1" "$2" | sed -n 's/^    //p')
+	[ ${#lines[@]} -gt 0 ] || fail "$1.md has no commands under $2"
 	for i in "${!lines[@]}"; do
 		where=${lines[i]%%# *} command=${lines[i]#*# }
 		case $where in
@@ -254,7 +254,7 @@ follow_readme() {
 follow_docker() {
 	local n service=(- db web) by_hand
 
-	by_hand=$(commands ../reference/container-reference 'Set up Docker by hand')
+	by_hand=$(commands containers 'Set up Docker by hand')
 	on 1 weavectl join --docker </dev/null
 	on 2 sh -ec "$by_hand"
 	for n in 1 2; do
@@ -338,11 +338,11 @@ step_hosts() {
 	local n
 
 	for n in 1 2; do on $n sh -ec "$(commands hosts 'Connect two hosts' | grep 'ip expose')"; done
-	follow 'Attach a network namespace'
-	follow 'Reach the Internet'
+	follow hosts 'Attach a network namespace'
+	follow gateways 'Reach the Internet'
 	eventually on 1 ip netns exec pod ping -c 1 -W 1 10.0.1.1
-	follow 'Reach a LAN'
-	follow 'Attach a virtual machine'
+	follow gateways 'Reach a LAN'
+	follow hosts 'Attach a virtual machine'
 	all_ok "hosts, namespaces and routes"
 }
 
@@ -361,7 +361,7 @@ step_libvirt() {
 	<cmdline>set net0/ip 10.32.0.51 ; set net0/netmask 255.240.0.0 ; ifopen ; sleep 3600</cmdline>
 	</os></domain>
 	END
-	follow libvirt
+	follow hosts libvirt
 	eventually pod_pings 10.32.0.51
 	all_ok libvirt
 	on 1 virsh destroy vm2
@@ -374,7 +374,7 @@ step_lxc() {
 	lxc.console.path = none
 	lxc.net.0.type = empty
 	END
-	follow LXC
+	follow hosts LXC
 	eventually pod_pings 10.32.0.52
 	on 1 lxc-attach box -- /bin/ip link | grep 'mtu 1376'
 	all_ok LXC

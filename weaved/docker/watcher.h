@@ -1,6 +1,7 @@
 /*
  * Follows Docker's events and inspects the containers, because Docker does not
- * pass their names to the driver.
+ * pass their names to the driver. When Docker 26 stops, it waits 5 s for us, as
+ * for any reader of its events.
  */
 #ifndef DOCKER_WATCHER_H
 #define DOCKER_WATCHER_H
