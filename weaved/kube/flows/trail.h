@@ -1,8 +1,7 @@
 /*
  * The trail: a line of JSON for each flow that begins, and another one in each
- * TRAIL_REPEAT_SECONDS while it goes on. policy-reference.md has the format.
- * The lines are limited for each workload and in all, and other lines count the
- * rest.
+ * TRAIL_REPEAT_SECONDS while it goes on. flows.md has the format. The lines are
+ * limited for each workload and in all, and other lines count the rest.
  */
 #ifndef KUBE_FLOWS_TRAIL_H
 #define KUBE_FLOWS_TRAIL_H
