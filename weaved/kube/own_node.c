@@ -95,7 +95,7 @@ own_node_changed(void)
 
 	if (own != NULL && own->bridge == own_node.bridge_written)
 		own_node.bridge_written = 0;
-	/* Traffic is in clear if our scope gets lost, so repair that soon. */
+	/* Traffic is unencrypted if our scope gets lost, so fix that soon. */
 	if (own != NULL && own->scope != SCOPE_POD_TO_POD && !write_is_due())
 		own_node.write_at =
 		    MIN(own_node.write_at, proc_now() + SCOPE_AGAIN_MS);

@@ -4,7 +4,7 @@
  *
  * If the settings turn masquerading off, the operator expects pods to see any
  * address of the node. Its packets get the bridge's address all the same, or
- * the answers would leave in clear. So its other addresses ("aliases") count
+ * the answers would leave unencrypted. So its other addresses ("aliases") count
  * then.
  */
 #ifndef KUBE_POLICY_NODE_ADDRESSES_H

@@ -129,7 +129,7 @@ lesser_error(void)
 	return scope.drops_error;
 }
 
-/* Returns true if a new pod's packets to other nodes could leave in clear. */
+/* Returns true if a new pod's packets to other nodes could be unencrypted. */
 static bool
 would_leak(void)
 {

@@ -19,7 +19,7 @@ void scope_configure(const struct imsg_conf *conf);
  * is out of order or too long.
  */
 bool scope_take_nodes(const struct policy_nodes *part);
-/* Returns false, with the reason, while a new pod could send in clear. */
+/* Returns false, with the reason, while a new pod could send unencrypted. */
 bool scope_admits_pods(struct reason *why);
 void scope_links_changed(void);
 /* Returns the name of the nftables table, which scope_restore() rewrites. */
