@@ -1,8 +1,8 @@
 /*
  * Asks the kernel for the user, capabilities and descriptors of each process,
  * and compares them with the table "What each process holds" of
- * security.md. There, a setting in parentheses marks what exists only with
- * that feature.
+ * internals/security.md. There, a setting in parentheses marks what exists
+ * only with that feature.
  */
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -243,7 +243,7 @@ read_manual(bool all_on)
 	FILE *rows;
 
 	snprintf(command, sizeof(command),
-	    "sed -n '/^### What each process holds/,/^### The/s/^| //p' %s/docs/reference/security.md | "
+	    "sed -n '/^### What each process holds/,/^### The/s/^| //p' %s/docs/internals/security.md | "
 	    "tail -n +2 | tr -d '`'",
 	    getenv("WEAVED_SRCDIR"));
 	ATF_REQUIRE((rows = popen(command, "r")) != NULL);

@@ -172,8 +172,8 @@ static const struct sandbox_profile profiles[PROC_MAX] = {
 };
 
 /*
- * The capabilities that the parent keeps (security.md). All others are
- * removed, even from the bounding set.
+ * The capabilities that the parent keeps (internals/security.md). All others
+ * are removed, even from the bounding set.
  */
 static const int parent_caps[] = {
     CAP_NET_ADMIN, /* for the TAP device; netcfg inherits this capability */

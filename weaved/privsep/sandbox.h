@@ -1,6 +1,6 @@
 /*
  * Confinement of the processes, as tables of what each of them may still do
- * after its start. security.md lists the measures and the order in
+ * after its start. internals/security.md lists the measures and the order in
  * which they are taken.
  */
 #ifndef PRIVSEP_SANDBOX_H
