@@ -8,6 +8,15 @@
  * the state in memory plus the change, and done() applies the change if the
  * file was written. All writes of one file must use the same queue.
  *
+ * The parent can still block on a stalled disk, because it reads small files,
+ * such as its configuration, in the event loop. It also blocks while it starts,
+ * and in a reload or rotation after the password has moved to another
+ * directory. A write that is stuck in the kernel keeps the process, with its
+ * ports and its lock, even after exit.
+ *
+ * A job that reports a failure may yet have changed the file, if only the last
+ * flush has failed. The next start then finds that change.
+ *
  * Until disk_start(), disk_add() runs the job before it returns.
  */
 #ifndef PARENT_STATE_DISK_H
