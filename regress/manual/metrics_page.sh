@@ -66,13 +66,15 @@ cat <<'END'
 <!-- "make manual" writes this page; see regress/manual/metrics_page.sh. -->
 
 This page lists all [metrics](#metrics) that weaved serves at `/metrics`, and all [alerts](#alerts) that come with it.
-[Monitoring](../guides/monitoring.md#prometheus-and-grafana) tells how to switch them on. `etc/grafana/weaved.json` is a dashboard for Grafana.
+[Monitoring](../guides/monitoring.md#prometheus-and-grafana) tells how to set up Prometheus and Grafana.
 
 ## Metrics
 
-Those that begin with `weave_` or `weavenpc_` have the names of Weave Net's metrics. Those of network policies and of the guard
-appear only while the feature is on. The label `peer` is a peer ID; `weaved_peer_info` has the nickname for it.
-Unless another type is given, those that end in `_total` are counters, and the rest are gauges.
+Metrics that begin with `weave_` or `weavenpc_` have the same names as in Weave Net. The metrics of network policies and of the guard
+appear only while that feature is on. Unless the table gives a type, a metric that ends in `_total` is a counter, and any other is a gauge.
+
+The label `peer` is a peer ID; `weaved_peer_info` has the peer's nickname. A peer's counters start from zero whenever the peer reconnects.
+At most 1,024 peers have metrics of their own.
 
 | metric | labels | meaning |
 |---|---|---|
@@ -83,11 +85,12 @@ cat <<END
 ## Alerts
 
 \`$rules\` has the expressions. An alert fires when its expression has held for the time in the third column.
-\`WeavedWarning\` passes on each [warning](findings.md) of a daemon, with its number as a label. The others are for what is critical, or what no daemon sees.
+\`WeavedWarning\` passes on each [warning](findings.md) of a daemon, with its number as a label. The other alerts cover critical faults, and faults that no single daemon can see.
 
-An update, a reboot of less than 5 minutes, a scale-down and a single restart of a process fire none. While a node is down, and for 5 minutes after one was taken
-away, the warnings about absent peers do not count; \`WeavedPartialMesh\` still notices a split. It expects that each scrape job has only one mesh.
-A conflict about addresses counts for 15 minutes after its warning has ended, so a single one fires. A pod over its budget for broadcasts or multicast counts for 3 minutes, so repeated bursts fire.
+No alert fires for an update, a reboot of less than 5 minutes, a scale-down, or a single restart of a process.
+Warnings about absent peers are ignored while a node is down, and for 5 minutes after a node was removed; \`WeavedPartialMesh\` still notices a split. Give each mesh its own scrape job, because that alert assumes one mesh in a job.
+
+Two brief warnings are held so that they fire: an address conflict for 15 minutes, and a pod that exceeds its budget for broadcasts or multicast for 3 minutes.
 
 | alert | severity | after | meaning |
 |---|---|---|---|
