@@ -9,4 +9,4 @@ images:
   # Put name and tag of your image here, as "make push" prints them.
   - name: weaved
     newName: weaved
-    newTag: 0.10.0
+    newTag: 0.11.0

@@ -3,8 +3,8 @@ name: weaved
 description: An encrypted pod network with network policies, the successor of Weave Net
 type: application
 # Both are VERSION of the Makefile.
-version: 0.10.0
-appVersion: 0.10.0
+version: 0.11.0
+appVersion: 0.11.0
 # The field seccompProfile needs 1.19. "-0" admits versions such as 1.30.1-eks.
 kubeVersion: ">=1.19.0-0"
 # Helm wants an icon. This one draws three connected nodes.
