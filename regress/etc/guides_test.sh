@@ -251,7 +251,7 @@ operating_guides_work_head() {
 }
 operating_guides_work_body() {
 	two_pods
-	for page in troubleshooting monitoring ipv6; do
+	for page in troubleshooting monitoring verify-encryption ipv6; do
 		follow $page '.*'
 	done
 	holds host1 'curl -sf http://127.0.0.1:6784/ | grep host2'
@@ -264,7 +264,7 @@ operating_guides_work_body() {
 	done
 
 	# These pages show the output of a larger mesh.
-	for page in monitoring paths guard eviction; do
+	for page in monitoring verify-encryption paths guard eviction; do
 		section $page '.*' | sed -n 's/^    # weavectl/weavectl/p'
 	done >samples
 	atf_check grep -q evict samples
@@ -481,7 +481,7 @@ encryption_check_notices_cleartext_body() {
 	echo 'encryption: none' | tee -a host?/etc/weaved/weaved.conf
 	follow hosts 'Connect hosts by files'
 	follow hosts 'Attach a network namespace'
-	section monitoring 'Verify the encryption' | sed -n 's/^    host1# //p' >steps
+	section verify-encryption 'On plain hosts' | sed -n 's/^    host1# //p' >steps
 	holds host1 "$(grep ping steps)"
 	holds host1 "$(grep eth0 steps) | grep '^[1-9]'"
 }
