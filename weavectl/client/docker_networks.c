@@ -127,9 +127,9 @@ docker_networks_warn(void)
 			fputs(
 			    "weavectl: " DELAY_WARNING
 			    " until its networks are gone; remove "
-			    "their containers, which would send to the mesh's addresses in clear, "
-			    "and run (each takes a minute "
-			    "once weaved has ended): docker network rm",
+			    "their containers, which would send unencrypted "
+			    "packets to the mesh's addresses, and run (each "
+			    "takes a minute once weaved has ended): docker network rm",
 			    stderr);
 		fprintf(stderr, " %s", shell_safe_name(network));
 	}
