@@ -141,9 +141,9 @@ warn_of_other_password(void)
 
 /*
  * Rate limit for forwarding evictions that change nothing here, but may matter
- * to a host behind this one. If more than EVICTIONS_KEPT of them circulated, they
- * would always look new and never stop. So forward at most EVICTIONS_SENT in
- * RELAY_MS.
+ * to a host behind this one. If more than EVICTIONS_KEPT of them circulated,
+ * they would always look new and never stop. So forward at most EVICTIONS_SENT
+ * in RELAY_MS.
  */
 static bool
 take_relay_token(void)

@@ -4,6 +4,7 @@
 
 #include "weaved/parent/exchange/session.h"
 #include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/rotation/rotation.h"
 
 /*
  * Offsets in EVICT's payload: the signer's key, its signature, the marks of the

@@ -7,7 +7,6 @@
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_message.h"
 #include "weaved/parent/keys/eviction_store.h"
-#include "weaved/parent/rotation/rotation.h"
 
 /* The texts of EVICT, the latest first. Their file has the same form. */
 static struct kept {

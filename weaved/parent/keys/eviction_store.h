@@ -7,8 +7,8 @@
 #include "weaved/parent/exchange/session.h"
 
 /*
- * A host stores more evictions (EVICTIONS_KEPT) than it sends to peers (EVICTIONS_SENT).
- * Otherwise it could forget one that a peer still sends, and treat it as new.
+ * A host stores more evictions than it sends to peers. Otherwise it could
+ * forget one that a peer still sends, and treat it as new.
  */
 #define EVICTIONS_KEPT 16
 #define EVICTIONS_SENT 4
