@@ -9,14 +9,14 @@
 #include <unistd.h>
 
 #include "regress/fuzz/parent.h"
-#include "weaved/parent/keys/admission.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/eviction_message.h"
-#include "weaved/parent/keys/hosts_file.h"
-#include "weaved/parent/keys/hosts_save.h"
-#include "weaved/parent/keys/hosts_table.h"
-#include "weaved/parent/keys/known_hosts.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/admission.h"
+#include "weaved/parent/trust/hosts_file.h"
+#include "weaved/parent/trust/hosts_save.h"
+#include "weaved/parent/trust/hosts_table.h"
+#include "weaved/parent/trust/known_hosts.h"
+#include "weaved/parent/trust/stolen.h"
 
 #define PEER UINT64_C(0x0a0000000002)
 

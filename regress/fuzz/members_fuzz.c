@@ -5,9 +5,9 @@
  */
 #include "regress/fuzz/parent.h"
 #include "regress/fuzz/steps.h"
-#include "weaved/parent/keys/hosts_file.h"
-#include "weaved/parent/keys/known_hosts.h"
-#include "weaved/parent/keys/members.h"
+#include "weaved/parent/trust/hosts_file.h"
+#include "weaved/parent/trust/known_hosts.h"
+#include "weaved/parent/trust/members.h"
 
 #define SELF 1
 #define NEIGHBOUR 2

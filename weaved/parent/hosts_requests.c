@@ -3,8 +3,8 @@
 
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/hosts_forget.h"
-#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 static void
 list_own_host(struct pipe *pipe, uint32_t id)

@@ -20,12 +20,12 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "weaved/parent/process/detach.h"
 #include "weaved/parent/fast.h"
 #include "weaved/parent/keys/passwords.h"
-#include "weaved/parent/keys/pins.h"
-#include "weaved/parent/process/logging.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/process/detach.h"
+#include "weaved/parent/process/logging.h"
+#include "weaved/parent/trust/pins.h"
 
 void
 parent_report_if_started(void)

@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/own_key.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/trust/own_key.h"
 
 #define PROC_SYS "/proc/sys/"
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"

@@ -11,13 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/keys/admission.h"
-#include "weaved/parent/keys/hosts_table.h"
-#include "weaved/parent/keys/known_hosts.h"
-#include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/peer_messages.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/trust/admission.h"
+#include "weaved/parent/trust/hosts_table.h"
+#include "weaved/parent/trust/known_hosts.h"
+#include "weaved/parent/trust/members.h"
 
 #define NAME(n) (UINT64_C(0x0a0000000000) + (n))
 #define FIRST 1 /* serial of the first password in a new process */

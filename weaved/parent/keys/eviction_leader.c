@@ -6,7 +6,7 @@
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_leader.h"
 #include "weaved/parent/keys/eviction_message.h"
-#include "weaved/parent/keys/hosts_table.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 static struct {
 	enum {

@@ -4,7 +4,7 @@
 
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_message.h"
-#include "weaved/parent/keys/session_send.h"
+#include "weaved/parent/trust/session_send.h"
 
 _Static_assert(
     EVICT_NAMES + CTL_EVICT_MAX * PEER_ID_LEN <= SESSION_PAYLOAD_MAX &&

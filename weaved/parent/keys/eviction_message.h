@@ -3,8 +3,8 @@
 #define PARENT_KEYS_EVICTION_MESSAGE_H
 
 #include "weaved/parent/exchange/session.h"
-#include "weaved/parent/keys/stolen.h"
 #include "weaved/parent/rotation/rotation.h"
+#include "weaved/parent/trust/stolen.h"
 
 /*
  * Offsets in EVICT's payload: the signer's key, its signature, the marks of the

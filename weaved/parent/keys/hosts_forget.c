@@ -5,11 +5,11 @@
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/hosts_forget.h"
-#include "weaved/parent/keys/hosts_save.h"
-#include "weaved/parent/keys/members.h"
-#include "weaved/parent/keys/pins.h"
 #include "weaved/parent/keys/revocation.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/hosts_save.h"
+#include "weaved/parent/trust/members.h"
+#include "weaved/parent/trust/pins.h"
+#include "weaved/parent/trust/stolen.h"
 
 /* A request to forget a host, which takes effect once it is on disk. */
 struct forgetting {

@@ -11,10 +11,10 @@
 
 #include "common/cause.h"
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/keys/keyrings.h"
 #include "weaved/parent/keys/passwords_read.h"
 #include "weaved/parent/password/keyring.h"
 #include "weaved/parent/state/state.h"
+#include "weaved/parent/trust/keyrings.h"
 
 /*
  * Gets the result of a reload or step, when its files are written. If it needs

@@ -6,9 +6,9 @@
 #define PARENT_KEYS_PASSWORDS_READ_H
 
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/keys/keyrings.h"
 #include "weaved/parent/password/previous.h"
 #include "weaved/parent/state/state.h"
+#include "weaved/parent/trust/keyrings.h"
 
 /*
  * The passwords as read from their sources. Those that are not needed are NULL.

@@ -1,12 +1,12 @@
 /* The sealed messages between parents; see peer_messages.h. */
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction.h"
-#include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/peer_messages.h"
-#include "weaved/parent/keys/pins.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/keys/session_send.h"
+#include "weaved/parent/trust/members.h"
+#include "weaved/parent/trust/pins.h"
+#include "weaved/parent/trust/session_send.h"
 
 void
 peer_messages_receive(struct session *from, struct session_body *body)

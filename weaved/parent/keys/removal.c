@@ -11,8 +11,8 @@
  * verification makes obey() run again.
  */
 #include "weaved/parent/keys/hosts_forget.h"
-#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/removal.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 #include <sys/endian.h>
 
@@ -20,8 +20,8 @@
 #include "common/ratelimit.h"
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/core/target_requests.h"
-#include "weaved/parent/keys/session_send.h"
 #include "weaved/parent/rotation/rotation.h"
+#include "weaved/parent/trust/session_send.h"
 #include "weaved/privsep/child.h"
 
 /*

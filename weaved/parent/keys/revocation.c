@@ -1,12 +1,12 @@
 /* Ends the connections that are no longer admitted; see revocation.h. */
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/admission.h"
 #include "weaved/parent/keys/eviction_store.h"
-#include "weaved/parent/keys/hosts_save.h"
-#include "weaved/parent/keys/keyrings.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/admission.h"
+#include "weaved/parent/trust/hosts_save.h"
+#include "weaved/parent/trust/keyrings.h"
+#include "weaved/parent/trust/stolen.h"
 #include "weaved/privsep/child.h"
 
 /*

@@ -24,14 +24,14 @@
 
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/admission.h"
 #include "weaved/parent/keys/eviction_leader.h"
 #include "weaved/parent/keys/eviction_store.h"
-#include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/password/rotation_watch.h"
-#include "weaved/parent/keys/session_send.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/admission.h"
+#include "weaved/parent/trust/members.h"
+#include "weaved/parent/trust/session_send.h"
+#include "weaved/parent/trust/stolen.h"
 #include "weaved/privsep/child.h"
 
 #define BUSY_MS 100 /* wait while a change of our password is not in use yet */

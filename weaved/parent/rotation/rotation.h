@@ -75,7 +75,7 @@ enum rotation_kind {
 	ROTATE_MESH_REFUSE,
 	ROTATE_MESH_LEAVE, /* the host leaves the mesh permanently */
 	ROTATE_MESH_EVICT, /* see keys/eviction.h */
-	ROTATE_MESH_MISSING, /* see keys/members.h */
+	ROTATE_MESH_MISSING, /* see trust/members.h */
 	ROTATE_MESH_REMOVED, /* see keys/removal.h */
 };
 

@@ -11,8 +11,8 @@
 #include "weaved/parent/keys/eviction_leader.h"
 #include "weaved/parent/keys/eviction_message.h"
 #include "weaved/parent/keys/eviction_store.h"
-#include "weaved/parent/keys/hosts_table.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/hosts_table.h"
+#include "weaved/parent/trust/stolen.h"
 
 /* Makes this host stop telling others that it misses the peer. */
 static void

@@ -6,9 +6,9 @@
 #include "regress/lib/test.h"
 #include "regress/unit/parent/keys/results_fixture.h"
 #include "regress/unit/parent/engine_fixture.h"
-#include "weaved/parent/keys/pins.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/rotation/rotation.h"
+#include "weaved/parent/trust/pins.h"
 
 #define DEAD 3
 #define ID 77

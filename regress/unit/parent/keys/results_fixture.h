@@ -6,8 +6,8 @@
 #define UNIT_PARENT_KEYS_RESULTS_FIXTURE_H
 
 #include "weaved/parent/keys/hosts_forget.h"
-#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/passwords.h"
+#include "weaved/parent/trust/known_hosts.h"
 
 static struct reason *result_wanted;
 

@@ -2,8 +2,8 @@
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/unit/parent/children_fixture.h"
 #include "weaved/parent/keys/eviction.h"
-#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/rotation/rotation.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 #define UNANSWERED CAUSE_MAX
 

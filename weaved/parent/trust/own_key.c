@@ -5,7 +5,7 @@
 #include "common/finding.h"
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/own_key.h"
+#include "weaved/parent/trust/own_key.h"
 
 /* What write_own_key() finds or makes; state_host_seed() explains "lost". */
 static struct {

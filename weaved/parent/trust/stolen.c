@@ -4,7 +4,7 @@
 
 #include "common/finding.h"
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/stolen.h"
 
 bool stolen_in_grace;
 

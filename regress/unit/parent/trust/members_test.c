@@ -3,7 +3,7 @@
 
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
-#include "weaved/parent/keys/hosts_table.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 static struct session_body
 misses(uint64_t peer_id, uint16_t minutes)

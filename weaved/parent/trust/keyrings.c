@@ -1,5 +1,5 @@
 /* The passwords that are in use; see keyrings.h. */
-#include "weaved/parent/keys/keyrings.h"
+#include "weaved/parent/trust/keyrings.h"
 
 struct keyring *keyrings[PASSWORD_KINDS];
 

@@ -1,7 +1,7 @@
 /* Messages from this parent to the parent of a peer. */
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/keyrings.h"
-#include "weaved/parent/keys/session_send.h"
+#include "weaved/parent/trust/keyrings.h"
+#include "weaved/parent/trust/session_send.h"
 #include "weaved/privsep/child.h"
 
 #define REAUTH_MS 20000 /* minimum time between re-authentications */

@@ -1,9 +1,9 @@
 /* Changes the pins of known hosts; see pins.h. */
 #include "common/finding.h"
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/hosts_save.h"
-#include "weaved/parent/keys/pins.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/hosts_save.h"
+#include "weaved/parent/trust/pins.h"
+#include "weaved/parent/trust/stolen.h"
 
 const uint8_t pins_no_key[KX3_KEY_LEN];
 

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/hosts_file.h"
-#include "weaved/parent/keys/hosts_save.h"
-#include "weaved/parent/keys/hosts_table.h"
+#include "weaved/parent/trust/hosts_file.h"
+#include "weaved/parent/trust/hosts_save.h"
+#include "weaved/parent/trust/hosts_table.h"
 #include "weaved/privsep/child.h"
 
 #define SAVE_MS 1000 /* delay that batches saves of new pins, ms */

@@ -4,8 +4,8 @@
  * exchange lists of their absent neighbours, because a new host has never been
  * connected to those.
  */
-#ifndef PARENT_KEYS_MEMBERS_H
-#define PARENT_KEYS_MEMBERS_H
+#ifndef PARENT_TRUST_MEMBERS_H
+#define PARENT_TRUST_MEMBERS_H
 
 #include "weaved/privsep/dispatch.h"
 #include "weaved/parent/rotation/rotation.h"

@@ -1,6 +1,6 @@
 /* Messages from this parent to the parent of a peer. */
-#ifndef PARENT_KEYS_SESSION_SEND_H
-#define PARENT_KEYS_SESSION_SEND_H
+#ifndef PARENT_TRUST_SESSION_SEND_H
+#define PARENT_TRUST_SESSION_SEND_H
 
 #include "weaved/parent/exchange/session.h"
 

@@ -4,8 +4,8 @@
  * "gone NAME NICKNAME" lets the operator evict a forgotten host by nickname.
  * "reserved NAME KEY" follows the line of such an evicted peer.
  */
-#ifndef PARENT_KEYS_HOSTS_FILE_H
-#define PARENT_KEYS_HOSTS_FILE_H
+#ifndef PARENT_TRUST_HOSTS_FILE_H
+#define PARENT_TRUST_HOSTS_FILE_H
 
 #include <stdio.h>
 

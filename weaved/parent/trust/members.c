@@ -21,11 +21,10 @@
 #include "common/vis.h"
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/hosts_table.h"
-#include "weaved/parent/keys/members.h"
-#include "weaved/parent/keys/pins.h"
-#include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/keys/session_send.h"
+#include "weaved/parent/trust/hosts_table.h"
+#include "weaved/parent/trust/members.h"
+#include "weaved/parent/trust/pins.h"
+#include "weaved/parent/trust/session_send.h"
 #include "weaved/privsep/child.h"
 
 /* a rotation must reach all peers that were connected within this time */

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/hosts_file.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/hosts_file.h"
+#include "weaved/parent/trust/stolen.h"
 
 static bool
 unhex(void *bytes, size_t len, const char *text)

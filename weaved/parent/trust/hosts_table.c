@@ -2,8 +2,8 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/password/previous.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 #define EARLIEST 1735689600 /* 2025-01-01; weaved pinned no key before that */
 

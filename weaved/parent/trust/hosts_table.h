@@ -17,8 +17,8 @@
  * peer ID can be "reserved": the entry keeps the key, which grants nothing, but
  * is the only one that may be pinned again.
  */
-#ifndef PARENT_KEYS_HOSTS_TABLE_H
-#define PARENT_KEYS_HOSTS_TABLE_H
+#ifndef PARENT_TRUST_HOSTS_TABLE_H
+#define PARENT_TRUST_HOSTS_TABLE_H
 
 #include <time.h>
 

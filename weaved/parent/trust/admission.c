@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/admission.h"
-#include "weaved/parent/keys/hosts_save.h"
-#include "weaved/parent/keys/keyrings.h"
-#include "weaved/parent/keys/known_hosts.h"
-#include "weaved/parent/keys/pins.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/admission.h"
+#include "weaved/parent/trust/hosts_save.h"
+#include "weaved/parent/trust/keyrings.h"
+#include "weaved/parent/trust/known_hosts.h"
+#include "weaved/parent/trust/pins.h"
+#include "weaved/parent/trust/stolen.h"
 
 /* Returns the state that this session would give a host that has a pin. */
 static enum ctl_host_state

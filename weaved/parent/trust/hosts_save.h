@@ -1,6 +1,6 @@
 /* Writes the table of known hosts to the disk. */
-#ifndef PARENT_KEYS_HOSTS_SAVE_H
-#define PARENT_KEYS_HOSTS_SAVE_H
+#ifndef PARENT_TRUST_HOSTS_SAVE_H
+#define PARENT_TRUST_HOSTS_SAVE_H
 
 #include "common/ctl_hosts.h"
 #include "weaved/parent/core/context.h"

@@ -3,8 +3,8 @@
  * (protocol.md 4). While a password is marked as stolen, only peers with a
  * pinned key may connect, and no new key is pinned.
  */
-#ifndef PARENT_KEYS_ADMISSION_H
-#define PARENT_KEYS_ADMISSION_H
+#ifndef PARENT_TRUST_ADMISSION_H
+#define PARENT_TRUST_ADMISSION_H
 
 #include "weaved/parent/exchange/session.h"
 

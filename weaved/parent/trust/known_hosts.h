@@ -1,8 +1,8 @@
 /* Loads the table of known hosts, and adds hosts to it or evicts them. */
-#ifndef PARENT_KEYS_KNOWN_HOSTS_H
-#define PARENT_KEYS_KNOWN_HOSTS_H
+#ifndef PARENT_TRUST_KNOWN_HOSTS_H
+#define PARENT_TRUST_KNOWN_HOSTS_H
 
-#include "weaved/parent/keys/hosts_table.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 /* Loads our key and the pins. Call this before passwords_start(). */
 void known_hosts_start(void);

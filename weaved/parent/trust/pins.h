@@ -1,8 +1,8 @@
 /* Changes the pin of a known host, and tells the disk, engine and status. */
-#ifndef PARENT_KEYS_PINS_H
-#define PARENT_KEYS_PINS_H
+#ifndef PARENT_TRUST_PINS_H
+#define PARENT_TRUST_PINS_H
 
-#include "weaved/parent/keys/hosts_table.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 extern const uint8_t pins_no_key[KX3_KEY_LEN];
 

@@ -1,6 +1,6 @@
 /* The passwords that are in use. Only passwords.c changes them. */
-#ifndef PARENT_KEYS_KEYRINGS_H
-#define PARENT_KEYS_KEYRINGS_H
+#ifndef PARENT_TRUST_KEYRINGS_H
+#define PARENT_TRUST_KEYRINGS_H
 
 #include <stdbool.h>
 

@@ -3,10 +3,10 @@
  * identifies a password (kx3_mark()). eviction.c describes the states "stolen"
  * and "grace".
  */
-#ifndef PARENT_KEYS_STOLEN_H
-#define PARENT_KEYS_STOLEN_H
+#ifndef PARENT_TRUST_STOLEN_H
+#define PARENT_TRUST_STOLEN_H
 
-#include "weaved/parent/keys/hosts_table.h"
+#include "weaved/parent/trust/hosts_table.h"
 
 /* True for a while after we have given up a stolen or revoked password. */
 extern bool stolen_in_grace;

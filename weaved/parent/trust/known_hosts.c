@@ -3,11 +3,11 @@
 
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
-#include "weaved/parent/keys/hosts_file.h"
-#include "weaved/parent/keys/known_hosts.h"
-#include "weaved/parent/keys/members.h"
-#include "weaved/parent/keys/own_key.h"
-#include "weaved/parent/keys/pins.h"
+#include "weaved/parent/trust/hosts_file.h"
+#include "weaved/parent/trust/known_hosts.h"
+#include "weaved/parent/trust/members.h"
+#include "weaved/parent/trust/own_key.h"
+#include "weaved/parent/trust/pins.h"
 
 void
 known_hosts_start(void)

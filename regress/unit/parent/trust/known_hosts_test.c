@@ -7,11 +7,11 @@
 #include "regress/lib/fakes/played_peers.h"
 #include "regress/lib/test.h"
 #include "regress/unit/parent/keys/results_fixture.h"
-#include "weaved/parent/keys/admission.h"
-#include "weaved/parent/keys/hosts_save.h"
-#include "weaved/parent/keys/hosts_table.h"
 #include "weaved/parent/keys/revocation.h"
-#include "weaved/parent/keys/stolen.h"
+#include "weaved/parent/trust/admission.h"
+#include "weaved/parent/trust/hosts_save.h"
+#include "weaved/parent/trust/hosts_table.h"
+#include "weaved/parent/trust/stolen.h"
 
 static time_t clock_error; /* seconds by which this host's clock is wrong */
 

@@ -1,6 +1,6 @@
 /* The key with which this host proves to its peers who it is. */
-#ifndef PARENT_KEYS_OWN_KEY_H
-#define PARENT_KEYS_OWN_KEY_H
+#ifndef PARENT_TRUST_OWN_KEY_H
+#define PARENT_TRUST_OWN_KEY_H
 
 /* Loads or makes the key. No thread may run yet. */
 void own_key_start(void);
