@@ -14,7 +14,9 @@ def time: (.lastTimestamp // .metadata.creationTimestamp // empty) | fromdateiso
 .[0] | .removed_fields = $removed_fields |
 .move = $move |
 .helm_namespace = ($set.metadata.annotations["meta.helm.sh/release-namespace"] // "kube-system") |
-.check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
+.check = [$check.status | (select(.reason == "DeadlineExceeded").containerStatuses[]? |
+	select(.imageID == "") | "the image \(.image) has not arrived in time"),
+    (.containerStatuses[]?.state[] | .message // empty),
     (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |
 .stalled = (if $set == null or $set.spec.updateStrategy.type == "OnDelete" or
 	any(.nodes[]; .stuck) or now - $progress < 120 and $refusal == null then null
