@@ -1,6 +1,6 @@
 #!/bin/sh
-# Measures all that docs/reference/performance.md shows, and writes the figures into that
-# page, README.md and docs/reference/cost.svg. The page explains the variables BENCH_*.
+# Measures all that the manual shows, and writes the figures into its pages and into
+# docs/reference/cost.svg. docs/internals/benchmarks.md explains the variables BENCH_*.
 # Needs root; leaves its results in BUILD/bench.
 #
 #   bench.sh BUILD
@@ -96,11 +96,11 @@ part_busy() {
 	    ${BENCH_OLD:+busy-50-old-weaved-guard}
 }
 
-# Only one stream is shown as a ratio. A median needs three rounds.
+# One stream gets the most rounds. A median needs three rounds.
 # shellcheck disable=SC2086 # a list of words
 part_overlays() {
 	measure "$range" tcp1 $peers &&
-	    measure $((rounds < 3 ? 3 : rounds)) "rest request tcp8 both udp64 load" $peers
+	    measure $((rounds < 3 ? 3 : rounds)) "rest tcp8 udp64 load" $peers
 }
 
 part_lanes() {
@@ -276,7 +276,8 @@ if [ -n "$failed" ]; then
 elif unusual=$(grep '^machine unusual ' "$out/raw.txt"); then
 	echo "The pages stay as they are, because of ${unusual#* * }."
 else
-	$here/page.sh "$out/raw.txt" docs/reference/performance.md README.md &&
+	$here/page.sh "$out/raw.txt" README.md docs/reference/performance.md \
+	    docs/internals/benchmarks.md &&
 	    $here/cost_chart.sh "$out/raw.txt" docs/reference/cost.svg &&
-	    echo "docs/reference/performance.md and README.md have the new figures."
+	    echo "The pages have the new figures."
 fi

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints the blocks of docs/reference/performance.md and README.md that hold figures, each
-# after a line "== NAME". figures.awk explains and fills the gaps.
+# Prints the blocks of the pages that hold figures, each after a line "== NAME".
+# figures.awk explains and fills the gaps.
 
 # Prints the cells once for each subject, with the subject in place of "@".
 rows() {		# cells subject=heading...
@@ -39,7 +39,7 @@ commands() {
 app() {			# metric heading unit
 	echo "| $2 | {vxlan-nat $1} $3 | {%weaved-guard:vxlan-nat $1} |" \
 	    "{%nebula-nat:vxlan-nat $1} | {%wireguard-go-nat:vxlan-nat $1} |" \
-	    "{weaved-guard:nebula-nat $1} | {#weaved-guard $1} |"
+	    "{weaved-guard:nebula-nat $1} |"
 }
 
 pinned() {		# heading metric unit
@@ -55,29 +55,28 @@ busy() {		# heading peer
 	    "{%busy-$2:busy-250-vxlan-nat keepalive} | {~busy-$2 beside_p99 1000} ms |"
 }
 
-overlay='{@ tcp8} | {@ both} | {@ udp64_rate 1000} | {@ rest_p50} |'
-overlay="$overlay {@ request_p50} | {@ load_p99 1000} | {@ load_loss 0.01}"
-paths='weaved-plain weaved-daemon weaved'
+overlay='{@ udp64_rate 1000} | {@ rest_p50} | {@ load_p99 1000}'
+paths='weaved-plain weaved-daemon'
 policies='policies-20 policies-1000'
 
 # shellcheck disable=SC2086 # lists of words
 cat <<END
 == headline
-With both hosts on {machine cores} cores, one encrypted TCP stream gets **{~weaved-guard ten 1000} Gbit/s** on a link of 10 Gbit/s.
-That is {%weaved-guard:vxlan-nat ten} of what unencrypted VXLAN gets. Of the other overlays that encrypt in user space, the fastest
->nebula-nat:wireguard-go-nat:ten is Nebula {machine nebula}, with {%nebula-nat:vxlan-nat ten}.
-<nebula-nat:wireguard-go-nat:ten is wireguard-go {machine wireguard}, with {%wireguard-go-nat:vxlan-nat ten}.
-In brackets are the quartiles of the rounds; [Performance](docs/reference/performance.md) has the method and more figures.
+>nebula-nat:wireguard-go-nat:ten With both hosts on {machine cores} shared cores ({machine processor}), {machine weaved} carries an encrypted TCP stream at **{~weaved-guard ten 1000} Gbit/s**, which is {~=weaved-guard:nebula-nat ten} times as fast as Nebula ([more figures](docs/reference/performance.md)).
+<nebula-nat:wireguard-go-nat:ten With both hosts on {machine cores} shared cores ({machine processor}), {machine weaved} carries an encrypted TCP stream at **{~weaved-guard ten 1000} Gbit/s**, which is {~=weaved-guard:wireguard-go-nat ten} times as fast as wireguard-go ([more figures](docs/reference/performance.md)).
 == machine
+\`make bench\` has measured **{machine weaved}** on {machine cores} cores ({machine processor}), with {machine kernel}.
+== conditions
 | condition | value |
 |---|---|
 | command | \`{machine command}\` |
-| hardware | {machine cores} cores of {machine processor}; instructions for ciphers: {machine instructions} |
-| software | {machine weaved}; {machine kernel}, TCP with {machine tcp}; {machine packages} |
+| the CPU's instructions for ciphers | {machine instructions} |
+| software | TCP with {machine tcp}; {machine packages} |
 | other work | {machine busy} % of the machine, in the median before a round |
+| rounds | {#weaved-guard ten} for the stream of the applications, {#busy-250-weaved-guard download} on the busy node; for the other overlays {#weaved tcp1} with one stream, and {#weaved tcp8} otherwise |
 == apps
-| | unencrypted VXLAN | weaved | Nebula {machine nebula} | wireguard-go {machine wireguard} | weaved, divided by Nebula | rounds |
-|---|--:|--:|--:|--:|--:|--:|
+| | unencrypted VXLAN | weaved | Nebula {machine nebula} | wireguard-go {machine wireguard} | weaved, divided by Nebula |
+|---|--:|--:|--:|--:|--:|
 $(app gigabit 'TCP on a link of 1 Gbit/s' Mbit/s
 app ten 'TCP on a link of 10 Gbit/s' Mbit/s
 app keepalive 'HTTP on 32 open connections' requests/s
@@ -86,8 +85,7 @@ app connect 'HTTP, a connection for each request' requests/s
 app download 'HTTP, downloads of 1 MB' files/s
 app single 'Redis, one client' requests/s)
 
-On the link of 10 Gbit/s, weaved carries {~weaved-guard ten 1000} Gbit/s. Its two daemons need {weaved-guard ten_cpu} s of CPU time for a gigabyte, and the busier engine {weaved-guard ten_engine} s.
-By calculation, one lane with a core of its own can therefore carry {~weaved-guard ten_engine 8/} Gbit/s.
+On the link of 10 Gbit/s, weaved carries **{~weaved-guard ten 1000} Gbit/s**. For each Gbit/s, the busier of its two daemons needs {~weaved-guard ten_engine 0.08} % of a core.
 == pinned
 | | weaved | with RPS, divided by that | wireguard-go {machine wireguard} | with RPS, divided by that | rounds |
 |---|--:|--:|--:|--:|--:|
@@ -97,8 +95,6 @@ pinned 'Redis, 50 clients' redis requests/s
 pinned 'Redis, one client' single requests/s
 pinned 'round trip beside a stream, median' load_p50 µs
 pinned 'the same, 99th percentile' load_p99 µs)
-
-The processor was {machine processor} with {machine instructions}, and a stream with RPS got {rps-weaved-guard pinned} Mbit/s.
 == busy
 | overlay, and the daemon's request | downloads of 1 MB | HTTP on 32 open connections | 99 % of pings beside a download of 200 Mbit/s |
 |---|--:|--:|--:|
@@ -107,29 +103,35 @@ $(busy 'weaved, 250m' 250-weaved-guard
 busy 'weaved, 50m' 50-weaved-guard
 busy 'Nebula {machine nebula}, 250m' 250-nebula-nat)
 
-With 250m, the downloads had **{~busy-250-weaved-guard download 125} Gbit/s**, in {#busy-250-weaved-guard download} rounds on {machine processor}.
+With 250m, the daemon gets almost a third of the core. So **request about {~busy-250-weaved-guard download 41667/}m for each Gbit/s** that a full node with this CPU must exchange with others.
 == overlays
-| overlay | TCP, Mbit/s | weaved, divided by that | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | daemons' CPU time, s/GB * |
-|---|---|---|---|---|---|---|---|---|---|---|
-$(rows "{@ tcp1} | | $overlay | {@ tcp1_cpu}" weaved=weaved
-rows "{@ tcp1} | {weaved:@ tcp1} | $overlay | -" \
-    'vxlan=kernel VXLAN, not encrypted' \
+| overlay | one TCP stream | 8 streams | 64-byte packets, 1000/s | round trip, µs | 99 % of round trips under load, ms | CPU time of both daemons, s/GB |
+|---|--:|--:|--:|--:|--:|--:|
+$(rows "100 % | 100 % | $overlay | {@ tcp1_cpu}" weaved=weaved
+rows "{%@:weaved tcp1} | {%@:weaved tcp8} | $overlay | -" \
+    'vxlan=kernel VXLAN, unencrypted' \
     '?wireguard-kernel=WireGuard in the kernel' \
     '?weaved-esp=weaved with fast-path: yes (ESP in the kernel)'
-rows "{@ tcp1} | {weaved:@ tcp1} | $overlay | {@ tcp1_cpu}" fastd=fastd \
-    'nebula=Nebula {machine nebula}' openvpn=openvpn tinc=tinc \
+rows "{%@:weaved tcp1} | {%@:weaved tcp8} | $overlay | {@ tcp1_cpu}" \
+    'nebula=Nebula {machine nebula}' \
     'wireguard-go=wireguard-go {machine wireguard}' \
-    '?weave=Weave Net 2.8.1, encrypted')
+    fastd=fastd openvpn=OpenVPN tinc=tinc '?weave=Weave Net 2.8.1, encrypted')
 
-One stream has {#weaved tcp1} rounds, the other tests {#weaved tcp8}.
-!wireguard-kernel WireGuard in the kernel is missing, because this kernel lacks it.
-!weaved-esp weaved with ESP is missing, because this kernel lacks ESP.
-== ratios
-| compared | ratio | rounds |
-|---|---|---|
-| TCP by [IPv6](../guides/ipv6.md) between the hosts, to IPv4 | {weaved-ipv6:weaved-ipv4 tcp1} | {#weaved-ipv6 tcp1} |
-| TCP on a [punched path](../guides/paths.md), to an ordinary connection | {punched:ordinary tcp1} | {#punched tcp1} |
-| time to look up a [name](../guides/containers.md#dns-names) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
+!wireguard-kernel WireGuard in the kernel is missing, because this kernel lacks it. Only [its instructions were counted](../internals/benchmarks.md#instruction-counts).
+!weaved-esp weaved's encrypted fast path is missing, because this kernel lacks ESP.
+== features
+| feature | figure | ratio |
+|---|---|--:|
+| the [guard](../guides/guard.md) | TCP throughput | {guard-2:unguarded-2 tcp1} |
+| | time for a small packet | {guard-2:unguarded-2 packet} |
+| | the same with 500 pods on the host | {guard-500:unguarded-2 packet} |
+| the [record of flows](../guides/flows.md) | TCP throughput within a node | {flows-on:flows-off stream} |
+| | time for a small packet | {flows-on:flows-off packet} |
+| the [encryption scope](../guides/encryption-scope.md), compared with pod to pod | TCP throughput from pod to node | {scope-pod-to-node:scope-pod-to-pod tcp1} |
+| | TCP throughput from node to node | {scope-node-to-node:scope-pod-to-pod tcp1} |
+| [IPv6](../guides/ipv6.md) between the hosts | TCP throughput | {weaved-ipv6:weaved-ipv4 tcp1} |
+| a [path through NAT](../guides/paths.md#nat) | TCP throughput | {punched:ordinary tcp1} |
+| 10,000 [DNS names](../guides/dns.md), compared with ten | time for a lookup | {names-10000:names-10 lookup} |
 == links
 | round trip, loss in each direction | bare link, kbit/s | wireguard-go {machine wireguard} | weaved | weaved, to wireguard-go |
 |---|---|---|---|---|
@@ -140,23 +142,22 @@ done; done)
 
 Medians of {#link-20-0-weaved link} rounds. The link has 20 Mbit/s and a queue of 100 ms.
 == lanes
-| workers | TCP | 8 streams | both ways | round trip | 8 streams, slow threads | engine's memory, MiB |
-|---|---|---|---|---|---|---|
-| 1 | 1 | 1 | 1 | 1 | 1 ({slow-1 slow} Mbit/s) | {workers-1 memory 1024} |
+| workers | TCP | 8 streams | both ways | round trip | 8 streams, slow threads |
+|---|--:|--:|--:|--:|--:|
 $(rows '{workers-@:workers-1 tcp1} | {workers-@:workers-1 tcp8} | '\
 '{workers-@:workers-1 both} | {workers-@:workers-1 rest_p50} | '\
-'{slow-@:slow-1 slow} | {workers-@ memory 1024}' 2=2 4=4)
+'{slow-@:slow-1 slow}' 2=2 4=4)
 
 If four lanes have to share one port towards a peer with one lane, the ratio for eight streams is {shared-4:shared-1 tcp8}.
 == fast-path
-| | kernel | daemon | daemon, encrypted |
-|---|---|---|---|
-$(across 'one TCP stream' '{@ tcp1 1000} Gbit/s' $paths
-across 'eight streams' '{@ tcp8 1000} Gbit/s' $paths
-across '64-byte packets, 1000/s' '{@ udp64_rate 1000}' $paths
-across 'round trip beside a TCP stream, median' '{@ load_p50 1000} ms' $paths
+| | kernel | daemon |
+|---|--:|--:|
+$(across 'one TCP stream' '{@:weaved tcp1}' $paths
+across 'eight streams' '{@:weaved tcp8}' $paths
+across '64-byte packets a second' '{@:weaved udp64_rate}' $paths
+across 'round trip beside a TCP stream, median' '{@:weaved load_p50}' $paths
 across 'CPU time of both hosts, with kernel and pods, for a gigabyte of TCP' \
-    '{@ tcp1_machine} s' $paths)
+    '{@:weaved tcp1_machine}' $paths)
 
 Divided by that of a plain VXLAN device in the same bridge, the fast path's CPU time is {weaved-plain:vxlan kilobyte}
 for a TCP stream, and {weaved-plain:vxlan packet} for small packets.
@@ -174,24 +175,19 @@ $(rows '{@ encrypt74} / {@ decrypt74} | {@ encrypt142} / {@ decrypt142} | '\
     '?vaes256=AEGIS-256 with VAES' \
     '?vaes512=AEGIS-256 with VAES and AVX-512')
 == policies
-| | no policies | 20 policies | 1,000 policies |
-|---|---|---|---|
-$(across 'until the first policies are in force | -' '{@ first_ms} ms' $policies
-across 'until a changed label is in force, median | -' '{@ change_ms} ms' \
-    $policies
-across 'the longest of 200 such changes | -' '{@ worst_ms} ms' $policies)
-| from the API server to the packet: median, longest of 40 changes | - | - | {cluster change_ms} ms, {cluster worst_ms} ms |
-| memory of the process kube | - | - | {cluster kube_kib 1024} MiB |
-$(across 'memory of the process netcfg | -' '{@ netcfg_kib 1024} MiB' $policies
-across 'a UDP packet between two pods of this host' '{@ packet_ns 1000} µs' \
-    policies-0 $policies)
-== flows
-| between two pods of a host | without the record | with it | ratio |
-|---|---|---|---|
-| a small packet | {flows-off packet 1000} µs | {flows-on packet 1000} µs | {flows-on:flows-off packet} |
-| one TCP stream | {flows-off stream 1000} Gbit/s | {flows-on stream 1000} Gbit/s | {flows-on:flows-off stream} |
+| | 20 policies | 1,000 policies |
+|---|--:|--:|
+$(across 'until the first policies are in force' '{@ first_ms} ms' $policies)
+| from a change in the API server to its effect on packets | | {cluster change_ms} ms |
 
 \`policy try\` takes {flows-on try_ms} ms to judge a full record of 16,384 flows.
+== memory
+| process | MiB |
+|---|--:|
+$(rows '{workers-@ memory 1024}' '1=engine with one worker, after fast TCP streams' \
+    '2=the same with two workers' '4=the same with four workers')
+| kube, with 10,000 pods and 1,000 policies | {cluster kube_kib 1024} |
+| netcfg, with the same | {policies-1000 netcfg_kib 1024} |
 == attach
 | pods on the host | ADD, ms | divided by the reference | DEL, ms | divided by the reference |
 |---|---|---|---|---|
@@ -201,32 +197,23 @@ $(rows '{weaved-@ add} | {weaved-@:bridge-@ add} | '\
 | | usual size, ms | ten times that, ms |
 |---|--:|--:|
 $(commands)
-== guard
-| with the guard, divided by without it | ratio |
-|---|---|
-$(rows '{@:unguarded-2 packet}' \
-    'guard-2=time for a small packet between the two pods of a host' \
-    'guard-500=the same, if the guarded host has 500 pods')
-| TCP throughput between hosts | {guard-2:unguarded-2 tcp1} |
-== scope
-| one TCP connection, divided by pod to pod | ratio |
-|---|---|
-$(rows '{scope-@:scope-pod-to-pod tcp1}' 'pod-to-node=pod to node' 'node-to-node=node to node')
 == multicast
 | datagrams | sent | lost, at both listeners together | bytes at the host without a listener |
 |---|---|---|---|
 $(rows '{@ sent} | {@ lost} | {@ stray}' 'multicast-1316=small, as in video' \
     'multicast-30000=large, in fragments')
 == meshes
-| hosts | mesh is formed after | forming | at rest | one host restarts | ten hosts join | halves meet again | memory |
-|---|---|---|---|---|---|---|---|
-$(rows '{@ formed} s | {@ form} ms | {@ rest} % | {@ restart} ms | '\
-'{@ join} ms | {@ heal} ms | {@ memory} MB' mesh-10=10 mesh-30=30 mesh-100=100)
+| hosts | connections of a host | mesh is formed after | share of a core at rest | memory |
+|---|--:|--:|--:|--:|
+$(rows 'to all | {@ formed} s | {@ rest} % | {@ memory} MB' mesh-10=10 mesh-30=30 mesh-100=100
+rows '{@ links} | {@ formed} s | {@ rest} % | {@ memory} MB' \
+    'limited-200=200, with a limit of 30')
+== mesh-events
+| hosts | forming | one host restarts | ten hosts join | halves meet again |
+|---|--:|--:|--:|--:|
+$(rows '{@ form} ms | {@ restart} ms | {@ join} ms | {@ heal} ms' \
+    mesh-10=10 mesh-30=30 mesh-100=100)
 
-With \`connection-limit: 30\`:
-
-| hosts | mesh is formed after | forming | busiest host | at rest | memory | connections of a host | hops |
-|---|---|---|---|---|---|---|---|
-$(rows '{@ formed} s | {@ form} ms | {@ busiest} ms | {@ rest} % | '\
-'{@ memory} MB | {@ links} | {@ hops}' limited-200=200)
+With 200 hosts and \`connection-limit: 30\`, forming takes {limited-200 form} ms, and {limited-200 busiest} ms on the busiest of the three hosts that all others dial.
+A packet then passes {limited-200 hops} connections on average.
 END

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Counts the instructions that two hosts together need for their pods' traffic,
-# in an emulated machine, and prints the table of docs/reference/performance.md. That page
+# in an emulated machine, and prints the table of docs/internals/benchmarks.md. That page
 # explains the variables.
 #
 #   counted.sh BUILD

@@ -12,6 +12,7 @@
 #			which slow changes of the machine affect least. If the
 #			quartiles enclose 1, "≈ 1" stands for the median
 #   {%A:B METRIC}	the same in per cent
+#   {=A:B METRIC}	the same without the quartiles
 #   {A METRIC 8/}	8 divided by the median
 #   {#A METRIC}		the number of rounds
 #   {~...}		one of the above, rounded to two digits
@@ -93,16 +94,21 @@ function ratio(key, other, percent,	low, middle, high, same) {
 	    " (" number(low) "–" number(high) ")"
 }
 
-function figure(text,	word, pair, metric, percent) {
+function figure(text,	word, pair, metric, percent, plain) {
 	rounded = sub(/^~/, "", text)
 	percent = sub(/^%/, "", text)
+	plain = sub(/^=/, "", text)
 	split(text, word, " ")
 	metric = " " word[2]
 	if ((word[1] metric) in texts)
 		return texts[word[1] metric]
 	if (sub(/^#/, "", word[1]))
 		return known(word[1] metric) ? count[word[1] metric] : 0
-	if (split(word[1], pair, ":") == 2)
+	if (split(word[1], pair, ":") == 2 && plain) {
+		sort(pair[1] metric, pair[2] metric)
+		return number(quantile(0.5))
+	}
+	if (2 in pair)
 		return ratio(pair[1] metric, pair[2] metric, percent)
 	sort(word[1] metric)
 	if (!(3 in word))

@@ -2,15 +2,21 @@
 # Steps of check.sh for hosts that "weavectl init --docker" and "join --docker" set
 # up: containers must behave as on Docker's own bridge.
 
+# Like readme, with the option for Docker and with the N-th container.
+readme_with_docker() {	# N
+	readme "$1" | sed -E 's/weavectl (init|join)/& --docker/'
+	grep '^    docker run' README.md | sed -n "$1p"
+}
+
 # The README's commands for Docker, on new hosts.
 step_docker() {
 	local token said
 
 	WEAVED='' begin trixie
 	cp "$WEAVED" "$HOSTS/share/"
-	said=$(on 1 sh -ec "$(readme 3)" 2>&1) || fail "$said"
+	said=$(on 1 sh -ec "$(readme_with_docker 1)" 2>&1) || fail "$said"
 	token=$(grep ^weaved1_ <<<"$said")
-	readme 4 >"$HOSTS/share/join"
+	readme_with_docker 2 >"$HOSTS/share/join"
 	paste_into 2 "$token"
 	grep '3 packets received' "$HOSTS/share/screen"
 	on 1 sh -ec "$(grep 'docker run' <<<"$said")" | grep 'inet 10.32.'

@@ -3,20 +3,21 @@
 
 prepare() {
 	cp "$WEAVED_SRCDIR/regress/etc/bench_raw.txt" raw
-	cp "$WEAVED_SRCDIR/docs/reference/performance.md" "$WEAVED_SRCDIR/README.md" .
-	cat performance.md README.md >before
+	cp "$WEAVED_SRCDIR/docs/reference/performance.md" "$WEAVED_SRCDIR/README.md" \
+	    "$WEAVED_SRCDIR/docs/internals/benchmarks.md" .
+	cat performance.md benchmarks.md README.md >before
 	page=$WEAVED_SRCDIR/regress/bench/page.sh
 }
 
 write() {		# raw
-	atf_check "$page" "$1" performance.md README.md
-	cat performance.md README.md >after
+	atf_check "$page" "$1" performance.md benchmarks.md README.md
+	cat performance.md benchmarks.md README.md >after
 }
 
 refused() {		# raw message
-	cat performance.md README.md >before
-	atf_check -s exit:1 -e match:"$2" "$page" "$1" performance.md README.md
-	atf_check -o file:before cat performance.md README.md
+	cat performance.md benchmarks.md README.md >before
+	atf_check -s exit:1 -e match:"$2" "$page" "$1" performance.md benchmarks.md README.md
+	atf_check -o file:before cat performance.md benchmarks.md README.md
 }
 
 figures() {		# template expected
@@ -34,7 +35,7 @@ no_old_figure_survives_head() {
 }
 no_old_figure_survives_body() {
 	prepare
-	sed -i '/^<!-- bench: /a STALE' performance.md README.md
+	sed -i '/^<!-- bench: /a STALE' performance.md benchmarks.md README.md
 	write raw
 	prose before >expected
 	prose after >got
@@ -47,7 +48,7 @@ no_old_figure_survives_body() {
 	    $1 != "machine" { $3 = ($3 + 9) * factor[$1] } 1' raw >other
 	write other
 	grep -Fxf first after |
-	    sed -n '/^<!-- bench: machine/,/^<!-- end/d; s/1.11.0//; s/0.0.20250522//
+	    sed -n '/^<!-- bench: \(machine\|conditions\)/,/^<!-- end/d; s/1.11.0//; s/0.0.20250522//
 		/^<!-- bench: /,/^<!-- end/p' >same
 	atf_check -s exit:1 grep -E '.\| [0-9]+ (\||\(|/|ms|µs)|[0-9]\.[0-9]' same
 }
@@ -72,7 +73,7 @@ missing_value_leaves_pages_alone_body() {
 	prepare
 	write raw
 	for key in 'machine processor' 'machine busy' 'weaved tcp8' \
-	    'vxlan both' 'tinc tcp1' 'weave rest_p50' 'punched tcp1' \
+	    'vxlan tcp8' 'tinc tcp1' 'weave rest_p50' 'punched tcp1' \
 	    'names-10 lookup' 'vxlan kilobyte' 'secretbox decrypt74' \
 	    'cluster kube_kib' 'guard-500 packet' 'mesh-100 heal' \
 	    'workers-4 both' 'slow-1 slow' 'flows-off stream' \
@@ -104,10 +105,10 @@ readme_names_the_fastest_peer_body() {
 	headline='/^<!-- bench: headline/,/^<!-- end/p'
 	prepare
 	write raw
-	atf_check -o match:'is Nebula 1.11.0, ' -o not-match:wireguard-go sed -n "$headline" README.md
+	atf_check -o match:'as fast as Nebula ' -o not-match:wireguard-go sed -n "$headline" README.md
 	sed 's/^nebula-nat ten .*/nebula-nat ten 100/' raw >other
 	write other
-	atf_check -o match:'is wireguard-go 0.0.20250522, ' -o not-match:Nebula sed -n "$headline" README.md
+	atf_check -o match:'as fast as wireguard-go ' -o not-match:Nebula sed -n "$headline" README.md
 }
 
 broken_block_marker_is_an_error_head() {
@@ -116,10 +117,10 @@ broken_block_marker_is_an_error_head() {
 broken_block_marker_is_an_error_body() {
 	prepare
 	cp performance.md good
-	sed '/^<!-- bench: guard/d' good >performance.md
-	refused raw 'no page has the block guard'
-	sed 's/^<!-- bench: guard/&s/' good >performance.md
-	refused raw 'block guards is unknown'
+	sed '/^<!-- bench: memory/d' good >performance.md
+	refused raw 'no page has the block memory'
+	sed 's/^<!-- bench: memory/&s/' good >performance.md
+	refused raw 'block memorys is unknown'
 	sed '0,/^<!-- end/{//d}' good >performance.md
 	refused raw 'block machine has no end'
 }
@@ -130,20 +131,22 @@ unusual_run_does_not_reach_pages_head() {
 }
 unusual_run_does_not_reach_pages_body() {
 	prepare
-	mkdir -p tree/regress tree/docs/reference build
+	mkdir -p tree/regress tree/docs/reference tree/docs/internals build
 	cp -r "$WEAVED_SRCDIR/regress/bench" tree/regress
 	ln -s "$WEAVED_BUILDDIR/weaved" build
 	# Its one part has all the values.
 	sed -i "s|^failed=\$|&; parts=all; part_all() { cat '$PWD/raw'; }|" \
 	    tree/regress/bench/bench.sh
 	cp performance.md tree/docs/reference
+	cp benchmarks.md tree/docs/internals
 	cp README.md tree
 	for variable in BENCH_WEAVED=-v BENCH_UNDERLAY=wire BENCH_PEERS=weaved \
 	    SANITIZE=address CFLAGS=-O0; do
 		atf_check -o match:"stay as they are, because of $variable" \
 		    -e ignore env -i PATH="$PATH" "$variable" \
 		    tree/regress/bench/bench.sh build
-		atf_check -o file:before cat tree/docs/reference/performance.md tree/README.md
+		atf_check -o file:before cat tree/docs/*/performance.md \
+		    tree/docs/*/benchmarks.md tree/README.md
 		refused build/bench/raw.txt 'do not describe such a run'
 	done
 	atf_check -o match:'have the new figures' -e ignore \
@@ -165,7 +168,7 @@ medians_and_ratios_are_right_body() {
 	} >raw
 	figures '{a x} {c x} {a x 1000} {#c x} {a x 8/} {a:z x}' '20 5 0.02 4 0.4 -'
 	figures '{~a x 6.2} {~a x 0.165} {~a x 2.005} {a x 6.2}' '3.2 120 10 3.23'
-	figures '{a:b x} {%b:a x}' '5.00 (3.50–7.00) 20 % (16–35)'
+	figures '{a:b x} {%b:a x} {~=a:b x}' '5.00 (3.50–7.00) 20 % (16–35) 5.0'
 }
 
 difference_within_noise_is_shown_as_such_body() {
