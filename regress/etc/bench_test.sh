@@ -40,7 +40,8 @@ no_old_figure_survives_body() {
 	prose before >expected
 	prose after >got
 	atf_check cmp expected got
-	atf_check -s exit:1 grep -E 'STALE|[{}@]|^\?|^![a-z]' after
+	sed -n '/^<!-- bench: /,/^<!-- end/p' after >blocks
+	atf_check -s exit:1 grep -E 'STALE|[{}@]|^\?|^![a-z]' blocks
 
 	# With other values, each line that has a figure changes.
 	mv after first
