@@ -365,7 +365,8 @@ write_all(void)
 		scope.written = true;
 		log_warn("pods' open connections to a node can hang when its "
 			 "encryption begins, because the kernel refuses the "
-			 "rules that reset them; use Linux 5.9 or later");
+			 "rules that reset them; they need Linux 5.9 and "
+			 "CONFIG_NFT_REJECT_INET");
 	}
 	if (scope.written)
 		scope_routes_sweep(links_netlink(), &scope.list);
