@@ -192,7 +192,7 @@ write_guard(unsigned node)
 	ATF_REQUIRE(nft_open());
 	net_leave(it.net);
 	nft_begin(&batch, NFPROTO_BRIDGE, guard_table_name("weave", table));
-	guard_table_make(&batch, &(struct settings){0});
+	guard_table_make(&batch, &(struct settings){0}, false);
 	for (size_t i = node; it.guarded[node] && i < PODS; i += 2)
 		for (size_t j = 0; j < it.pods[i].nlinks; j++) {
 			struct port_label record = {true};

@@ -16,12 +16,14 @@
 
 #include "common/net/netlink.h"
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/old_kernel.h"
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/table_owner.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/clients/web.h"
+#include "weaved/netcfg/nft/nft.h"
 
 #define OTHER "10.32.0.99" /* an address that no pod was given */
 #define TABLE "bridge weaved-guard-weave"
@@ -187,13 +189,29 @@ TEST(self_assigned_address_never_counts)
 	net_run(host->ns, "! nft list tables | grep guard");
 }
 
+/* netcfg is stopped, so it cannot have restored the table. */
+TEST(guard_survives_flush_ruleset)
+{
+	begin(NULL, NULL);
+	net_enter(host->ns);
+	if (!nft_open() || !nft_can_own())
+		atf_tc_skip(
+		    "this kernel has no tables that outlive their owner");
+	net_leave(host->net);
+	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGSTOP) == 0);
+	net_run(host->ns, "nft flush ruleset");
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGCONT) == 0);
+}
+
 /* Another program changes the guard's table, and no other. */
-TEST(changed_table_is_restored)
+TEST(changed_table_is_restored_on_older_kernel)
 {
 	static const char *const changes[] = {"delete table " TABLE,
 	    "flush chain " TABLE " sources", "flush set " TABLE " ports",
 	    "insert rule " TABLE " sources accept"};
 
+	old_kernel_imitate("6.1");
 	begin(NULL, NULL);
 	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
 		net_run(host->ns, "nft %s", changes[i]);

@@ -459,9 +459,13 @@ add_hook(struct nft_batch *batch)
 }
 
 void
-guard_table_make(struct nft_batch *batch, const struct settings *set)
+guard_table_make(
+    struct nft_batch *batch, const struct settings *set, bool owned)
 {
-	nft_replace_table(batch);
+	if (owned)
+		nft_replace_owned_table(batch);
+	else
+		nft_replace_table(batch);
 	for (size_t i = 0; i < sizeof(granted) / sizeof(granted[0]); i++)
 		nft_add_set(batch, granted[i].name, granted[i].type, 0, 0);
 	for (size_t i = 0; i < sizeof(recorded) / sizeof(recorded[0]); i++)

@@ -29,7 +29,8 @@ struct guard_table_ops {
 const char *guard_table_name(
     const char *bridge, char name[GUARD_TABLE_NAME_SIZE]);
 /* Replaces the batch's table by one that guards no port. */
-void guard_table_make(struct nft_batch *batch, const struct settings *set);
+void guard_table_make(
+    struct nft_batch *batch, const struct settings *set, bool owned);
 /* Removes all ports from the table, but keeps its counters and budgets. */
 void guard_table_clear(struct nft_batch *batch);
 /*
