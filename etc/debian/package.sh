@@ -22,7 +22,7 @@ find "$root/usr/share/man" -type f -exec gzip -9n {} +
 
 install -m 755 etc/debian/preinst etc/debian/postinst etc/debian/prerm \
     etc/debian/postrm "$root/DEBIAN"
-echo /etc/init.d/weaved >"$root/DEBIAN/conffiles"
+printf '/etc/init.d/%s\n' weaved weaved-leaks >"$root/DEBIAN/conffiles"
 (cd "$root" && find usr -type f -exec md5sum {} +) | LC_ALL=C sort -k 2 \
     >"$root/DEBIAN/md5sums"
 # In KiB. The result of du would depend on the file system.
