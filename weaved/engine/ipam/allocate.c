@@ -13,7 +13,7 @@
  * 3. Wait for the first ring, and for conf.hold_time to pass.
  * 4. Take a free address of ours. Scan the ports first if any is foreign.
  * 5. If ours are reserved for stopped containers (space.h), ask the peers for
- *    unreserved ones. If none come, take the oldest reserved one.
+ *    better ones (donor.c). If none come, take the oldest reserved one.
  * 6. Otherwise scan the ports, which frees addresses of dead containers.
  * 7. Otherwise ask a peer (donor.c), chosen at random and weighted by its free
  *    addresses. A donation changes the ring; after a denial we ask the next.
@@ -116,7 +116,7 @@ take_address(struct ipam *ipam, struct request *request, struct round *round,
 		return false;
 	if (space_allocate(&ipam->space, range, request->owner, addr))
 		return true;
-	if (space_has_reserved(&ipam->space, range))
+	if (space_oldest_reserved(&ipam->space, range) != 0)
 		return !await_unreserved(ipam, request, round->now) &&
 		    space_allocate_reserved(
 			&ipam->space, range, request->owner, addr);

@@ -1,4 +1,6 @@
 /* Chooses a peer that has free addresses, and asks it. donor.c answers. */
+#include <sys/param.h>
+
 #include <stdlib.h>
 
 #include "common/sort.h"
@@ -77,20 +79,46 @@ candidate_compare(const void *a, const void *b)
 	return (x->weight < y->weight) - (x->weight > y->weight);
 }
 
+static uint64_t
+count_common(uint64_t start, uint64_t end, struct ip_range range)
+{
+	start = MAX(start, range.start);
+	end = MIN(end, range.end);
+	return start < end ? end - start : 0;
+}
+
 /*
- * Returns true if any address in "range" belongs to entry i of the ring. The
+ * Counts the addresses in "range" that belong to entry i of the ring. The
  * addresses of the last entry may continue at the start of the ring.
  */
+static uint64_t
+count_overlap(const struct ring *ring, size_t i, struct ip_range range)
+{
+	const uint64_t from = ring->entries[i].token;
+	const uint64_t to = from + ring_entry_size(ring, i);
+	const uint64_t wrapped = to > ring->end ? to - ring->end : 0;
+
+	return count_common(from, to - wrapped, range) +
+	    count_common(ring->start, ring->start + wrapped, range);
+}
+
 static bool
 entry_overlaps(const struct ring *ring, size_t i, struct ip_range range)
 {
-	uint64_t from = ring->entries[i].token;
-	uint64_t to = from + ring_entry_size(ring, i);
+	return count_overlap(ring, i, range) > 0;
+}
 
-	if (from < range.end && to > range.start)
-		return true;
-	/* Check the part that has wrapped around. */
-	return to > ring->end && range.start < ring->start + (to - ring->end);
+uint64_t
+ipam_estimate_free(
+    const struct ipam *ipam, uint64_t peer, struct ip_range range)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < ipam->ring.nentries; i++)
+		if (ipam->ring.entries[i].peer == peer)
+			sum += MIN(ipam->ring.entries[i].free,
+			    count_overlap(&ipam->ring, i, range));
+	return sum;
 }
 
 uint64_t

@@ -19,6 +19,7 @@
 #include "weaved/engine/ipam/allocator_internal.h"
 
 #define SHARED_SUBNET_LEN 16 /* see take_donation() */
+#define SURPLUS_MIN 2 /* the ring's counts lag; see take_old_address() */
 
 /* Returns the message to this peer that waits for the disk, or NULL. */
 static struct announcement *
@@ -59,13 +60,31 @@ take_donation(struct ipam *ipam, struct ip_range range, struct ip_range *given)
 }
 
 /*
- * A peer that still has reserved addresses (space.h) gains nothing by ours. It
+ * A peer that still has reserved addresses (space.h) seldom gains by ours. It
  * says so by leaving out the subnet's first address, which is always even.
  */
 static bool
 wants_unreserved(struct ip_range range)
 {
 	return range.end - range.start > 1 && range.start % 2 == 1;
+}
+
+/*
+ * Each short job uses up a new address, so one host can end with nearly all
+ * addresses of a subnet. The peer's own reserved ones are then those of its
+ * containers that have just stopped, and our oldest is the better choice.
+ */
+static bool
+take_old_address(struct ipam *ipam, uint64_t peer, struct ip_range range,
+    struct ip_range *given)
+{
+	const uint32_t oldest = space_oldest_reserved(&ipam->space, range);
+
+	return oldest != 0 &&
+	    space_count_free(&ipam->space, range) >
+	    2 * ipam_estimate_free(ipam, peer, range) + SURPLUS_MIN &&
+	    space_donate(
+		&ipam->space, (struct ip_range){oldest, oldest + 1}, given);
 }
 
 /* Gives a peer free addresses of the range. Returns false if we cannot. */
@@ -75,11 +94,14 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 	struct announcement *announcement;
 	struct ip_range given;
 	const char *error;
+	bool taken;
 
 	if (wants_unreserved(range) &&
 	    !space_has_unreserved(&ipam->space, range))
-		return false;
-	if (!take_donation(ipam, range, &given))
+		taken = take_old_address(ipam, to, range, &given);
+	else
+		taken = take_donation(ipam, range, &given);
+	if (!taken)
 		return false;
 	if ((error = ring_grant(&ipam->ring, given, to)) != NULL) {
 		log_rarely(LOGLEVEL_WARNING,

@@ -75,8 +75,9 @@ bool space_allocate(struct space *space, struct ip_range range,
 /* The same for the address that has been reserved for the longest time. */
 bool space_allocate_reserved(struct space *space, struct ip_range range,
     const char *owner, uint32_t *addr);
-/* These two look at the free addresses that are not fixed. */
-bool space_has_reserved(const struct space *space, struct ip_range range);
+/* These two look at the free addresses that are not fixed. 0 is none. */
+uint32_t space_oldest_reserved(
+    const struct space *space, struct ip_range range);
 bool space_has_unreserved(const struct space *space, struct ip_range range);
 /* The same for a fixed address, which is an ordinary one from then on. */
 bool space_allocate_fixed(

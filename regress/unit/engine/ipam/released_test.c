@@ -156,6 +156,31 @@ TEST(no_address_is_used_again_while_any_host_has_a_new_one)
 	ipams_free(&net);
 }
 
+/* Short jobs on one host use up the new addresses of both. */
+TEST(containers_do_not_swap_addresses_while_a_peer_has_many_old_ones)
+{
+	char ids[3][sizeof(id)];
+	uint32_t theirs[3], addr;
+
+	ipams_start_seeded(&net, 2);
+	for (size_t i = 0; i < 3; i++) {
+		theirs[i] = start_on(1, "");
+		strlcpy(ids[i], id, sizeof(id));
+	}
+	for (int i = 0; i < 300; i++) {
+		start_on(0, "");
+		stop_last();
+	}
+	for (size_t i = 0; i < 3; i++)
+		ATF_REQUIRE(ipams_release(&net, 1, ids[i]));
+	for (size_t i = 0; i < 3; i++) {
+		ATF_REQUIRE((addr = start_on(1, "")) != 0);
+		for (size_t j = 0; j < 3; j++)
+			ATF_CHECK(addr != theirs[j]);
+	}
+	ipams_free(&net);
+}
+
 static bool
 drop_all(const struct ipams_message *message)
 {
