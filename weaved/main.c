@@ -90,11 +90,12 @@ absolute(const char *file)
 static int
 drop_leaks(const struct parent_options *options)
 {
+	struct imsg_next_boot seen;
 	struct settings set;
 
-	if (!parent_last_settings(options, &set))
+	if (!parent_last_settings(options, &set, &seen))
 		return 0;
-	return netcfg_drop_leaks(&set) ? 0 : 1;
+	return netcfg_drop_leaks(&set, &seen) ? 0 : 1;
 }
 
 int

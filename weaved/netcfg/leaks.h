@@ -32,6 +32,9 @@ struct leaks {
 void leaks_configure(struct leaks *leaks, const struct settings *set);
 /* Returns true if the exceptions have changed, so that the rules must, too. */
 bool leaks_read_routes(struct leaks *leaks, struct netlink *netlink);
+/* Adds further exceptions, until the next leaks_read_routes(). */
+void leaks_add_routes(
+    struct leaks *leaks, const struct ipnet *routes, size_t n);
 /* Adds the chains to a table of the family inet. */
 void leaks_write(
     struct nft_batch *batch, const struct leaks *leaks, int priority);

@@ -7,7 +7,7 @@
 
 /* Leaves a daemon's table alone, which has these rules and more. */
 bool
-netcfg_drop_leaks(const struct settings *set)
+netcfg_drop_leaks(const struct settings *set, const struct imsg_next_boot *seen)
 {
 	static struct leaks leaks;
 	char table[RULES_TABLE_NAME_SIZE], text[CAUSE_TEXT_MAX];
@@ -24,6 +24,8 @@ netcfg_drop_leaks(const struct settings *set)
 	if ((netlink = netlink_open(-1)) != NULL)
 		leaks_read_routes(&leaks, netlink);
 	netlink_close(netlink);
+	/* At a boot, the host has no routes yet. */
+	leaks_add_routes(&leaks, seen->routes, seen->nroutes);
 	if (rules_keep_only_leaks(&leaks, &why))
 		return true;
 	fprintf(stderr, "weaved: %s\n", reason_text(&why, text));

@@ -5,6 +5,7 @@
 #include "weaved/parent/fast.h"
 #include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/state/next_boot.h"
 
 void
 parent_fill_conf(struct imsg_conf *message)
@@ -18,6 +19,7 @@ parent_fill_conf(struct imsg_conf *message)
 	message->peer_id = parent.peer_id;
 	message->mtu = parent_mtu();
 	message->port_mtu = parent_port_mtu();
+	message->guest_mtu = next_boot_guest_mtu();
 	message->offloads = parent.fds.offloads;
 	message->members = kubernetes_node_count();
 	if (parent.kx3 != NULL)

@@ -12,6 +12,7 @@
 #include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/state/next_boot.h"
 
 bool
 parent_load(struct conf **conf, struct passwords_read *read, char *error)
@@ -184,7 +185,8 @@ parent_check_or_print(const struct parent_options *options, bool print)
  * it for the sake of the machines there.
  */
 bool
-parent_last_settings(const struct parent_options *options, struct settings *set)
+parent_last_settings(const struct parent_options *options, struct settings *set,
+    struct imsg_next_boot *seen)
 {
 	char error[CONF_ERROR_MAX],
 	    line[sizeof("ipalloc-range: ") + IP6MAP_STRLEN];
@@ -205,6 +207,7 @@ parent_last_settings(const struct parent_options *options, struct settings *set)
 		*set = conf->set;
 		set->ipalloc_range = last->set.ipalloc_range;
 		set->ip6map = last->set.ip6map;
+		next_boot_read(conf->state_directory, seen);
 	}
 	conf_free(last);
 	conf_free(conf);

@@ -26,11 +26,11 @@ int parent_main(const struct parent_options *options);
  */
 int parent_check_or_print(const struct parent_options *options, bool print);
 /*
- * Gets the settings, with the range with which a daemon has last run. If the
- * configuration is wrong, the others are the defaults. Returns false if no
- * daemon has saved a range.
+ * Gets the settings, with the range with which a daemon has last run, and what
+ * that daemon has seen. If the configuration is wrong, the other settings are
+ * the defaults. Returns false if no daemon has saved a range.
  */
-bool parent_last_settings(
-    const struct parent_options *options, struct settings *set);
+bool parent_last_settings(const struct parent_options *options,
+    struct settings *set, struct imsg_next_boot *seen);
 
 #endif

@@ -51,7 +51,8 @@ void docker_main(void) __attribute__((noreturn));
  * For weaved -l: netcfg's rules against leaks, without a daemon. Prints the
  * error and returns false on failure.
  */
-bool netcfg_drop_leaks(const struct settings *set);
+bool netcfg_drop_leaks(
+    const struct settings *set, const struct imsg_next_boot *seen);
 /*
  * For weaved -n: returns false, with the reason in "error", if this kernel
  * cannot guard pods, although the settings ask for that.

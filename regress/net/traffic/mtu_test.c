@@ -383,6 +383,28 @@ TEST(host_with_pods_keeps_their_mtu)
 	ATF_CHECK(new_pod_gets(pair.a, 1364));
 }
 
+/* After a boot, pods may start before the machine, whose guest has set its MTU. */
+TEST(host_keeps_mtu_of_its_virtual_machines)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	host_option(pair.a, "ipalloc-range", "10.32.0.0/12");
+	net_set_mtu(pair.net, 1450);
+	host_start(pair.a);
+	for (int mtu = 1376; mtu >= 1364; mtu -= 12) {
+		net_run(pair.a->ns,
+		    "ip link add vm mtu %d master weave type veth", mtu);
+		NET_WAIT(
+		    net_try(pair.a->ns, "grep -qx 'mtu %d' %s/state/next-boot",
+			mtu, pair.a->directory) == 0);
+		host_stop(pair.a);
+		net_run(
+		    pair.a->ns, "ip link delete vm && ip link delete weave");
+		host_start(pair.a);
+		ATF_CHECK(new_pod_gets(pair.a, mtu));
+	}
+}
+
 TEST(given_mtu_holds_on_narrow_link)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);

@@ -285,7 +285,8 @@ set_bridge_mtu(struct netlink_link *bridge, char *error)
  * Adjusts the MTU of new pods to the host's link, and to IPv6's minimum. The
  * default follows the link only while there are no pods, because pods of one
  * bridge lose large packets if their MTUs differ. A smaller pod that comes
- * later does not lower it.
+ * later does not lower it. Nor does it fall below the MTU of virtual machines,
+ * which is set in the guests, although they may start after the first pods.
  */
 static void
 choose_mtu(void)
@@ -293,6 +294,8 @@ choose_mtu(void)
 	const uint32_t of_pods = links.ports.usual_mtu;
 	uint32_t mtu = 0;
 
+	if (links.ports.guest_mtu != 0)
+		links.conf.guest_mtu = links.ports.guest_mtu;
 	if (links.conf.mtu_default && of_pods != 0)
 		mtu = MAX(of_pods, links.setup_done ? links.conf.mtu : MTU_MIN);
 	else if (links.conf.mtu_default || links.conf.mtu_auto)
@@ -300,6 +303,8 @@ choose_mtu(void)
 		    links.conf.listen, links.conf.encrypted);
 	if (mtu != 0)
 		links.conf.mtu = mtu;
+	if (links.conf.mtu_default && of_pods == 0)
+		links.conf.mtu = MAX(links.conf.mtu, links.conf.guest_mtu);
 	if (links.conf.mtu_default)
 		links.conf.mtu = MIN(links.conf.mtu, MTU_DEFAULT);
 	if (links.conf.ip6map.prefix.family != 0 &&
@@ -348,6 +353,12 @@ links_port_mtu(void)
 	const uint32_t mtu = links.ports.smallest.mtu;
 
 	return mtu == 0 || mtu >= links.conf.mtu ? 0 : MAX(mtu, MTU_MIN);
+}
+
+uint32_t
+links_guest_mtu(void)
+{
+	return links.conf.guest_mtu;
 }
 
 static bool
@@ -557,6 +568,8 @@ scan_port(void *arg, const struct netlink_link *link)
 		current->mtu = MAX(current->mtu, MIN(link->mtu, MTU_MAX));
 		if (link->mtu <= MTU_DEFAULT)
 			current->usual_mtu = MAX(current->usual_mtu, link->mtu);
+		if (link->mtu <= MTU_DEFAULT && !pod_is_port(link))
+			current->guest_mtu = MAX(current->guest_mtu, link->mtu);
 		if (current->smallest.mtu == 0 ||
 		    link->mtu < current->smallest.mtu)
 			current->smallest = *link;

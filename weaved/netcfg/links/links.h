@@ -29,6 +29,7 @@ struct links_conf {
 	bool mtu_auto;
 	/* the setting "mtu" is not given; see choose_mtu() */
 	bool mtu_default;
+	uint32_t guest_mtu; /* see struct imsg_next_boot */
 	bool encrypted;
 	struct ipaddr listen;
 	char bridge[16];
@@ -122,6 +123,8 @@ bool links_erase(struct reason *why);
 uint32_t links_mtu(struct reason *warning);
 /* Returns the smallest MTU of a pod if new pods get more, otherwise 0. */
 uint32_t links_port_mtu(void);
+/* See struct imsg_next_boot. */
+uint32_t links_guest_mtu(void);
 /* Restores and logs whatever somebody has removed since links_setup(). */
 void links_repair(void);
 /*

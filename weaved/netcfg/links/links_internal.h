@@ -16,6 +16,7 @@ struct ports {
 	size_t n;
 	uint32_t mtu; /* largest MTU of a pod's port, at most MTU_MAX */
 	uint32_t usual_mtu; /* the largest up to MTU_DEFAULT, or 0 */
+	uint32_t guest_mtu; /* the same for ports that weaved has not made */
 	struct netlink_link smallest, largest; /* ports by their MTU, if any */
 	bool has_pods; /* a port is none of weaved's own */
 	bool has_weave_mtu; /* the MTU of some pod is POD_MTU_WEAVE */

@@ -26,6 +26,7 @@
 #define STATE_ANSWERS "dns-answers"
 #define STATE_REFUSALS "refusals"
 #define STATE_PASSWORD_DATES "password-dates"
+#define STATE_NEXT_BOOT "next-boot"
 #define STATE_RESTORED "restored"
 #define STATE_SECRET "secret"
 #define STATE_HOST_KEY "host-key"
