@@ -306,12 +306,63 @@ expose_safely(struct call *call, const struct ctlip_status *status,
 	return result;
 }
 
+/*
+ * Finds the address that IPAM would choose again, with the prefix length that it
+ * has on the bridge. Leaves *address alone if the host has none.
+ */
+static void
+find_present_address(struct call *call, const struct ctlip_status *status,
+    struct ctl_expose *address)
+{
+	const struct subnet subnet = {
+	    status->ipam.subnet_addr, status->ipam.subnet_len};
+	char ignored[CTLCLIENT_ERROR_MAX];
+	struct ipnet list[POD_ADDRESSES_MAX];
+	const int n =
+	    pod_bridge_addresses(status->status.bridge, list, ignored);
+	bool held = false;
+
+	for (int i = 0; i < n && status->has_ipam && !held; i++) {
+		struct ctl_ip ip = {.id = CTL_EXPOSE_ID};
+
+		ip6_unmap(&status->ip6map, &list[i]);
+		ip.addr = ipnet_ipv4(&list[i]);
+		if (list[i].family == AF_INET &&
+		    subnet_contains(subnet, ip.addr) &&
+		    query_held(call, &ip, &held) && held) {
+			address->addr = ip.addr;
+			address->len = list[i].len;
+		}
+	}
+}
+
+/*
+ * Without an address and an option, only looks the address up if the host has
+ * one. A gateway thus stays as it is.
+ */
+static int
+give_address(struct call *call, const struct ctlip_status *status,
+    struct exposure *wanted, struct ctl_expose *got, char *error)
+{
+	struct ctl_expose *address = &wanted->address;
+
+	if (address->addr != 0) {
+		if (prepare_address(call, status, wanted, error) == -1)
+			return -1;
+	} else {
+		find_present_address(call, status, address);
+		*got = *address;
+		if (address->addr != 0 && address->mode == CTL_EXPOSE_CLOSED)
+			return 0;
+	}
+	return expose_safely(call, status, address, got, error);
+}
+
 /* Gives the bridge an address, and registers its DNS name. */
 static int
 expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
     char *error)
 {
-	struct ctl_expose *address = &wanted->address;
 	struct ctl_name name = {.id = CTL_EXPOSE_ID};
 	struct ctlip_status status;
 	bool had_route;
@@ -322,10 +373,7 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 	if (wanted->name != NULL &&
 	    names_prepare(call->link, wanted->name, &name, error) == -1)
 		return -1;
-	if (address->addr != 0 &&
-	    prepare_address(call, &status, wanted, error) == -1)
-		return -1;
-	if (expose_safely(call, &status, address, got, error) == -1)
+	if (give_address(call, &status, wanted, got, error) == -1)
 		return -1;
 	if (!had_route)
 		reach_explain_range(&status, got->len);

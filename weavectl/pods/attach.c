@@ -10,7 +10,7 @@
  *   begin_attachment()      releases the addresses of dead namespaces
  *   release_inherited()     releases those of an earlier namespace with this id
  *   adopt()                 takes over an interface that Weave Net has made
- *   obtain_all()            gets the new addresses
+ *   choose_addresses()      gets the new addresses
  *   configure_interface()   puts them on the interface
  *
  * Lists of addresses hold the IPv4 form, as IPAM does, even if the interface
@@ -342,6 +342,15 @@ release_inherited(struct request *request, char *error)
 	    : ctlip_release(request->client, request->id, 0, error);
 }
 
+/* Lists the addresses on the pod's interface, or none if it has no interface. */
+static int
+list_inside(struct request *request, struct owned *inside, char *error)
+{
+	*inside = (struct owned){
+	    .id = request->id, .ip6map = &request->status.ip6map};
+	return pod_list(NULL, collect_configured, inside, error);
+}
+
 /*
  * If Weave Net attached this namespace, makes the attachment one of ours, so
  * that it can be changed. IPAM has listed its addresses under the name of its
@@ -350,14 +359,13 @@ release_inherited(struct request *request, char *error)
 static int
 adopt(struct request *request, char *error)
 {
-	struct owned inside = {
-	    .id = request->id, .ip6map = &request->status.ip6map};
+	struct owned inside;
 	char ignored[CTLCLIENT_ERROR_MAX];
 	int result;
 
 	if ((result = pod_adopt(&request->pod, error)) <= 0)
 		return result;
-	if (pod_list(NULL, collect_configured, &inside, error) == -1)
+	if (list_inside(request, &inside, error) == -1)
 		return -1;
 	for (size_t i = 0; i < inside.n && request->status.has_ipam; i++)
 		if (inside.list[i].family == AF_INET)
@@ -399,10 +407,9 @@ assign(struct request *request, const struct wanted *wanted,
 static int
 check_unused(struct request *request, const struct ipnet *address, char *error)
 {
-	struct owned inside = {
-	    .id = request->id, .ip6map = &request->status.ip6map};
+	struct owned inside;
 
-	if (pod_list(NULL, collect_configured, &inside, error) == -1)
+	if (list_inside(request, &inside, error) == -1)
 		return -1;
 	if (address->family != AF_INET || is_in(inside.list, inside.n, address))
 		return 0;
@@ -643,6 +650,41 @@ add_name(struct request *request, struct ctl_name *name,
 	return 0;
 }
 
+/*
+ * IPAM answers with the length of the default subnet. Another length than the
+ * pod's own would cost the pod its interface, with all routes.
+ */
+static void
+keep_length(const struct owned *inside, struct ipnet *address)
+{
+	for (size_t i = 0; i < inside->n; i++)
+		if (ipnet_equal_address(&inside->list[i], address))
+			*address = inside->list[i];
+}
+
+/* Like obtain_all(), but keeps what an attached pod has. */
+static int
+choose_addresses(struct request *request, char *const *arguments,
+    struct ipnet *list, size_t *n, char *error)
+{
+	struct owned inside;
+
+	if (arguments[1] != NULL ||
+	    !pod_attached(request->id, request->pod.ns, request->pod.ifname))
+		return obtain_all(request, arguments, list, n, error);
+	if (list_inside(request, &inside, error) == -1)
+		return -1;
+	/* The pod only wants its exemption. */
+	if (request->pod.exempt && inside.n > 0) {
+		list[(*n)++] = inside.list[0];
+		return 0;
+	}
+	if (obtain_all(request, arguments, list, n, error) == -1)
+		return -1;
+	keep_length(&inside, list);
+	return 0;
+}
+
 /* Does the steps at the top of this file that follow begin_attachment(). */
 static int
 attach_addresses(struct request *request, char *const *arguments,
@@ -658,7 +700,7 @@ attach_addresses(struct request *request, char *const *arguments,
 	if (has_ipam &&
 	    ctlip_list(request->client, collect_assigned, &before, error) == -1)
 		return -1;
-	if (obtain_all(request, arguments, list, n, error) == -1 ||
+	if (choose_addresses(request, arguments, list, n, error) == -1 ||
 	    configure_interface(request, list, *n, error) == -1) {
 		release_new(request, &before, list, *n);
 		return -1;
@@ -743,13 +785,12 @@ collect_configured(void *arg, const struct pod_row *row)
 static int
 detach_some(struct request *request, char *const *arguments, char *error)
 {
-	struct owned inside = {
-	    .id = request->id, .ip6map = &request->status.ip6map};
+	struct owned inside;
 	struct ipnet removed[POD_ADDRESSES_MAX] = {{0}};
 	struct wanted wanted;
 	size_t n = 0;
 
-	if (pod_list(NULL, collect_configured, &inside, error) == -1)
+	if (list_inside(request, &inside, error) == -1)
 		return -1;
 	for (; arguments[1] != NULL; arguments++) {
 		if (parse_wanted(request, arguments[0], &wanted, error) == -1)
