@@ -2,6 +2,7 @@
 
 #include "common/finding.h"
 #include "weaved/netcfg/entry.h"
+#include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/recent.h"
 
 /*
@@ -74,18 +75,29 @@ entry_write(struct nft_batch *batch, const struct rules *rules, int priority)
 		write_closed(batch, rules, priority);
 }
 
+static const char *
+format_exposed(const struct ctl_expose *address, char text[IPNET_STRLEN])
+{
+	const struct ipnet net = ipnet_from_ipv4(address->addr, address->len);
+
+	return ipnet_format(&net, text);
+}
+
 void
-entry_check(const char *table, const struct ctl_expose *exposed)
+entry_check(const char *table, const struct settings *set)
 {
 	static struct finding_slot slot;
 	char client[IPNET_STRLEN], own[IPNET_STRLEN];
+	size_t nexposed;
+	const struct ctl_expose *exposed = links_exposed(&nexposed);
+	struct ctl_expose by_hand;
 
-	if (exposed != NULL && recent_find(table, "refuse_entry", client)) {
-		const struct ipnet address =
-		    ipnet_from_ipv4(exposed->addr, exposed->len);
-
+	if (nexposed > 0 && recent_find(table, "refuse_entry", client))
 		finding_add(&slot,
-		    REASON(ENTRY_REFUSED, client, ipnet_format(&address, own)));
-	}
+		    REASON(
+			ENTRY_REFUSED, client, format_exposed(exposed, own)));
+	if (nexposed == 0 && !set->kubernetes && links_find_unexposed(&by_hand))
+		finding_add(&slot,
+		    REASON(NOT_FROM_EXPOSE, format_exposed(&by_hand, own)));
 	finding_commit(&slot);
 }

@@ -12,9 +12,9 @@
 void entry_write(
     struct nft_batch *batch, const struct rules *rules, int priority);
 /*
- * Warns if this table has lately refused to forward a connection. "exposed" is
- * an address of this host, or NULL.
+ * Warns if this table has lately refused to forward a connection, or hides a
+ * host to whose bridge somebody else has given an address.
  */
-void entry_check(const char *table, const struct ctl_expose *exposed);
+void entry_check(const char *table, const struct settings *set);
 
 #endif

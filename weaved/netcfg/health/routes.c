@@ -103,6 +103,25 @@ find_unreachable_pod(const struct search *search, struct reason *why)
 }
 
 /*
+ * Returns where pods are likely in the gateway's subnet. If that is wider than
+ * the default subnet, real machines may have the rest; see leaks.c.
+ */
+static struct ipnet
+narrow_to_pods(const struct settings *set, const struct ipnet *gateway)
+{
+	const struct subnet subnet = settings_default_subnet(set);
+	struct ipnet forms[2];
+	const size_t n =
+	    ip6map_expand(&set->ip6map, subnet.addr, subnet.len, forms);
+
+	for (size_t i = 0; i < n; i++)
+		if (gateway->len < forms[i].len &&
+		    ipnet_contains(gateway, &forms[i]))
+			return forms[i];
+	return *gateway;
+}
+
+/*
  * Looks for a route that leads a subnet, or a part of it, away from the bridge.
  * Pods of other hosts may have these addresses.
  */
@@ -120,14 +139,17 @@ find_diverted_part(const struct search *search, struct reason *why)
 		return;
 	}
 	reason_set(&found, CAUSE_NONE);
-	for (size_t i = 0; i < search->n && found.cause == CAUSE_NONE; i++)
-		if (route_find_diversion(links_netlink(),
-			&search->subnets[i].gateway, search->bridge,
-			&diversion))
+	for (size_t i = 0; i < search->n && found.cause == CAUSE_NONE; i++) {
+		const struct ipnet pods =
+		    narrow_to_pods(search->set, &search->subnets[i].gateway);
+
+		if (route_find_diversion(
+			links_netlink(), &pods, search->bridge, &diversion))
 			reason_set(&found, CAUSE_RANGE_DIVERTED,
 			    ipnet_format(&diversion.part, part),
 			    diversion.route[0] == '\0' ? "no route"
 						       : diversion.route);
+	}
 	rounds_to_skip = diversion.entries_read / LINKS_ROUTES_PER_ROUND;
 	*why = found;
 }

@@ -280,6 +280,39 @@ links_hide(const struct ctl_expose *address, struct reason *why)
 	return true;
 }
 
+/* Converts an address of the bridge. Returns false if it is none to expose. */
+static bool
+read_unexposed(const struct ipnet *net, struct ctl_expose *address)
+{
+	struct ipnet ipv4 = *net;
+
+	ip6_unmap(&links.conf.ip6map, &ipv4);
+	if (ipv4.family != AF_INET)
+		return false;
+	*address = (struct ctl_expose){ipnet_ipv4(&ipv4), ipv4.len};
+	return ctl_expose_ok(address) &&
+	    address->addr >> 16 != LINK_LOCAL_HIGH16 &&
+	    find_exposed(address) == NULL;
+}
+
+static void
+keep_unexposed(void *arg, const struct ipnet *net)
+{
+	struct ctl_expose address, *found = arg;
+
+	if (read_unexposed(net, &address))
+		*found = address;
+}
+
+bool
+links_find_unexposed(struct ctl_expose *address)
+{
+	*address = (struct ctl_expose){0};
+	netlink_list_addresses(links.netlink, NETLINK_NSID_NONE, links.bridge,
+	    keep_unexposed, address);
+	return address->addr != 0;
+}
+
 /*
  * Takes over an address that Weave Net, or a daemon whose state is lost, left
  * on the bridge.
@@ -287,17 +320,9 @@ links_hide(const struct ctl_expose *address, struct reason *why)
 static void
 adopt_address(void *arg, const struct ipnet *net)
 {
-	struct ctl_expose address = {0};
-	struct ipnet ipv4 = *net;
+	struct ctl_expose address;
 
-	ip6_unmap(&links.conf.ip6map, &ipv4);
-	if (ipv4.family != AF_INET)
-		return;
-	address.addr = ipnet_ipv4(&ipv4);
-	address.len = ipv4.len;
-	if (!ctl_expose_ok(&address) ||
-	    address.addr >> 16 == LINK_LOCAL_HIGH16 ||
-	    find_exposed(&address) != NULL ||
+	if (!read_unexposed(net, &address) ||
 	    links.conf.nexposed == CTL_EXPOSE_MAX)
 		return;
 	links.conf.exposed[links.conf.nexposed++] = address;

@@ -94,6 +94,8 @@ bool links_find_exposed(
  * until another links function is called.
  */
 const struct ctl_expose *links_exposed(size_t *n);
+/* Finds an address that somebody else has put on the bridge. */
+bool links_find_unexposed(struct ctl_expose *address);
 /* Returns the number of the bridge's ports. */
 uint32_t links_count_ports(void);
 /* Returns true if a pod or a virtual machine is attached. */
