@@ -307,8 +307,8 @@ expose_safely(struct call *call, const struct ctlip_status *status,
 }
 
 /*
- * Finds the address that IPAM would choose again, with the prefix length that it
- * has on the bridge. Leaves *address alone if the host has none.
+ * Finds the address that IPAM would choose again, with the prefix length that
+ * it has on the bridge. Leaves *address alone if the host has none.
  */
 static void
 find_present_address(struct call *call, const struct ctlip_status *status,

@@ -342,7 +342,7 @@ release_inherited(struct request *request, char *error)
 	    : ctlip_release(request->client, request->id, 0, error);
 }
 
-/* Lists the addresses on the pod's interface, or none if it has no interface. */
+/* Lists the addresses on the pod's interface, if it has one. */
 static int
 list_inside(struct request *request, struct owned *inside, char *error)
 {

@@ -383,7 +383,7 @@ TEST(host_with_pods_keeps_their_mtu)
 	ATF_CHECK(new_pod_gets(pair.a, 1364));
 }
 
-/* After a boot, pods may start before the machine, whose guest has set its MTU. */
+/* After a boot, pods may start before the machine, whose MTU is fixed. */
 TEST(host_keeps_mtu_of_its_virtual_machines)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);

@@ -400,7 +400,7 @@ bool ipam_send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
     struct ip_range range);
 struct ip_range ipam_subnet_range(struct subnet subnet);
 bool ipam_is_default_subnet(const struct ipam *ipam, struct subnet subnet);
-/* Returns how many free addresses the peer can have in the range, by the ring. */
+/* Returns how many addresses of the range can be free at the peer. */
 uint64_t ipam_estimate_free(
     const struct ipam *ipam, uint64_t peer, struct ip_range range);
 /* Adds up the free addresses of the peers' entries in the default subnet. */
