@@ -70,6 +70,7 @@ flows_of_nodes_are_merged_body() {
 	atf_check -o match:'policy flows --since 1h$' cat calls
 	atf_check -o inline:'2\n' jq '.Flows | length' out
 	weave_says 2 'only policy flows and policy denied' status --since 1h
+	weave_says 2 'since needs a time such as' policy flows --since 1w
 	# A young record counts only on a node that is older.
 	change b.flows '.RecordedSeconds = 60'
 	weave_says 0 'Recorded for 60 s' flows
@@ -130,7 +131,7 @@ compliance_joins_the_reports_of_all_nodes_body() {
 	change nodes.json '.items += [{metadata: {name: "w", labels: {"kubernetes.io/os": "windows"}}}]'
 	weave_says 1 '^  w: all traffic, because' compliance
 	change b.flows 'del(.Problems)'
-	weave_says 1 '^  b: weaved .* cannot make this report' compliance
+	weave_says 1 '^  b: an older pod of weaved cannot make this report' compliance
 	rm b.flows
 	weave_says 1 '^b +unknown +unknown ' compliance
 	atf_check -o match:'^Nodes: +1 of 3 have' -o match:'^  b: unknown, so possibly all traffic$' cat out

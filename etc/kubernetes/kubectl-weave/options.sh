@@ -117,7 +117,10 @@ password,rotate) shift 2 && set -- rotate-key "$@" ;;
 password,finish) shift && set -- rotate-key "$@" ;;
 esac
 case ${since:+given},${1:-} in
-,* | *,flows | *,denied) ;;
+,*) ;;
+*,flows | *,denied)
+	printf %s "$since" | grep -Eqx '[0-9]{1,9}[smhd]' || die "--since needs a time such as 7d, 12h, 30m or 90s"
+	;;
 *) die "only policy flows and policy denied take --since" ;;
 esac
 case $json,${1:-} in

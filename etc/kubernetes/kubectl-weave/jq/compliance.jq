@@ -4,7 +4,7 @@
 include "records";
 
 def answered: .report.Problems != null;
-def silence: if .report then "weaved \(.report.Version) cannot make this report; upgrade it"
+def silence: if .report then "an older pod of weaved cannot make this report; upgrade it, or wait for its hand-over"
 	else first(absence).Text end;
 # Takes the nodes. Returns each different object once, with the nodes that have it.
 def with_nodes(objects): [.[] | .node as $node | objects | {$node, it: .}] |
