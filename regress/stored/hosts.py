@@ -82,6 +82,7 @@ def check_addresses(host):
     wait('the exposed addresses', lambda: sorted(host.must('ip -br -4 address show weave').split()[2:]) == exposed)
     wait('the masquerading', lambda: 'ip daddr != 10.32.3.0/24 masquerade' in host.must('nft list ruleset'))
     check('ip daddr != 10.32.4.0/24 masquerade' not in host.must('nft list ruleset'), '10.32.4.0/24 is masqueraded')
+    same('the gateway', FORMAT >= 12, '10.32.3.1/24 gateway' in host.state('exposed'))
     wait('the route of the range', lambda: host.must('ip route show 10.32.0.0/12'))
     # The first address of each subnet is free, but is kept back if the format has recorded why.
     host.must('weavectl ip allocate x 10.32.2.0/24', says='10.32.2.2' if FORMAT >= 4 else '10.32.2.1')
@@ -103,6 +104,8 @@ def check_first_alone(a, b):
     restore(a, 'first', 1)
     restore_ports(a)
     a.must('ip route add 10.47.0.0/24 dev eth0')  # only a new range is refused for an overlap
+    if FORMAT >= 12:
+        a.must('weaved -l && nft list ruleset', says='10.46.0.0/24')
     if FORMAT >= 2:
         start_and_see_it_dial(a, b)  # its last neighbour
     else:

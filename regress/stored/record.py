@@ -51,7 +51,7 @@ def use_addresses(host):
     add_pod(host, 'web')
     add_pod(host, 'router', guard=False)
     host.must('ip netns add fixed && ip netns add box')
-    for command in ('ip claim blue 10.32.0.200/24', 'ip expose 10.32.3.1/24',
+    for command in ('ip claim blue 10.32.0.200/24', 'ip expose --gateway 10.32.3.1/24',
                     'ip expose --without-masquerade 10.32.4.1/24', 'pod attach 10.32.2.1/24 fixed', 'pod detach fixed',
                     'pod attach --name box 10.32.0.9/24 box', 'dns add db 10.32.0.7', 'peer add 10.77.0.250'):
         host.must(f'weavectl {command}')
@@ -75,6 +75,8 @@ def record_mesh(first, second, thief, absent):
     configure(first, 'password-reload: rotate', 'dns: 127.0.0.1:53', 'dns-upstream: 127.0.0.3:53', 'strict-keys: yes',
               'docker: yes')
     use_addresses(first)
+    first.must('ip route add 10.46.0.0/24 dev eth0')
+    wait('the route', lambda: '10.46.0.0/24' in (first.state('next-boot') or ''))
     for host in second, thief, absent:
         host.must('weavectl join', token)
     configure(second, 'ipalloc-default-subnet: 10.40.0.0/16', 'strict-keys: yes')
