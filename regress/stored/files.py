@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 # These have dates, after which their entries expire.
-DATED = 'members', 'flows', 'dns-answers'
+DATED = 'members', 'flows', 'dns-answers', 'refusals'
 SAVED_AT = 'saved-at'
 
 

@@ -160,6 +160,17 @@ make_flows(struct pod *web, struct pod *db)
 	NET_WAIT_LONG(120, has_saved("flows", "shop/job"));
 }
 
+static void
+make_refusal(struct pod *web, struct pod *db)
+{
+	objects_put(objects, "networkpolicies",
+	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}, s:[s]}}", "metadata",
+		"namespace", "shop", "name", "closed", "spec", "podSelector",
+		"matchLabels", "app", "web", "policyTypes", "Ingress"));
+	NET_WAIT(close(send_from(db, web->address, 5555)) == 0 &&
+	    says(node, "policy denied", "5555"));
+}
+
 /* Returns the folder of the format: $RECORD_INTO, or a temporary one. */
 static const char *
 save_node(const char *name)
@@ -193,6 +204,7 @@ record_node(void)
 	NET_WAIT(kubeapi_available(it.api, "host3"));
 	resolve_name(web);
 	make_flows(web, db);
+	make_refusal(web, db);
 	return save_node("node");
 }
 
@@ -286,6 +298,8 @@ open_node(int format, const char *folder)
 	if (format >= 8)
 		NET_WAIT(says(node, "policy names",
 		    "www.good.test 198.18.2.1 for shop/web"));
+	if (format >= 12)
+		NET_WAIT(says(node, "policy denied", "5555"));
 }
 
 /* Without the API server, only the file can tell of the other node's range. */
