@@ -40,6 +40,9 @@ hosts_of_format_10_open_whole_body() {
 hosts_of_format_11_open_whole_body() {
 	run hosts.py 11
 }
+hosts_of_format_12_open_whole_body() {
+	run hosts.py 12
+}
 
 hosts_of_today_open_whole_body() {
 	run record.py today
