@@ -185,12 +185,12 @@ state_of(struct host *host)
 
 	ATF_REQUIRE(text != NULL);
 	snprintf(path, sizeof(path), "%s/state.txt", host->net->directory);
-	/* Snooping counts queries in the sets "sent" and "passed". */
+	/* Leave out the sets that rules fill, whose elements last a minute. */
 	net_run(host->ns,
 	    "{ ip -o link | sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/' | sort; "
 	    "ip rule; ip route; "
 	    "nft list ruleset | sed 's/counter packets.*//; s/handle.*//' | "
-	    "sed -E '/set (sent|passed) /,/^\t}/d'; "
+	    "sed '/^\tset /{:a; N; /\\n\t}/!ba; /dynamic/d}'; "
 	    "cd %s && find . | grep -v 'log$' | sort; } > %s",
 	    host->directory, path);
 	ATF_REQUIRE((f = fopen(path, "r")) != NULL);
