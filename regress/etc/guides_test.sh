@@ -208,11 +208,12 @@ recipes_for_hosts_work_body() {
 	reaches host2 198.51.100.1
 
 	follow gateways 'Reach a LAN'
-	syn='curl -s --noproxy "*" 10.32.0.202'
-	holds host2 'ip netns exec pod tcpdump --immediate-mode -lni ethwe tcp >../syns &'
-	await "the LAN's MSS" on router "$syn; grep 'mss 1460' ../syns"
-	follow gateways 'Clamp the MSS between LANs'
-	await "a clamped MSS" on router "$syn; grep 'mss 1336' ../syns"
+	await "a connection from the LAN" on router 'curl -m 1 --noproxy "*" 10.32.0.202; [ $? = 7 ]'
+	syn='ip netns exec pod curl -s --noproxy "*" 192.168.5.1'
+	holds router 'tcpdump --immediate-mode -lni eth0 tcp >../syns &'
+	await "the pod's MSS" on host2 "$syn; grep 'mss 1336' ../syns"
+	follow gateways 'Clamp the MSS'
+	await "a clamped MSS" on host2 "$syn; grep 'mss 1296' ../syns"
 
 	wire host1 eth2 172.20.0.11/24 host2 eth2 172.20.0.12/24
 	follow paths 'Prefer a private link'

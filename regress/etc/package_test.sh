@@ -33,7 +33,7 @@ make_package() {	# version
 	# shellcheck disable=SC2016 # for the other shell
 	[ "${BROKEN:-}" != yes ] ||
 	    printf '#!/bin/sh\n[ "$1" = -n ]\n' >package/usr/sbin/weaved
-	"$WEAVED_SRCDIR/etc/debian/package.sh" package \
+	"$source/etc/debian/package.sh" package \
 	    "$(dpkg --print-architecture)" "$1" debs >/dev/null ||
 	    atf_fail "no package"
 }
