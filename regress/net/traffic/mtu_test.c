@@ -298,7 +298,7 @@ TEST(fragments_arrive_after_lower_mtu)
 	new = cni_pod(pair.a, "new");
 	ATF_CHECK(has_mtu(new->ns, "eth0", 1300));
 	/* The warning names an old pod, and not the one that is right. */
-	NET_WAIT(host_doctor_says(pair.a, "has the MTU 1376, but the setting"));
+	NET_WAIT(host_doctor_says(pair.a, "has the MTU 1376, but new pods"));
 	ATF_CHECK(!host_doctor_says(pair.a, new->address));
 	NET_WAIT(pod_pings(pair.x, near, 3000));
 	NET_WAIT(pod_pings(pair.x, pair.y, 3000));
