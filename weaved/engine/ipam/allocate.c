@@ -56,18 +56,24 @@ owned_in(const struct ipam *ipam, const char *id, struct ip_range range)
 }
 
 /*
- * Asks a peer for unreserved addresses; donor.c tells that from the range.
- * Returns false if no peer is left to ask, or if the time is up.
+ * Asks the peers for unreserved addresses, and then for an old one that they
+ * can spare; donor.c tells that from the range. Returns false if no peer is
+ * left to ask, or if the time is up.
  */
 static bool
 await_unreserved(struct ipam *ipam, struct request *request, uint64_t now)
 {
+	struct ip_range range = ipam_host_addresses(request->subnet);
+
 	if (request->reserved_at == 0)
 		request->reserved_at = now + UNRESERVED_MS;
 	if (now >= request->reserved_at)
 		return false;
-	ipam_ask_peers(ipam, request->subnet,
-	    ipam_host_addresses(request->subnet), &request->reason);
+	ipam_ask_peers(ipam, request->subnet, range, &request->reason);
+	if (request->reason.cause == CAUSE_IPAM_ASKED)
+		return true;
+	range.end++;
+	ipam_ask_peers(ipam, request->subnet, range, &request->reason);
 	return request->reason.cause == CAUSE_IPAM_ASKED;
 }
 

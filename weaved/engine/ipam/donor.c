@@ -69,6 +69,13 @@ wants_unreserved(struct ip_range range)
 	return range.end - range.start > 1 && range.start % 2 == 1;
 }
 
+/* After all have denied that, it asks again with the subnet's last address. */
+static bool
+accepts_old_address(struct ip_range range)
+{
+	return range.end % 2 == 0;
+}
+
 /*
  * Each short job uses up a new address, so one host can end with nearly all
  * addresses of a subnet. The peer's own reserved ones are then those of its
@@ -98,7 +105,8 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 
 	if (wants_unreserved(range) &&
 	    !space_has_unreserved(&ipam->space, range))
-		taken = take_old_address(ipam, to, range, &given);
+		taken = accepts_old_address(range) &&
+		    take_old_address(ipam, to, range, &given);
 	else
 		taken = take_donation(ipam, range, &given);
 	if (!taken)

@@ -156,6 +156,27 @@ TEST(no_address_is_used_again_while_any_host_has_a_new_one)
 	ipams_free(&net);
 }
 
+/* Host 1 has run short jobs, and so has far more old addresses than host 0. */
+TEST(peer_with_old_addresses_does_not_come_before_one_with_new_ones)
+{
+	bool used[256] = {0};
+	uint32_t addr;
+
+	ipams_start_seeded(&net, 3);
+	for (int i = 0; i < 254; i++) {
+		const size_t node = i < 90 ? 1 : 0;
+
+		ATF_REQUIRE((addr = start_on(node, "")) != 0);
+		ATF_REQUIRE_MSG(!used[addr - A(0)], "after %d starts", i);
+		used[addr - A(0)] = true;
+		if (i <= 90)
+			ATF_REQUIRE(ipams_release(&net, node, id));
+		ipams_gossip(&net, node);
+		ipams_converge(&net);
+	}
+	ipams_free(&net);
+}
+
 /* Short jobs on one host use up the new addresses of both. */
 TEST(containers_do_not_swap_addresses_while_a_peer_has_many_old_ones)
 {
