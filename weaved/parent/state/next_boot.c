@@ -15,8 +15,8 @@
 static struct {
 	const struct state *state;
 	struct imsg_next_boot latest;
-	char text[(1 + NEXT_BOOT_ROUTES_MAX) *
-	    LINE_SIZE]; /* that is being saved */
+	/* what is being saved */
+	char text[(1 + NEXT_BOOT_ROUTES_MAX) * LINE_SIZE];
 } file;
 
 static void
