@@ -32,7 +32,7 @@ step_argo() {
 	argo_sync --set settings.sealed-only=true
 	argo_sync
 	prints 'removed the setting sealed-only=yes' kubectl weave doctor
-	argo_sync --set settings.sealed-only=false
+	argo_sync --set settings.sealed-only=auto
 	is_well
 	[ "$(password)" = "$before" ] || fail "a sync has changed the password"
 	kubectl weave password rotate
