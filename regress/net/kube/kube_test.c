@@ -260,12 +260,13 @@ TEST(retry_after_is_obeyed)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
-	char text[64];
+	char text[80];
 
 	kubeapi_node(it.api, "other", "10.77.0.80");
 	kubeapi_set_fault(it.api, KUBEAPI_BUSY);
 	host_start(host);
-	snprintf(text, sizeof(text), "answered 429; trying again in %d s",
+	snprintf(text, sizeof(text),
+	    "the nodes: the API server answered 429; trying again in %d s",
 	    KUBEAPI_BUSY_SECONDS + 1);
 	NET_WAIT(host_log_has(host, text));
 	kubeapi_set_fault(it.api, KUBEAPI_FINE);
