@@ -1,4 +1,5 @@
 /* Parses weaved's command line, and runs the parent or, with -P, a child. */
+#include <sys/utsname.h>
 
 #include <getopt.h>
 #include <limits.h>
@@ -13,6 +14,7 @@
 #include "weaved/parent/parent.h"
 
 #define OPTIONS_MAX 256 /* maximum number of options -o and -v together */
+#define OLDEST_LINUX "5.5"
 
 static const struct option long_options[] = {
     {"help", no_argument, NULL, 'h'},
@@ -86,6 +88,23 @@ absolute(const char *file)
 	return path;
 }
 
+/*
+ * Older kernels accept our rules, but give routed packets no input interface at
+ * the hook postrouting. Those packets would pass policies and the leak rules.
+ */
+static bool
+check_kernel(void)
+{
+	struct utsname kernel = {0};
+
+	uname(&kernel);
+	if (strverscmp(kernel.release, OLDEST_LINUX) >= 0)
+		return true;
+	fprintf(stderr, "weaved: Linux %s is too old; upgrade to %s or later\n",
+	    kernel.release, OLDEST_LINUX);
+	return false;
+}
+
 /* For option -l. Returns the exit status. */
 static int
 drop_leaks(const struct parent_options *options)
@@ -147,6 +166,8 @@ main(int argc, char *argv[])
 			return 2;
 		}
 	}
+	if (!check_kernel())
+		return 1;
 	if (verbose && !check)
 		keys[options.source.noptions++] = "log=debug";
 	/*

@@ -422,16 +422,14 @@ fill_label(const struct pod *pod, struct port_label *label)
 	memcpy(label->name, pod->name, sizeof(label->name));
 }
 
-/* Writes the port label. A failure is an error only if the guard is on. */
 static int
-write_label(struct netlink *host, const struct pod *pod, int port,
-    const struct port_label *label, unsigned parts, char *error)
+write_label(struct netlink *host, int port, const struct port_label *label,
+    unsigned parts, char *error)
 {
-	if (port_write(host, port, label, parts) == 0 || pod->guard == NULL)
+	if (port_write(host, port, label, parts) == 0)
 		return 0;
 	return pod_fail(error,
-	    "cannot note the pod's addresses for the guard, which needs Linux 5.5: %s",
-	    strerror(errno));
+	    "cannot note the pod's addresses at its port: %s", strerror(errno));
 }
 
 /*
@@ -459,7 +457,7 @@ static int
 update_label(struct netlink *host, const struct pod *pod, int port,
     const struct port_label *label, unsigned parts, char *error)
 {
-	if (write_label(host, pod, port, label, parts, error) == -1)
+	if (write_label(host, port, label, parts, error) == -1)
 		return -1;
 	return ask_guard(pod, port, NULL, error);
 }
@@ -537,8 +535,8 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 		return pod_fail(
 		    error, "the new veth was removed by another program");
 	ignore_router_advertisements(port);
-	if (write_label(
-		host, pod, port->index, &label, ALL_LABEL_PARTS, error) == -1 ||
+	if (write_label(host, port->index, &label, ALL_LABEL_PARTS, error) ==
+		-1 ||
 	    join_bridge(host, pod, links, error) == -1 ||
 	    ask_guard(pod, port->index, &guarded, error) == -1)
 		return -1;
@@ -689,7 +687,7 @@ pod_update_label_mac(const struct pod *pod, const struct pod_links *links,
 	if (host != NULL && port_read(host, port, &label) == 0 &&
 	    label.has_mac && pod->has_mac) {
 		memcpy(label.mac, pod->mac, sizeof(label.mac));
-		result = write_label(host, pod, port, &label, PORT_MAC, error);
+		result = write_label(host, port, &label, PORT_MAC, error);
 	}
 	netlink_close(host);
 	if (result == -1)

@@ -1,8 +1,7 @@
 /*
  * The port label: a description of a pod, stored on its bridge port for the
  * guard. The program that attaches a pod writes the label, even while the guard
- * is off, and netcfg enforces it. The kernel stores it as altnames of the port
- * (Linux 5.5):
+ * is off, and netcfg enforces it. The kernel stores it as altnames of the port:
  *
  *	weaved.17.mac=0a:58:0a:20:00:07
  *	weaved.17.address=10.32.0.7

@@ -84,42 +84,22 @@ call_plugin(const char *command, const char *container, int ns)
 		.ifname = "eth0", .netns = cni_netns(ns), .conf = CNI_CONF});
 }
 
-TEST(guard_refuses_pods_before_5_5)
+TEST(daemon_refuses_to_start_before_5_5)
 {
-	const char *error;
+	struct host *host = net_host(net_new(NET_PLAIN));
 
-	prepare("5.4");
-	host_option(node, "expect-npc", "no");
-	host_start(node);
-	error = call_plugin("ADD", "pod", net_namespace(node->net))->msg;
-	ATF_CHECK_MSG(strstr(error, "needs Linux 5.5") != NULL, "%s", error);
+	old_kernel_imitate("5.4.0-216-generic");
+	net_run(host->ns,
+	    "for option in -d -n -l; do said=$(%s $option -f /dev/null 2>&1) && exit 1; "
+	    "echo \"$said\" | grep -q 'upgrade to 5.5' || exit 1; done",
+	    net_program("weaved"));
 }
 
-TEST(policies_hold_without_port_labels_before_5_5)
+TEST(guard_and_policies_work_with_5_5)
 {
-	prepare("5.4");
-	host_option(node, "guard", "no");
+	prepare("5.5");
 	start();
-	net_run(node->ns, "! ip link | grep altname");
 	isolate_server();
-}
-
-/* There the rule for bridged packets would match routed ones, too. */
-TEST(bridged_packets_are_masqueraded_before_5_5)
-{
-	struct pair pair = pair_new(NET_PLAIN);
-
-	old_kernel_imitate("5.4");
-	host_option(pair.a, "expose", "10.32.9.1/12");
-	pair_start(&pair, PAIR_MTU);
-	net_run(pair.a->ns,
-	    "sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.ipv4.ip_forward=1 && "
-	    "ip route add 100.64.0.1 dev weave");
-	net_run(pair.x->ns, "ip address add 100.64.0.1/32 dev eth0");
-	/* The other pod has no route back to that address. */
-	NET_WAIT(
-	    net_try(pair.x->ns, "ping -qc1 -W1 -I 100.64.0.1 %s >/dev/null",
-		pair.y->address) == 0);
 }
 
 TEST(daemon_carries_all_frames_before_5_8)

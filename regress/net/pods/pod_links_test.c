@@ -45,7 +45,7 @@ TEST(failed_attach_is_explained_and_leaves_nothing)
 		const char *message;
 	} rows[] = {
 	    {RTM_NEWLINK, "cannot make veth"},
-	    {RTM_NEWLINKPROP, "needs Linux 5.5"},
+	    {RTM_NEWLINKPROP, "cannot note the pod's addresses"},
 	    {RTM_NEWADDR, "the address 10.32.0.7/12"},
 	    {RTM_NEWROUTE, "cannot add the route"},
 	    {0, "the guard refuses"},

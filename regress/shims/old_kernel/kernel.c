@@ -94,9 +94,8 @@ age_message(struct nlmsghdr *hdr)
 	struct rtattr *attr = (void *)(head + 1);
 	int left = (int)NLMSG_PAYLOAD(hdr, sizeof(*head));
 
-	if ((hdr->nlmsg_type == RTM_NEWLINKPROP && before("5.5")) ||
-	    (hdr->nlmsg_type == RTM_GETMULTICAST &&
-		head->nfgen_family == AF_INET && before("6.14")))
+	if (hdr->nlmsg_type == RTM_GETMULTICAST &&
+	    head->nfgen_family == AF_INET && before("6.14"))
 		hdr->nlmsg_type = UINT16_MAX;
 	else if (NFNL_SUBSYS_ID(hdr->nlmsg_type) != NFNL_SUBSYS_NONE)
 		for (; RTA_OK(attr, left); attr = RTA_NEXT(attr, left))

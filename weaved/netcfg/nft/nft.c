@@ -3,7 +3,6 @@
  * lists, and reads the reports of changes.
  */
 #include <sys/socket.h>
-#include <sys/utsname.h>
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
@@ -145,14 +144,6 @@ nft_open(void)
 	    NULL, NULL, NULL)
 			 .succeeded;
 	return nft.usable;
-}
-
-bool
-nft_postrouting_has_iif(void)
-{
-	struct utsname kernel;
-
-	return uname(&kernel) == 0 && strverscmp(kernel.release, "5.5") >= 0;
 }
 
 int

@@ -192,11 +192,6 @@ void nft_add_range(struct nft_batch *batch, const char *set,
 void nft_delete_element(
     struct nft_batch *batch, const char *set, const struct nft_key *key);
 
-/*
- * Returns true if a routed packet has its input interface at the hook
- * postrouting, unlike a bridged one (Linux 5.5).
- */
-bool nft_postrouting_has_iif(void);
 bool nft_has_set(uint8_t family, const char *table, const char *set);
 /* Returns the time that an element has left, ms, or 0 if it is missing. */
 uint64_t nft_time_left(uint8_t family, const char *table, const char *set,

@@ -148,10 +148,6 @@ write_family(
 	write_loser(batch, family, range, BOTH_ARE_PODS);
 	write_loser(batch, family, range, SERVER_IS_POD);
 	write_loser(batch, family, range, CLIENT_IS_POD);
-	/* Without the incoming interface, recognize pods by their address. */
-	if (!ruleset_knows_iif())
-		nft_add_rule(
-		    batch, "passing", "%s %s goto pods", client, range);
 }
 
 /* Fills the chain "exempt", which skips the health check's packets. */
@@ -214,9 +210,8 @@ write_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 	    batch, "passing", "filter", NF_INET_POST_ROUTING, PRIORITY);
 	nft_add_rule(
 	    batch, "passing", "oifname \"%s\" goto pods", conf->bridge);
-	if (ruleset_knows_iif())
-		nft_add_rule(
-		    batch, "passing", "iifname \"%s\" goto pods", conf->bridge);
+	nft_add_rule(
+	    batch, "passing", "iifname \"%s\" goto pods", conf->bridge);
 	nft_add_hook(batch, "arriving", "filter", NF_INET_LOCAL_IN,
 	    RULESET_PRIORITY_INPUT + 1);
 	nft_add_rule(

@@ -44,8 +44,6 @@
  * and the entries of the maps, and ruleset_sets.c the peers.
  */
 
-#include <sys/utsname.h>
-
 #include <netinet/in.h>
 #include <string.h>
 
@@ -69,14 +67,6 @@ ruleset_table_name(
 		snprintf(buf, RULESET_NAME_SIZE, "weaved-%s-network-policy-%u",
 		    bridge, slot + 1);
 	return buf;
-}
-
-bool
-ruleset_knows_iif(void)
-{
-	struct utsname kernel;
-
-	return uname(&kernel) == 0 && strverscmp(kernel.release, "5.5") >= 0;
 }
 
 void
@@ -292,14 +282,8 @@ ruleset_enforce(struct nft_batch *batch, const struct ruleset_conf *conf)
 	if (ipv6)
 		nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump twins");
 	nft_add_rule(batch, "enforce", "meta priority != 0 jump ports");
-	/*
-	 * Only routed packets have an incoming interface here. If the kernel
-	 * does not report the interface, bridged packets take the chain
-	 * "routed", too. They do not pass the rule of ports.c that reads
-	 * RULESET_ROUTED.
-	 */
-	nft_add_rule(batch, "enforce", "%s oifname \"%s\" jump routed",
-	    ruleset_knows_iif() ? "iif != 0" : "fib saddr type != local",
+	/* Only routed packets have an incoming interface here. */
+	nft_add_rule(batch, "enforce", "iif != 0 oifname \"%s\" jump routed",
 	    conf->bridge);
 	/*
 	 * Routing overwrites the priority, so check the sender before routing.
