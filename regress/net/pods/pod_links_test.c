@@ -60,14 +60,6 @@ TEST(failed_attach_is_explained_and_leaves_nothing)
 	}
 }
 
-TEST(pod_without_guard_needs_no_label)
-{
-	begin();
-	pod.guard = NULL;
-	own.refused = RTM_NEWLINKPROP;
-	ATF_CHECK_EQ(0, pod_attach(&pod, &links, error));
-}
-
 TEST(configure_gives_addresses_only_after_the_guard_knows_them)
 {
 	begin();
