@@ -15,6 +15,7 @@
 struct leaks {
 	char bridge[16];
 	int vrf; /* index of the bridge's VRF, or 0 */
+	uint16_t port; /* the mesh's port */
 	struct ipnet range[2]; /* in each family of the pods */
 	size_t nranges; /* 0 if nothing is dropped */
 	bool forwarded; /* drop what the host would forward */
@@ -40,7 +41,7 @@ void leaks_write(
     struct nft_batch *batch, const struct leaks *leaks, int priority);
 /* Returns true if the rules in this table were written with "masqueraded". */
 bool leaks_were_masqueraded(const char *table);
-/* Names a destination that this table has dropped lately, and an exception. */
+/* Names addresses in the range that the table has dropped, and an exception. */
 void leaks_check(
     const struct leaks *leaks, const char *table, const struct settings *set);
 

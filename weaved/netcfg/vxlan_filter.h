@@ -14,6 +14,12 @@
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/weaved.h"
 
+/*
+ * A UDP packet to the given port that has the header of VXLAN. "@th,64,32" is
+ * the 32 bits after the UDP header, in which VXLAN sets only the flag I.
+ */
+#define MATCH_VXLAN "udp dport %u @th,64,32 0x08000000"
+
 /* Adds the rules for this VXLAN port to a new table. */
 void vxlan_filter_write(
     struct nft_batch *batch, const char *table, uint16_t port);

@@ -5,6 +5,9 @@
 #ifndef SHARED_LANES_H
 #define SHARED_LANES_H
 
+/* The lanes' source ports begin above Linux's ephemeral port range. */
+#define LANE_PORT_FIRST 61000
+
 enum lane_fd {
 	/* UDP socket of the mesh's port, for output without DF */
 	LANE_NODF,

@@ -76,8 +76,6 @@
 #define TCP_UNSENT_MAX (128 * 1024)
 /* size of a UDP socket's buffer for each direction, bytes */
 #define UDP_BUFFER (8 * 1024 * 1024)
-/* The lanes' source ports begin above Linux's ephemeral port range. */
-#define LANE_PORT_FIRST 61000
 #define DISCARD_PORT 9 /* RFC 863 */
 /* The first byte of an IPv6 header is at least this, that of IPv4 less. */
 #define IPV6_FIRST_BYTE_MIN 0x60
