@@ -36,7 +36,7 @@ control_plane() {
 }
 
 # Does what the systemd unit of kubeadm's packages does.
-kubelet_unit() {
+kubelet_unit() {	# node
 	until [ -s /var/lib/kubelet/config.yaml ] && [ -s /var/lib/kubelet/kubeadm-flags.env ]; do
 		sleep 0.5
 	done
@@ -45,7 +45,8 @@ kubelet_unit() {
 	# shellcheck disable=SC2086 # a list of words
 	kubelet --bootstrap-kubeconfig=/etc/kubernetes/bootstrap-kubelet.conf \
 	    --kubeconfig=/etc/kubernetes/kubelet.conf --config=/var/lib/kubelet/config.yaml \
-	    --oom-score-adj=0 --eviction-hard= --enforce-node-allocatable= $KUBELET_KUBEADM_ARGS
+	    --oom-score-adj=0 --eviction-hard= --enforce-node-allocatable= \
+	    --node-labels="$(topology "$1")" $KUBELET_KUBEADM_ARGS
 }
 
 node() {
@@ -55,7 +56,7 @@ node() {
 	for image in kube-{apiserver,controller-manager,scheduler,proxy}:"$version" coredns:latest; do
 		ctr -n k8s.io images tag docker.io/library/{programs:latest,"$image"}
 	done
-	keep "$1/kubelet" kubelet_unit
+	keep "$1/kubelet" kubelet_unit "$1"
 	touch "$dir/$1/waits"
 }
 
@@ -96,6 +97,7 @@ init() {
 	kind: KubeletConfiguration
 	cgroupDriver: cgroupfs
 	cgroupsPerQOS: false
+	failCgroupV1: false
 	failSwapOn: false
 	imageGCHighThresholdPercent: 100
 	---

@@ -31,7 +31,8 @@
 # INSTALLER=crio the nodes have CRI-O; see the files of these names.
 #
 # Node N has the addresses 10.77.0.N and fd00:77::N, the control plane those with
-# 100. Nothing leads out of these namespaces. Logs are in CLUSTER/N/*.log. A node
+# 100. The nodes are in three zones, by turns.
+# Nothing leads out of these namespaces. Logs are in CLUSTER/N/*.log. A node
 # has the process IDs of its programs in /run/*.pid, and restarts those that end.
 set -eu
 
@@ -257,11 +258,16 @@ start_containerd() {
 	for i in "$dir"/images/*.tar; do until_ok 60 ctr -n k8s.io images import "$i"; done
 }
 
+# Prints the labels that a cloud gives to a node. Kubernetes copies them to pods.
+topology() {
+	echo "topology.kubernetes.io/region=lab,topology.kubernetes.io/zone=lab-$(($1 % 3))"
+}
+
 node() {
 	"start_$runtime" "$1"
 	keep "$1/kubelet" kubelet --kubeconfig="$dir/node$1.conf" --cloud-provider="$(cat "$dir/cloud")" \
 	    --hostname-override="node$1" --node-ip="$(both "$net.$1" "$net6$1")" \
-	    --cgroup-driver=cgroupfs \
+	    --node-labels="$(topology "$1")" --cgroup-driver=cgroupfs --fail-cgroupv1=false \
 	    --container-runtime-endpoint="unix:///run/$runtime/$runtime.sock" \
 	    --cgroups-per-qos=false --enforce-node-allocatable= \
 	    --image-gc-high-threshold=100 --fail-swap-on=false --oom-score-adj=0 --eviction-hard= \

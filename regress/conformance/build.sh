@@ -14,20 +14,18 @@ cd "$(dirname "$0")"
 release=trixie
 packages=base-files,bash,bind9-dnsutils,busybox,conntrack,coreutils,curl,grep,iperf,iproute2
 packages+=,libc-bin,netbase,netcat-openbsd,wget
-# Optimising would double the time to compile.
-flags=(-trimpath -buildvcs=false -gcflags 'all=-N -l -dwarf=false' -gcflags std=-dwarf=false -ldflags '-s -w')
-export CGO_ENABLED=0
 
 source_of() { go list -m -f '{{.Dir}}' "$1"; }
 has_sctp() { python3 -c 'import socket; socket.socket(proto=socket.IPPROTO_SCTP)' 2>/dev/null; }
 
 build_programs() {
 	echo "compiling the suites; the first time, that takes some minutes"
-	go build "${flags[@]}" -o "$out/bin/" tool ./sctp
-	go test -c -vet=off "${flags[@]}" -o "$out/bin/policy.test" sigs.k8s.io/network-policy-api/conformance
+	./go.sh build -o "$out/bin/" github.com/onsi/ginkgo/v2/ginkgo \
+	    k8s.io/kubernetes/test/images/{agnhost,regression-issue-74839} ./sctp
+	./go.sh test -c -vet=off -o "$out/bin/policy.test" sigs.k8s.io/network-policy-api/conformance
 	if [ -z "$e2e_test" ]; then
-		go test -c -vet=off "${flags[@]}" -o "$out/bin/e2e.test" .
-		go vet "${flags[@]}" -tags tools ./...
+		./go.sh test -c -vet=off -o "$out/bin/e2e.test" .
+		./go.sh vet -tags tools ./...
 	fi
 	ln -sf "${e2e_test:-bin/e2e.test}" "$out/e2e.test"
 	ln -sfT "$(source_of sigs.k8s.io/network-policy-api)" "$out/network-policy-api"

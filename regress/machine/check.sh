@@ -18,7 +18,7 @@ disk=$work/$release share=$work/share
 image=weaved:$(sed -n 's/^appVersion: //p' etc/helm/weaved/Chart.yaml)
 dns=10.96.0.10
 export CLUSTER=$work/nodes
-PATH=$work/bin:$build/tools/bin:$PATH
+PATH=$work/bin:$build/kubernetes${KUBE_VERSION:+-$KUBE_VERSION}/bin:$build/tools/bin:$PATH
 
 # shellcheck source=regress/cluster/common.sh
 . regress/cluster/common.sh

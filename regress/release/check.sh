@@ -13,7 +13,7 @@ work=$build/check-release
 one=$work/one out=$work/one/build/release
 registry=10.77.0.100:5000/test
 export CLUSTER=$work/nodes COSIGN_PASSWORD='' SYFT_CHECK_FOR_APP_UPDATE=false
-PATH=$out:$build/tools/bin:$PATH
+PATH=$out:$build/kubernetes${KUBE_VERSION:+-$KUBE_VERSION}/bin:$build/tools/bin:$PATH
 unset MAKEFLAGS MAKELEVEL
 
 nodes() { "$top/regress/cluster/nodes.sh" "$@"; }

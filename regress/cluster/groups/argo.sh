@@ -17,7 +17,8 @@ is_well() {
 argo_sync() {		# [argument of helm...]
 	# shellcheck disable=SC2016 # the backquotes are Markdown
 	sed -n '/valuesObject:/,/^```/s/^        //p' docs/reference/helm.md >"$work/values.yaml"
-	set -- template weaved "$chart" -f "$work/values.yaml" --kube-version 1.34 --set "image=$image,maxUnavailable=3" "$@"
+	set -- template weaved "$chart" -f "$work/values.yaml" \
+	    --kube-version "$(kubectl version -o json | jq -r .serverVersion.gitVersion)" --set "image=$image,maxUnavailable=3" "$@"
 	helm "$@" -s templates/check.yaml | kubectl create -f - >/dev/null
 	system wait pod/weave-net-check --for 'jsonpath={.status.phase}=Succeeded' --timeout 3m >/dev/null
 	system delete pod weave-net-check >/dev/null

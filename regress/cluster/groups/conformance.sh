@@ -8,7 +8,7 @@ group_conformance() {
 suites=$build/conformance results=$work/conformance
 
 suites_images() {
-	"$suites/e2e.test" --list-images | grep -E '/(agnhost|busybox|nginx|pause|.*dnsutils|distroless-iptables|regression.*):'
+	"$suites/e2e.test" --list-images | grep -E '/(agnhost|busybox|nginx|pause|.*dnsutils|.*dns-testing|distroless-iptables|regression.*):'
 	sed -n 's/^ *image: //p' "$suites/network-policy-api/conformance/base/manifests.yaml" | sort -u
 }
 
