@@ -237,11 +237,11 @@ host_ranges_guide_works_body() {
 	holds host1 'cp /etc/weaved/ranges good'
 	for edit in '2s,/24,/2.4,:line 2' '2s,2.0/24,0.0/16,:line 1 overlaps' 'd:no ranges'; do
 		holds host1 "sed '${edit%:*}' good >/etc/weaved/ranges &&
-		    ! weavectl reload 2>said && grep '${edit#*:}' said &&
-		    weavectl compliance | grep '2 in force'"
+		    ! weavectl config reload 2>said && grep '${edit#*:}' said &&
+		    weavectl config compliance | grep '2 in force'"
 	done
 	holds host1 'echo typo >/etc/weaved/ranges && ! weaved -n 2>said && grep "line 1" said'
-	holds host1 'cp good /etc/weaved/ranges && weaved -n && weavectl reload'
+	holds host1 'cp good /etc/weaved/ranges && weaved -n && weavectl config reload'
 	connected
 }
 host_ranges_guide_works_cleanup() { end; }
@@ -381,7 +381,7 @@ careless_restore_gets_advice_body() {
 	await "it is shut out" on host1 'weavectl status | grep "no address.*another password"'
 	holds host1 '! weavectl -w 1 ip allocate new'
 	cp -p host2/etc/weaved/password host1/etc/weaved/
-	holds host1 'weavectl reload'
+	holds host1 'weavectl config reload'
 	is_restored
 	# Now it is a clone, and then the clone's clone.
 	for _ in 1 2; do
@@ -567,10 +567,10 @@ advice_for_weak_password_works_body() {
 	begin
 	holds host1 'umask 077; echo Xk7#pq2w >/etc/weaved/password'
 	follow hosts 'Connect hosts by files'
-	holds host1 'weavectl -j compliance | jq -e .WeakPassword'
-	holds host1 'weavectl compliance | sed -n "s/.*Note: .* weak.*run: //p" | grep . >advice && sh advice'
+	holds host1 'weavectl -j config compliance | jq -e .WeakPassword'
+	holds host1 'weavectl config compliance | sed -n "s/.*Note: .* weak.*run: //p" | grep . >advice && sh advice'
 	for name in host1 host2; do
-		holds $name '! { weavectl status; weavectl -j compliance; } | grep -i weak'
+		holds $name '! { weavectl status; weavectl -j config compliance; } | grep -i weak'
 		holds $name 'umask 077; echo Yk7#pq2w >/etc/weaved/second &&
 		    echo "password-hardened: /etc/weaved/second" >>/etc/weaved/weaved.conf &&
 		    systemctl restart weaved'

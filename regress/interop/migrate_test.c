@@ -156,7 +156,8 @@ moved(struct host *host, size_t h, const unsigned had[HOSTS],
 	ATF_CHECK_MSG(host_log_has(host, line), "another name than %s", line);
 	NET_WAIT(net_full_mesh(host->net));
 	NET_WAIT(ring_is(host, ring));
-	snprintf(line, sizeof(line), "claim %s/results", host->directory);
+	snprintf(
+	    line, sizeof(line), "migrate claim %s/results", host->directory);
 	NET_WAIT(host_ctl(host, output, sizeof(output), line) == 0);
 	NET_WAIT(weaved_allocate(host, container(h)) == had[h]);
 	NET_WAIT((fresh = weaved_allocate(host, "new")) != 0);
@@ -272,7 +273,7 @@ TEST(return_to_weave_net_keeps_addresses)
 	memcpy(host->options, router.options, sizeof(host->options));
 	host_start(host);
 	ATF_REQUIRE(setenv("WEAVE_HTTP_ADDR", "127.0.0.1:6785", 1) == 0);
-	snprintf(line, sizeof(line), "claim --weave-net %s/results",
+	snprintf(line, sizeof(line), "migrate claim --weave-net %s/results",
 	    host->directory);
 	for (int i = 0; i < 2; i++) {
 		net_enter(host->ns);

@@ -20,7 +20,7 @@ static void mixed_meets(bool);
 static void
 mixed_keys(struct host *host, const struct host *router)
 {
-	json_t *rows = host_show(host, "status keys"), *row;
+	json_t *rows = host_show(host, "peer sessions"), *row;
 	bool found = false;
 	size_t i;
 

@@ -152,7 +152,7 @@ TEST(daemon_is_confined)
 	ATF_CHECK_MSG(
 	    strstr(out, "six capabilities, landlock") != NULL, "%s", out);
 	net_run(host->ns, "ln -sfn b link");
-	ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "reload"));
+	ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "config reload"));
 	net_run(host->ns, "%s -s %s/ctl password stage --file new",
 	    net_program("weavectl"), host->directory);
 	ATF_CHECK(access("b/password.next", F_OK) == -1);

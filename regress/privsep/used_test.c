@@ -292,7 +292,7 @@ live(struct pair *pair)
 	ATF_CHECK_EQ(0,
 	    host_ctl(pair->a, out, sizeof(out), "password stage --generate"));
 	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "password abort"));
-	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "reload"));
+	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "config reload"));
 	clients(pair);
 	host_ctl(pair->a, out, sizeof(out), "connect nowhere.invalid");
 	host_kill(pair->b, SIGKILL);

@@ -55,7 +55,7 @@ step_outside() {
 
 ranges_in_force() {	# number
 	[ -z "$HOST_RANGES" ] || eventually 60 prints "HostRanges: $1 in force" \
-	    system exec "$(daemon_on 1)" -- weavectl compliance
+	    system exec "$(daemon_on 1)" -- weavectl config compliance
 }
 
 step_new_node() {

@@ -46,7 +46,7 @@ member(struct host *host, const char *name, const char *path)
 	size_t i;
 
 	json_decref(root);
-	root = host_show(host, "guard");
+	root = host_show(host, "pod guard");
 	json_array_foreach(json_object_get(root, "Ports"), i, port)
 		if (strcmp(cni_text(port, "Name"), name) == 0 ||
 		    strcmp(cni_text(port, "Port"), name) == 0)

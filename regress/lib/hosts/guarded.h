@@ -1,4 +1,4 @@
-/* Hosts with the guard, and what "weavectl guard" says of their pods. */
+/* Hosts with the guard, and what "weavectl pod guard" says of their pods. */
 #ifndef LIB_HOSTS_GUARDED_H
 #define LIB_HOSTS_GUARDED_H
 

@@ -223,7 +223,7 @@ TEST(second_finish_is_no_error)
 	api = kubeapi_new(net_host(net));
 	host_start(host = add_node());
 	ATF_CHECK_EQ_MSG(0,
-	    host_ctl(host, printed, sizeof(printed), "rotate-key finish"), "%s",
+	    host_ctl(host, printed, sizeof(printed), "password finish"), "%s",
 	    printed);
 }
 

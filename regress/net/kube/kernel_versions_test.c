@@ -206,7 +206,7 @@ TEST(all_tables_come_back_after_a_flush_before_6_9)
 
 	net_run(node->ns, "nft flush ruleset");
 	NET_WAIT(host_log_has(node, "policies; weaved restored them"));
-	NET_WAIT(says(node, "flows", "were not recorded"));
+	NET_WAIT(says(node, "policy flows", "were not recorded"));
 	NET_WAIT(net_try(node->ns, LIST_TABLES " | diff before -") == 0);
 	ATF_CHECK(!pod_sends_udp(client, server, 100));
 	NET_WAIT(tenants_metric(node, BLOCKED) > blocked);

@@ -412,7 +412,7 @@ TEST(last_log_lines_have_mesh_state)
 	n = kube_count_log(host, state);
 	for (unsigned i = 0; i < 12; i++)
 		ATF_REQUIRE_EQ(
-		    0, host_ctl(host, output, sizeof(output), "reload"));
+		    0, host_ctl(host, output, sizeof(output), "config reload"));
 	NET_WAIT(log_ends_with(host, state));
 	ATF_CHECK(kube_count_log(host, state) > n);
 }

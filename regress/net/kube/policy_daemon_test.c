@@ -126,8 +126,8 @@ TEST(reload_switches_enforcement)
 			pair_start(&pair, PAIR_MTU);
 		} else
 			ATF_REQUIRE_EQ_MSG(0,
-			    host_ctl(pair.a, out, sizeof(out), "reload"), "%s",
-			    out);
+			    host_ctl(pair.a, out, sizeof(out), "config reload"),
+			    "%s", out);
 		NET_WAIT(has_table(pair.a) == (i == 1));
 	}
 	NET_WAIT(pod_pings(pair.x, pair.y, 56));

@@ -168,7 +168,7 @@ TEST(both_interfaces_are_isolated)
 	    host, "policy explain shop/db shop/web", 0, db->address));
 	restart("kube");
 	check_isolated(db, second);
-	ATF_CHECK(!exits_saying(host, "guard", 0, "Refused frames:\n"));
+	ATF_CHECK(!exits_saying(host, "pod guard", 0, "Refused frames:\n"));
 	call("DEL", db, "net1", SECOND, NULL);
 	check_isolated(db, db->address);
 }

@@ -271,7 +271,7 @@ await_nodes(void)
 		if (node->conn_end == NODE)
 			NET_WAIT(kubeapi_has_bridge(api, node->name) &&
 			    host_ctl(node->host, output, sizeof(output),
-				"flows") == 0);
+				"policy flows") == 0);
 }
 
 static void

@@ -178,7 +178,7 @@ is_recorded(const struct stream *stream)
 	json_t *answer;
 	bool found;
 
-	if (weavectl_format(stream->server->pod->host, "-j flows -n %s",
+	if (weavectl_format(stream->server->pod->host, "-j policy flows -n %s",
 		namespaces[stream->server - members]) != 0)
 		return false;
 	found = lists(answer = parse_printed(), "Flows", stream);
@@ -229,10 +229,10 @@ record_and_delete(void)
 	net_run(members[DELETED].pod->ns, "ip link delete eth0");
 	objects_delete(kubeapi_objects(api), "pods", "pr", "p5");
 	objects_delete(kubeapi_objects(api), "namespaces", NULL, "pr");
-	NET_WAIT(says(members[DELETED].pod->host, "flows",
+	NET_WAIT(says(members[DELETED].pod->host, "policy flows",
 	    "cannot tell: its namespace was deleted"));
 	for (size_t i = 0; i < NODES; i++)
-		NET_WAIT(!says(nodes[i], "flows", "pr/p5") ||
+		NET_WAIT(!says(nodes[i], "policy flows", "pr/p5") ||
 		    strstr(printed, "was deleted") != NULL);
 }
 

@@ -71,7 +71,7 @@ TEST(subnet_trusts_only_its_family)
 	host_start(four);
 	pair_require(&pair);
 	ATF_CHECK(says(pair.b, "status", "10.0.0.0/8, fd77::/64"));
-	ATF_CHECK(says(pair.b, "compliance", "10.0.0.0/8, fd77::/64"));
+	ATF_CHECK(says(pair.b, "config compliance", "10.0.0.0/8, fd77::/64"));
 	ATF_CHECK(says(pair.b, "status connections", "unencrypted"));
 	NET_WAIT(host_connected(four, pair.a));
 	ATF_CHECK(!says(four, "status connections", "unencrypted"));

@@ -42,7 +42,7 @@ TEST(invalid_file_changes_nothing)
 	reload_start(&pair);
 	engine = host_process(pair.b, "engine");
 	net_write_file(reload_file, "discovery: no\nno-such-key: 1\n");
-	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "reload"));
+	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "config reload"));
 	ATF_CHECK_MSG(strstr(out, "weaved.conf:2: ") != NULL, "%s", out);
 	net_write_file(reload_file, "discovery: no\nmtu: many\n");
 	kill(pair.b->pid, SIGHUP);
@@ -62,11 +62,11 @@ TEST(new_mtu_applies_to_open_connections)
 
 	reload_start(&pair);
 	net_write_file(reload_file, "mtu: 1300\n");
-	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
+	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "config reload"));
 	NET_WAIT(!pod_pings_df(pair.y, pair.x, PAIR_MTU - 28));
 	ATF_CHECK_EQ(1300, pod_path_mtu(pair.y, pair.x));
 	net_write_file(reload_file, "mtu: 1376\n");
-	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
+	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "config reload"));
 	net_run(pair.y->ns, "ip route flush cache");
 	NET_WAIT(pod_pings_df(pair.y, pair.x, PAIR_MTU - 28));
 }
@@ -84,11 +84,11 @@ TEST(failed_reload_closes_its_sockets)
 	snprintf(next, sizeof(next), "%s/password.next", pair.b->directory);
 	net_write_file(reload_file, "metrics: 127.0.0.1:6782\n");
 	ATF_REQUIRE_EQ(0, mkfifo(next, 0600));
-	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "reload"));
+	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "config reload"));
 	ATF_CHECK_MSG(strstr(out, "password.next") != NULL, "%s", out);
 	ATF_REQUIRE_EQ(0, unlink(next));
 	ATF_CHECK_EQ_MSG(
-	    0, host_ctl(pair.b, out, sizeof(out), "reload"), "%s", out);
+	    0, host_ctl(pair.b, out, sizeof(out), "config reload"), "%s", out);
 	NET_WAIT(host_log_has(pair.b, "metrics on http"));
 }
 
@@ -181,7 +181,7 @@ TEST(reload_follows_current_symlink)
 	 */
 	host_start(host);
 	ATF_CHECK_EQ_MSG(
-	    0, host_ctl(host, out, sizeof(out), "reload"), "%s", out);
+	    0, host_ctl(host, out, sizeof(out), "config reload"), "%s", out);
 	host_stop(host);
 	snprintf(one, sizeof(one), "%s/one", host->directory);
 	snprintf(two, sizeof(two), "%s/two", host->directory);
@@ -193,8 +193,9 @@ TEST(reload_follows_current_symlink)
 	host->file = reload_file;
 	host_start(host);
 	for (int i = 0; i < 3; i++) {
-		ATF_CHECK_EQ_MSG(
-		    0, host_ctl(host, out, sizeof(out), "reload"), "%s", out);
+		ATF_CHECK_EQ_MSG(0,
+		    host_ctl(host, out, sizeof(out), "config reload"), "%s",
+		    out);
 		ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "status"));
 		ATF_CHECK_EQ_MSG(i == 1,
 		    strstr(out, cause_words(CAUSE_NO_POLICIES)) != NULL, "%s",
@@ -237,7 +238,7 @@ TEST(reload_replaces_peer_in_full_list)
 	host_start(host);
 	write_peers("10.79.0.2");
 	ATF_CHECK_EQ_MSG(
-	    0, host_ctl(host, out, sizeof(out), "reload"), "%s", out);
+	    0, host_ctl(host, out, sizeof(out), "config reload"), "%s", out);
 	list = host_show(host, "status targets");
 	ATF_CHECK_EQ(CONF_PEERS_MAX, json_array_size(list));
 	json_decref(list);
@@ -259,7 +260,7 @@ TEST(valid_file_applies_without_restart)
 	    text, sizeof(text), "discovery: no\npeers: [%s]\n", c->address);
 	net_write_file(reload_file, text);
 	ATF_CHECK_EQ_MSG(
-	    0, host_ctl(pair.b, out, sizeof(out), "reload"), "%s", out);
+	    0, host_ctl(pair.b, out, sizeof(out), "config reload"), "%s", out);
 	NET_WAIT(host_connected(pair.b, c));
 	ATF_CHECK_EQ(engine, host_process(pair.b, "engine"));
 	ATF_CHECK(host_connected(pair.b, pair.a));
@@ -298,6 +299,6 @@ TEST(status_says_reload_or_restart_is_due)
 		    c++)
 			NET_WAIT(warns(pair.b, c) == (c == files[i].cause));
 	}
-	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
+	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "config reload"));
 	NET_WAIT(!warns(pair.b, CAUSE_RELOAD_DUE));
 }

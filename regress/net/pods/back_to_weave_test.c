@@ -189,7 +189,7 @@ claim(struct host *host)
 	char line[256];
 	int result;
 
-	snprintf(line, sizeof(line), "claim --weave-net %s/results",
+	snprintf(line, sizeof(line), "migrate claim --weave-net %s/results",
 	    host->directory);
 	net_enter(host->ns);
 	result = host_ctl(host, output, sizeof(output), line);
@@ -198,9 +198,10 @@ claim(struct host *host)
 }
 
 /*
- * "weavectl claim" tells Weave Net's router which addresses the pods have. If
- * the router had assigned such an address to a container that has ended, it now
- * assigns the address to the pod. The router's other assignments stay.
+ * "weavectl migrate claim" tells Weave Net's router which addresses the pods
+ * have. If the router had assigned such an address to a container that has
+ * ended, it now assigns the address to the pod. The router's other assignments
+ * stay.
  */
 TEST(claim_teaches_router_pod_addresses)
 {
@@ -226,9 +227,9 @@ TEST(claim_teaches_router_pod_addresses)
 
 /*
  * If Weave Net's router has already given a pod's address to a second pod,
- * "weavectl claim" fails and names both pods. If the container runtime has not
- * saved the CNI result of the second pod yet, weavectl finds that pod by the
- * name of its bridge port.
+ * "weavectl migrate claim" fails and names both pods. If the container runtime
+ * has not saved the CNI result of the second pod yet, weavectl finds that pod
+ * by the name of its bridge port.
  */
 TEST(claim_names_both_pods_of_a_duplicate)
 {
@@ -254,8 +255,8 @@ TEST(claim_names_both_pods_of_a_duplicate)
 
 /*
  * Weave Net's router has given the host itself an address that a pod already
- * uses. "weavectl claim" leaves the address to the host, and says that the pod
- * must be deleted.
+ * uses. "weavectl migrate claim" leaves the address to the host, and says that
+ * the pod must be deleted.
  */
 TEST(claim_leaves_host_address_to_host)
 {

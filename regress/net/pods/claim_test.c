@@ -231,7 +231,7 @@ TEST(used_address_is_refused_until_its_pod_ends)
 }
 
 /*
- * "weavectl claim" reads the runtime's cached results and learns which
+ * "weavectl migrate claim" reads the runtime's cached results and learns which
  * container has which address.
  */
 TEST(claim_reads_owners_from_cni_cache)
@@ -251,7 +251,7 @@ TEST(claim_reads_owners_from_cni_cache)
 	host_start(host);
 	snprintf(path, sizeof(path), "%s/weave-old-eth0", host->directory);
 	net_write_file(path, result);
-	snprintf(line, sizeof(line), "claim %s", host->directory);
+	snprintf(line, sizeof(line), "migrate claim %s", host->directory);
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(host, output, sizeof(output), line), "%s", output);
 	ATF_CHECK_STREQ(OLD " 10.32.0.2\n", output);
@@ -261,7 +261,7 @@ TEST(claim_reads_owners_from_cni_cache)
 	ATF_CHECK_STREQ(OLD, cni_text(rows, "0.ID"));
 	ATF_CHECK_STREQ("10.32.0.2/24", cni_text(rows, "0.Address"));
 	json_decref(rows);
-	host_ctl(host, output, sizeof(output), "claim /nonexistent");
+	host_ctl(host, output, sizeof(output), "migrate claim /nonexistent");
 	ATF_CHECK_MSG(strstr(output, "no directory") != NULL, "%s", output);
 	/*
 	 * After a restart the container still owns the address, even though its
@@ -275,7 +275,7 @@ TEST(claim_reads_owners_from_cni_cache)
 	ATF_CHECK_EQ(0, cni_run(&call)->status);
 	ATF_CHECK(!has_row(host, OLD, "10.32.0.2/24"));
 	/* An error names the directory that cannot be read. */
-	snprintf(line, sizeof(line), "claim %s", path);
+	snprintf(line, sizeof(line), "migrate claim %s", path);
 	ATF_CHECK_EQ(1, host_ctl(host, output, sizeof(output), line));
 	ATF_CHECK_MSG(strstr(output, path) != NULL, "%s", output);
 }
@@ -292,7 +292,8 @@ TEST(claim_knows_a_pod_behind_multus)
 	    "{\"kind\":\"cniCacheV1\",\"containerId\":\"" OLD "\","
 	    "\"ifName\":\"eth0\",\"networkName\":\"multus-cni-network\","
 	    "\"result\":{\"ips\":[{\"address\":\"10.32.0.2/24\"}]}}");
-	ATF_CHECK_EQ(0, weavectl_format(host, "claim %s", host->directory));
+	ATF_CHECK_EQ(
+	    0, weavectl_format(host, "migrate claim %s", host->directory));
 	ATF_CHECK_STREQ(OLD " 10.32.0.2\n", printed);
 }
 

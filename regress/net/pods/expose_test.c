@@ -171,7 +171,7 @@ TEST(reload_does_not_undo_hide)
 		_exit(weavectl_status);
 	}
 	for (int i = 0; i < 20; i++) {
-		weavectl_line(pair.a, "reload");
+		weavectl_line(pair.a, "config reload");
 		ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 		net_pause();
 	}
@@ -363,7 +363,7 @@ TEST(no_masq_local_shows_client_to_local_pods)
 	NET_WAIT(sees(pair.y, outside, y, ADDRESS));
 
 	net_write_file(conf_file, "no-masq-local: yes\n");
-	weavectl_line(pair.a, "reload");
+	weavectl_line(pair.a, "config reload");
 	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	NET_WAIT(sees(pair.x, outside, x, outside->address));
 	/*
@@ -379,7 +379,7 @@ TEST(no_masq_local_shows_client_to_local_pods)
 	NET_WAIT(sees(pair.x, outside, other, outside->address));
 
 	net_write_file(conf_file, "no-masq-local: no\n");
-	weavectl_line(pair.a, "reload");
+	weavectl_line(pair.a, "config reload");
 	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	NET_WAIT(sees(pair.x, outside, other, ADDRESS));
 }

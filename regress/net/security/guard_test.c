@@ -86,7 +86,7 @@ restart(const char *guard)
 TEST(status_and_metrics_show_refusals)
 {
 	static const char *const commands[] = {
-	    "status", "policy", "compliance"};
+	    "status", "policy", "config compliance"};
 
 	begin("metrics", "127.0.0.1:6782");
 	for (size_t i = 0; i < 2; i++)
@@ -99,12 +99,12 @@ TEST(status_and_metrics_show_refusals)
 		"ping -qLc1 -W1 -Mdont -s3000 ff02::1%%eth0 >/dev/null 2>&1") ==
 	    0);
 	ATF_CHECK_MSG(
-	    !exits_saying(host, "guard", 0, "Refused"), "%s", printed);
+	    !exits_saying(host, "pod guard", 0, "Refused"), "%s", printed);
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	ATF_CHECK_EQ(1, guarded_number(host, "shop/web", "Refused.address"));
 	ATF_CHECK_EQ(0, guarded_number(host, "shop/db", "Refused.address"));
-	ATF_CHECK(exits_saying(host, "guard", 0, "shop/web") &&
-	    exits_saying(host, "guard", 0, "posed as " OTHER));
+	ATF_CHECK(exits_saying(host, "pod guard", 0, "shop/web") &&
+	    exits_saying(host, "pod guard", 0, "posed as " OTHER));
 	NET_WAIT(host_log_has(host, "frames of pod shop/web"));
 	NET_WAIT(
 	    web_metric(web_get(host, "127.0.0.1:6782", "/metrics"),
@@ -249,7 +249,8 @@ TEST(running_pods_are_adopted)
 	restart("yes");
 	ATF_CHECK(!guarded_poses(old, OTHER, db));
 	ATF_CHECK(guarded_poses(machine, OTHER, db) && is("vnet0", "foreign"));
-	ATF_CHECK(exits_saying(host, "guard", 0, "weaved did not attach it"));
+	ATF_CHECK(
+	    exits_saying(host, "pod guard", 0, "weaved did not attach it"));
 	/* A pod has no address if it has given it to its virtual machine. */
 	net_run(host->ns,
 	    "ip link add vethwepl1234567 master weave type veth peer name eth0 netns %s",
@@ -274,10 +275,10 @@ TEST(reload_switches_guard)
 	web = other_pod("vethwepl0123456", "10.32.0.50");
 	db = other_pod("vethwepl1234567", "10.32.0.51");
 	net_write_file(path, "guard: yes\n");
-	ATF_REQUIRE_EQ(0, weavectl(host, "reload"));
+	ATF_REQUIRE_EQ(0, weavectl(host, "config reload"));
 	NET_WAIT(!guarded_poses(web, OTHER, db));
 	net_write_file(path, "guard: no\n");
-	ATF_REQUIRE_EQ(0, weavectl(host, "reload"));
+	ATF_REQUIRE_EQ(0, weavectl(host, "config reload"));
 	NET_WAIT(guarded_poses(web, OTHER, db));
 }
 
@@ -308,7 +309,8 @@ TEST(exemption_granted_while_off_holds)
 	    weavectl_format(host, "attach --no-guard 10.32.0.60/24 %s",
 		cni_netns(attached->ns)));
 	ATF_CHECK(guarded_poses(attached, OTHER, db));
-	ATF_CHECK(exits_saying(host, "guard", 0, "on for 2 of this host's 4"));
+	ATF_CHECK(
+	    exits_saying(host, "pod guard", 0, "on for 2 of this host's 4"));
 	ATF_CHECK(weavectl(host, "attach --no-guard") != 0);
 }
 
@@ -353,7 +355,8 @@ TEST(namespace_annotation_exempts_pods)
 	    "[\"K8S_POD_NAME\", \"old\"]], "
 	    "\"result\": {\"ips\": [{\"address\": \"10.32.0.50/24\"}]}}");
 	ATF_REQUIRE_EQ_MSG(0,
-	    weavectl_format(host, "claim %s", host->directory), "%s", printed);
+	    weavectl_format(host, "migrate claim %s", host->directory), "%s",
+	    printed);
 	NET_WAIT(guarded_poses(old, OTHER, db));
 	/* The exception holds while the API server is away. */
 	kubeapi_pause(api);
@@ -458,7 +461,7 @@ TEST(hairpin_to_own_service_passes)
 	NET_WAIT(pod_pings(web, &service, 56));
 	NET_WAIT(pod_pings(db, &service, 56));
 	ATF_CHECK_MSG(
-	    !exits_saying(host, "guard", 0, "Refused"), "%s", printed);
+	    !exits_saying(host, "pod guard", 0, "Refused"), "%s", printed);
 }
 
 /* A later plugin changes the MAC address; the runtime's CHECK confirms it. */
@@ -545,7 +548,7 @@ TEST(pod_gets_usual_link_local_address)
 		->status);
 	NET_WAIT(net_try(pod->ns, ping) == 0);
 	ATF_CHECK_MSG(
-	    !exits_saying(host, "guard", 0, "Refused"), "%s", printed);
+	    !exits_saying(host, "pod guard", 0, "Refused"), "%s", printed);
 	net_run(pod->ns,
 	    "ip link set eth0 down && sysctl -qw net.ipv6.conf.eth0.addr_gen_mode=3 && "
 	    "ip link set eth0 up");
@@ -557,7 +560,7 @@ TEST(pod_gets_usual_link_local_address)
 	ATF_CHECK_EQ(0, guarded_number(host, "random", "Refused.address"));
 	ATF_CHECK_EQ(0, guarded_number(host, "random", "Refused.neighbour"));
 	ATF_CHECK_MSG(
-	    !exits_saying(host, "guard", 0, "posed as"), "%s", printed);
+	    !exits_saying(host, "pod guard", 0, "posed as"), "%s", printed);
 }
 
 /* A pod with the bridge's MAC address could pose as the host. */

@@ -103,7 +103,7 @@ password_change(struct host *host, const char *password)
 	snprintf(path, sizeof(path), "%s/password", host->directory);
 	snprintf(text, sizeof(text), "%s\n", password);
 	net_write_file(path, text);
-	ATF_REQUIRE_EQ(0, host_ctl(host, buf, sizeof(buf), "reload"));
+	ATF_REQUIRE_EQ(0, host_ctl(host, buf, sizeof(buf), "config reload"));
 	NET_WAIT(host_log_has(host, "the key made from the password is ready"));
 }
 

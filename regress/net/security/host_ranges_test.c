@@ -35,8 +35,8 @@ edit(const char *script)
 {
 	net_run(one->ns, "sed -i '%s' %s", script, file);
 	for (struct host *host = one; host <= three; host++)
-		ATF_REQUIRE_EQ(
-		    0, host_ctl(host, printed, sizeof(printed), "reload"));
+		ATF_REQUIRE_EQ(0,
+		    host_ctl(host, printed, sizeof(printed), "config reload"));
 }
 
 /* The hosts 1 and 3 dial host 2. Only the first "ranged" have the setting. */
@@ -103,8 +103,8 @@ TEST(ranges_work_through_relay)
 	NET_WAIT(pod_pings(a, c, 4000));
 	NET_WAIT(pod_sends_group(a, c, "255.255.255.255", 100));
 	ATF_CHECK(says(one, "doctor 10.32.3.0", "belongs to"));
-	ATF_CHECK(says(one, "compliance", "3 in force, 1 of this host"));
-	ATF_CHECK(says(one, "-j compliance", "\"HostRanges\""));
+	ATF_CHECK(says(one, "config compliance", "3 in force, 1 of this host"));
+	ATF_CHECK(says(one, "-j config compliance", "\"HostRanges\""));
 	REFUSES(one, "ip claim x 10.32.2.9/12", ADDRESS_NOT_ASSIGNED);
 	REFUSES(one, "rmpeer 5a:00:00:00:00:09", IPAM_ASSIGNED);
 	/* A new engine gets the table in force, not an unfinished one. */
@@ -237,7 +237,7 @@ TEST(edited_ranges_take_effect)
 	NET_WAIT(pings(a->ns, "192.168.5.1"));
 	ATF_CHECK(!SAYS(one, RANGES_NO_OWNER));
 	net_run(one->ns, "mv %s %s.away", file, file);
-	host_ctl(one, printed, sizeof(printed), "reload");
+	host_ctl(one, printed, sizeof(printed), "config reload");
 	ATF_CHECK(SAYS(one, RANGES_UNREAD));
 	NET_WAIT(pod_pings(a, b, 56));
 	net_run(one->ns, "mv %s.away %s", file, file);

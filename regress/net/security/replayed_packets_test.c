@@ -105,7 +105,7 @@ TEST(replay_on_next_connection_is_dropped)
 static uint64_t
 replay_epoch(struct host *host)
 {
-	json_t *rows = host_show(host, "status keys");
+	json_t *rows = host_show(host, "peer sessions");
 	uint64_t epoch = (uint64_t)json_integer_value(
 	    json_object_get(json_array_get(rows, 0), "Epoch"));
 

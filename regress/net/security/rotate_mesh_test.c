@@ -462,7 +462,8 @@ TEST(rotation_follows_manual_replacement)
 	for (size_t i = 0; i < 2; i++) {
 		net_write_file(path_of(hosts[i], "password"), NEW "\n");
 		ATF_REQUIRE_EQ_MSG(0,
-		    host_ctl(hosts[i], out, sizeof(out), "reload"), "%s", out);
+		    host_ctl(hosts[i], out, sizeof(out), "config reload"), "%s",
+		    out);
 	}
 	for (size_t i = 0; i < 2; i++)
 		NET_WAIT(host_log_has(hosts[i],

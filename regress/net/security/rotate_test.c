@@ -277,7 +277,7 @@ authenticated_by(struct host *host, const char *which)
 	char word[32];
 
 	snprintf(word, sizeof(word), " password=%s ", which);
-	return host_ctl(host, out, sizeof(out), "status keys") == 0 &&
+	return host_ctl(host, out, sizeof(out), "peer sessions") == 0 &&
 	    strstr(out, word) != NULL;
 }
 

@@ -1,6 +1,6 @@
 /*
- * "weavectl status keys" on two hosts that renew their keys every few seconds,
- * and on hosts without a password.
+ * "weavectl peer sessions" on two hosts that renew their keys every few
+ * seconds, and on hosts without a password.
  */
 #include <string.h>
 
@@ -14,7 +14,7 @@ static bool output_keys_text(struct host *, const char *, const char *);
 static uint64_t
 keys_number(struct host *host, const char *key)
 {
-	json_t *rows = host_show(host, "status keys");
+	json_t *rows = host_show(host, "peer sessions");
 	json_t *value = json_object_get(json_array_get(rows, 0), key);
 	uint64_t number = (uint64_t)json_integer_value(value);
 
@@ -26,7 +26,7 @@ keys_number(struct host *host, const char *key)
 static bool
 output_keys_text(struct host *host, const char *key, const char *expected)
 {
-	json_t *rows = host_show(host, "status keys");
+	json_t *rows = host_show(host, "peer sessions");
 	const char *text =
 	    json_string_value(json_object_get(json_array_get(rows, 0), key));
 	bool same = text != NULL && strcmp(text, expected) == 0;
@@ -66,7 +66,7 @@ TEST(status_shows_renewed_keys)
 	NET_WAIT(pod_sends_udp(pair.y, pair.x, 100));
 	NET_WAIT(keys_number(pair.b, "KeyPackets") > 0);
 	ATF_CHECK(keys_number(pair.b, "NextRekey") <= 3);
-	ATF_REQUIRE_EQ(0, host_ctl(pair.b, buf, sizeof(buf), "status keys"));
+	ATF_REQUIRE_EQ(0, host_ctl(pair.b, buf, sizeof(buf), "peer sessions"));
 	ATF_CHECK_MSG(strstr(buf, " exchange=cpace epoch=") != NULL, "%s", buf);
 }
 
@@ -103,7 +103,7 @@ TEST(status_shows_unencrypted_connection)
 	char buf[4096];
 
 	pair_start(&pair, PAIR_MTU);
-	ATF_REQUIRE_EQ(0, host_ctl(pair.a, buf, sizeof(buf), "status keys"));
+	ATF_REQUIRE_EQ(0, host_ctl(pair.a, buf, sizeof(buf), "peer sessions"));
 	ATF_CHECK_MSG(
 	    strstr(buf, "protocol=2 unencrypted\n") != NULL, "%s", buf);
 }

@@ -493,7 +493,7 @@ fault_mtu(size_t i)
 	net_run(net->hosts[i].ns, "ip link set u0 mtu %d",
 	    random() % 2 == 0 ? 1500 : 9000);
 	write_mtu(i, 1376 - 100 * (int)(random() % 4));
-	weavectl_require(&net->hosts[i], "reload");
+	weavectl_require(&net->hosts[i], "config reload");
 	if (net->pods[i].mtu < mtus[i])
 		fault_reuse(i);
 }

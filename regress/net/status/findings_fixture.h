@@ -179,7 +179,7 @@ begin(const struct fault *fault)
 		    "cd %s && for n in 1 2; do %s -s $n/ctl ip range 10.32.$n.0/24; done >ranges",
 		    net->directory, net_program("weavectl"));
 	for (struct host *host = a; scene == RANGES && host <= b; host++)
-		weavectl_await(host, "reload");
+		weavectl_await(host, "config reload");
 	if (running > 1)
 		NET_WAIT(
 		    host_connections(b, "established", NULL) == running - 1);

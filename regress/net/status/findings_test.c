@@ -46,7 +46,7 @@ reload_with(struct host *host, const char *password)
 {
 	snprintf(out, sizeof(out), "%s/password", host->directory);
 	net_write_file(out, password);
-	weavectl_await(host, "reload");
+	weavectl_await(host, "config reload");
 }
 
 static void
@@ -132,7 +132,8 @@ static void
 reload_after(bool on)
 {
 	if (!on)
-		ATF_REQUIRE_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+		ATF_REQUIRE_EQ(
+		    0, host_ctl(a, out, sizeof(out), "config reload"));
 }
 
 static void
@@ -625,12 +626,12 @@ attachment_fails(bool on)
 /* A reload refuses such a file, so the daemon must start with it. */
 #define CORRUPT(command) \
 	{"cp ../ranges good && " command, "cp good ../ranges"}, .stopped = true
-#define EDIT(command)                                              \
-	{"cp ../ranges good && " command " && { ctl reload; :; }", \
-	    "cp good ../ranges && ctl reload"}
+#define EDIT(command)                                                     \
+	{"cp ../ranges good && " command " && { ctl config reload; :; }", \
+	    "cp good ../ranges && ctl config reload"}
 #define UNOWNED_RANGE(ping)                  \
 	{"ctl expose 10.32.1.1/16 && " ping, \
-	    "ctl ip range 192.168.5.0/24 >>../ranges && ctl reload"}
+	    "ctl ip range 192.168.5.0/24 >>../ranges && ctl config reload"}
 #define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
 #define READY(status, message)                                                  \
 	"{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"" status \
@@ -783,7 +784,7 @@ static const struct fault faults[] = {
 	.note = true},
     {"password_kept", CAUSE_PASSWORD_KEPT, ALONE,
 	.shell = {"cp password good && echo your-strong-password-here >password "
-	    "&& { ctl reload; :; }", "cp good password && ctl reload"}},
+	    "&& { ctl config reload; :; }", "cp good password && ctl config reload"}},
     {"read_only", CAUSE_STATE_READ_ONLY, ALONE, .change = state_is_read_only,
 	.stopped = true},
     {"listen_lost", CAUSE_LISTEN_LOST, ALONE, "listen=10.77.0.1",
@@ -822,7 +823,7 @@ static const struct fault faults[] = {
 	    "&& ! ctl -w 1 ip allocate z 10.32.7.0/30", "ctl ip release y"}},
     {"no_address_in_ranges", CAUSE_NO_ADDRESS, RANGES,
 	.shell = {"! ctl -w 1 ip allocate x 10.32.7.0/24",
-	    "ctl ip range 10.32.7.0/24 >>../ranges && ctl reload"}},
+	    "ctl ip range 10.32.7.0/24 >>../ranges && ctl config reload"}},
     {"not_attached", CAUSE_NOT_ATTACHED, ALONE, RANGE,
 	.change = attachment_fails},
     {"path_loses", CAUSE_PATH_LOSES, PAIR, .change = link_loses,
@@ -841,7 +842,7 @@ static const struct fault faults[] = {
     {"identity_stale", CAUSE_IDENTITY_STALE, ALONE,
 	.shell = {"mv state/host-key key", "mv key state/host-key"}},
     {"ranges_stale", CAUSE_RELOAD_DUE, RANGES,
-	.shell = {"ctl ip range 10.32.7.0/24 >>../ranges", "ctl reload"}},
+	.shell = {"ctl ip range 10.32.7.0/24 >>../ranges", "ctl config reload"}},
     {"ranges_unread", CAUSE_RANGES_UNREAD, RANGES, .shell = EDIT("rm ../ranges")},
     {"ranges_too_many", CAUSE_RANGES_TOO_MANY, RANGES,
 	.shell = CORRUPT("awk 'NR == 1 { for (i = 0; i < 17000; i++) "

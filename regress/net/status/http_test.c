@@ -265,15 +265,15 @@ TEST(reload_moves_endpoints)
 	 */
 	net_write_file(file, "status: " METRICS "\nmetrics: :6784\n");
 	ATF_CHECK_EQ_MSG(
-	    0, host_ctl(pair.b, out, sizeof(out), "reload"), "%s", out);
+	    0, host_ctl(pair.b, out, sizeof(out), "config reload"), "%s", out);
 	NET_WAIT(web_get(pair.b, "127.0.0.2:6784", "/metrics")->status == 200);
 	net_write_file(file, "status: " METRICS "\nmetrics: " STATUS "\n");
 	ATF_CHECK_EQ_MSG(
-	    0, host_ctl(pair.b, out, sizeof(out), "reload"), "%s", out);
+	    0, host_ctl(pair.b, out, sizeof(out), "config reload"), "%s", out);
 	NET_WAIT(web_get(pair.b, "127.0.0.2:6784", "/metrics")->status == 0);
 	NET_WAIT(web_get(pair.b, STATUS, "/metrics")->status == 200);
 	net_write_file(file, "status: " METRICS "\nmetrics: 192.0.2.1:80\n");
-	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "reload"));
+	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "config reload"));
 	ATF_CHECK_MSG(strstr(out, "metrics 192.0.2.1:80") != NULL, "%s", out);
 	ATF_CHECK_EQ(200, web_get(pair.b, STATUS, "/metrics")->status);
 	ATF_CHECK_EQ(http, host_process(pair.b, "http"));

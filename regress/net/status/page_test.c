@@ -404,7 +404,7 @@ TEST(page_follows_mesh_changes)
 	NET_WAIT(strstr(web_get(a, ADDRESS, "/status")->body,
 		     "Warning: 1 unreachable host owns") != NULL);
 	/* Check the audit of the only connection that is left. */
-	ATF_REQUIRE((audit = host_show(a, "compliance")) != NULL);
+	ATF_REQUIRE((audit = host_show(a, "config compliance")) != NULL);
 	peer = json_array_get(json_object_get(audit, "Peers"), 0);
 	ATF_CHECK(json_is_true(json_object_get(peer, "Encrypted")));
 	ATF_CHECK_EQ(256, json_integer_value(json_object_get(peer, "KeyBits")));
@@ -412,7 +412,7 @@ TEST(page_follows_mesh_changes)
 	    json_array_get(json_object_get(audit, "Passwords"), 0),
 	    "Written")));
 	json_decref(audit);
-	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "compliance"));
+	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "config compliance"));
 	ATF_CHECK_MSG(strstr(out, "PBKDF2-HMAC-SHA256, 600000 rounds") != NULL,
 	    "%s", out);
 }

@@ -64,7 +64,8 @@ TEST(stalled_log_drops_lines_and_counts_them)
 	restart_peer();
 	cni_pod(sick, "new");
 	for (int i = 0; i < 300; i++)
-		ATF_REQUIRE_EQ(0, host_ctl(sick, out, sizeof(out), "reload"));
+		ATF_REQUIRE_EQ(
+		    0, host_ctl(sick, out, sizeof(out), "config reload"));
 	NET_WAIT(warns(CAUSE_LOG_STALLED));
 	ATF_CHECK_EQ(200, healthz());
 	stalls_log(false);
@@ -83,7 +84,7 @@ TEST(frozen_disk_delays_only_what_must_be_saved)
 	stalls_disk(STALLS_FROZEN);
 	ATF_CHECK(host_ctl(sick, out, sizeof(out), "peer add 10.77.0.99") != 0);
 	ATF_CHECK_MSG(strstr(out, "may still be made") != NULL, "%s", out);
-	ATF_CHECK_EQ(0, host_ctl(sick, out, sizeof(out), "reload"));
+	ATF_CHECK_EQ(0, host_ctl(sick, out, sizeof(out), "config reload"));
 	NET_WAIT(warns(CAUSE_STATE_STALLED));
 	ATF_CHECK_MSG(strstr(out, "/disk/state") != NULL, "%s", out);
 	ATF_CHECK(host_ctl(sick, out, sizeof(out), "-w 1 ip allocate x") != 0);
@@ -120,7 +121,7 @@ TEST(reload_waits_for_the_write_of_an_earlier_one)
 	    sick->directory);
 	stalls_disk(STALLS_FROZEN);
 	for (int i = 0; i < 2; i++) {
-		host_ctl(sick, out, sizeof(out), "-w 1 reload");
+		host_ctl(sick, out, sizeof(out), "-w 1 config reload");
 		ATF_REQUIRE_MSG(
 		    strstr(out, "may still be made") != NULL, "%s", out);
 	}

@@ -172,7 +172,8 @@ TEST(restarts_leave_no_stale_state)
 	ATF_REQUIRE(kill(netcfg, SIGKILL) == 0);
 	NET_WAIT(!process_alive(netcfg));
 	NET_WAIT(host_process(pair.a, "netcfg") != 0);
-	ATF_CHECK_EQ(0, host_ctl(pair.a, output, sizeof(output), "reload"));
+	ATF_CHECK_EQ(
+	    0, host_ctl(pair.a, output, sizeof(output), "config reload"));
 	NET_WAIT(pings_fast(&pair));
 
 	host_kill(pair.a, SIGKILL);

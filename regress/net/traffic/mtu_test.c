@@ -293,7 +293,8 @@ TEST(fragments_arrive_after_lower_mtu)
 	net_run(pair.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=1");
 	near = start_with_pods(&pair);
 	net_write_file(file, "mtu: 1300\n");
-	ATF_REQUIRE_EQ(0, host_ctl(pair.a, (char[256]){0}, 256, "reload"));
+	ATF_REQUIRE_EQ(
+	    0, host_ctl(pair.a, (char[256]){0}, 256, "config reload"));
 	NET_WAIT(doctor_notes(pair.b, "but 1300 on"));
 	new = cni_pod(pair.a, "new");
 	ATF_CHECK(has_mtu(new->ns, "eth0", 1300));

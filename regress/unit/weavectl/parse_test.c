@@ -73,16 +73,6 @@ static const struct {
     {"ip ls", "ip list", NULL},
     {"policy show", "policy status", NULL},
     {"config", "config show", NULL},
-    /* The unit, the chart and kubectl weave of 0.10.0 run these. */
-    {"reload", "config reload", NULL},
-    {"claim", "migrate claim", NULL},
-    {"claim --weave-net", "migrate claim", NULL},
-    {"status keys", "peer sessions", NULL},
-    {"rotate-key status", "password status", NULL},
-    {"rotate-key finish", "password finish", NULL},
-    {"flows", "policy flows", NULL},
-    {"compliance", "config compliance", NULL},
-    {"guard", "pod guard", NULL},
     {"ping host2", "doctor", NULL},
     {"dns add db 10.32.0.7", "dns add", NULL},
     {"migrate claim --weave-net", "migrate claim", NULL},
@@ -226,6 +216,8 @@ TEST(password_comes_from_file_or_stdin)
 	    {"password stage -", empty},
 	    {"password stage --file -", empty},
 	    {"password stage --file=-", empty},
+	    {"rotate-key finish",
+		"password rotate: unexpected argument: finish"},
 	    {"rotate-key abort", "password rotate: unexpected argument: abort"},
 	};
 	char error[ROTATE_ERROR_MAX];
