@@ -14,9 +14,8 @@ import sys
 
 import yaml
 
-# These repeated WeavedWarning; CHANGES.md has the upgrade step.
-WITHDRAWN = re.compile(r'alerts: Weaved(PeerDown|LaneAtLimit|AddressesUnreachable|AllocationsWait|'
-                       r'AddressConflict|PodFloods|PoliciesOutdated)\b')
+# Names that are gone on purpose, as "alerts: NAME"; CHANGES.md has the upgrade step.
+WITHDRAWN = set()
 LACKS_ARGUMENT = re.compile('is missing|is not running|use one of --')
 
 
@@ -99,7 +98,7 @@ def main():
         if not present:
             sys.exit(f'found no {kind.__name__} of today')
         lost += [f'{kind.__name__}: {name}' for name in former - present]
-    sys.exit('\n'.join(sorted(name for name in lost if not WITHDRAWN.match(name))) or 0)
+    sys.exit('\n'.join(sorted(set(lost) - WITHDRAWN)) or 0)
 
 
 main()

@@ -14,14 +14,11 @@ no_public_name_of_the_release_is_gone_body() {
 }
 
 # Runs a function of the release's own test of its guides, with today's programs.
-# That test checks the guides' results by spellings that no guide has. A
-# gateway to a LAN takes the step of CHANGES.md.
+# That test checks the guides' results by spellings that no guide has.
 released() {		# test; function
 	find_release
 	WEAVED_SRCDIR=$release
-	sed "s/weavectl hosts range/weavectl ip range/; s/weavectl hosts /weavectl peer keys /
-	    s/'evict /'peer evict /
-	    /follow hosts 'Reach a LAN'/a holds host1 'weavectl ip expose --gateway 10.32.0.100/12'" \
+	sed -E 's/(weavectl( -j)?) (reload|compliance)/\1 config \3/' \
 	    "$release/regress/etc/$1_test.sh" >released.sh
 	# shellcheck source=/dev/null
 	. ./released.sh

@@ -25,6 +25,5 @@ release_build(const char *commit)
 bool
 release_key_is_dropped(const char *key)
 {
-	return strcmp(key, "Warning") == 0 ||
-	    strcmp(key, "WarningNumbers") == 0 || strcmp(key, "Notes") == 0;
+	return strcmp(key, "Defaults") == 0;
 }

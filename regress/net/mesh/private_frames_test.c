@@ -276,7 +276,6 @@ released_relay_and_receiver_lose_nothing(const char *commit)
 }
 RELEASES(RELEASE_CASE, released_relay_and_receiver_lose_nothing)
 
-/* That sender floods, so the hub must pass its frames on. */
 static void
 released_sender_loses_nothing(const char *commit)
 {
@@ -287,5 +286,6 @@ released_sender_loses_nothing(const char *commit)
 	start(right);
 	flow = private_open(x, y->ns, y->address);
 	private_require(&flow, BURST);
+	check_unread();
 }
 RELEASES(RELEASE_CASE, released_sender_loses_nothing)
