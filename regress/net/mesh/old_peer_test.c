@@ -25,12 +25,12 @@ dialled_by(const char *version)
 
 TEST(old_peer_is_refused_with_the_upgrade_step)
 {
-	struct host *host = dialled_by("0.9.0+1a2b3c4d");
+	struct host *host = dialled_by("0.10.0+1a2b3c4d");
 
-	NET_WAIT(says(host, "status", "weaved 0.9.0+1a2b3c4d"));
+	NET_WAIT(says(host, "status", "weaved 0.10.0+1a2b3c4d"));
 	ATF_CHECK_MSG(strncmp(printed, "Warning: ", 9) == 0, "%s", printed);
 	ATF_CHECK_MSG(
-	    strstr(printed, "upgraded to 0.10.0 first") != NULL, "%s", printed);
+	    strstr(printed, "upgraded to 0.11.0 first") != NULL, "%s", printed);
 	ATF_CHECK(host_has_cause(host, CAUSE_PEER_TOO_OLD));
 	ATF_CHECK(!says(host, "peer topology", "member"));
 }

@@ -47,11 +47,6 @@ static const struct {
     [KEY_RANGE6] = {"Range6", false},
     [KEY_SEALED_ONLY] = {"SealedOnly", false}};
 
-/* Each weaved has these abilities, but 0.10.0 uses only those that we name. */
-static const char *const abilities[] = {
-    "Probe", "SleeveExtended", "SleevePings"};
-#define ABILITIES (sizeof(abilities) / sizeof(abilities[0]))
-
 struct values {
 	bool present[KEYS];
 	char text[KEYS][VALUE_MAX];
@@ -252,7 +247,7 @@ count_keys(const struct features *features)
 		if (optional[i])
 			count++;
 	if (features_weaved(features))
-		count += 1 + ABILITIES;
+		count++;
 	return count;
 }
 
@@ -272,13 +267,8 @@ put_map(struct gob_encoder *enc, const struct features *features)
 		put_number(enc, KEY_SHORT_ID, features->short_id);
 	if (features->has_overlays)
 		put_text(enc, KEY_OVERLAYS, features->overlays);
-	if (features_weaved(features)) {
+	if (features_weaved(features))
 		put_text(enc, KEY_WEAVED, features->software);
-		for (size_t i = 0; i < ABILITIES; i++) {
-			gob_encode_text(enc, abilities[i]);
-			gob_encode_text(enc, "true");
-		}
-	}
 	if (features->range.len != 0)
 		put_text(enc, KEY_RANGE, subnet_format(features->range, range));
 	if (features->range6.family != 0)

@@ -94,10 +94,6 @@ TEST(features_survive_round_trip)
 	ATF_REQUIRE(len > 0);
 	ATF_REQUIRE(features_decode(buf, len, &out, cause, sizeof(cause)));
 	ATF_CHECK(memcmp(&in, &out, sizeof(in)) == 0);
-	/* Without these keys, 0.10.0 would send no probes and no pings. */
-	ATF_CHECK(memmem(buf, len, "Probe", 5) != NULL);
-	ATF_CHECK(memmem(buf, len, "SleeveExtended", 14) != NULL);
-	ATF_CHECK(memmem(buf, len, "SleevePings", 11) != NULL);
 	ATF_CHECK_EQ(features_encode(&in, buf, len - 1), 0);
 	for (size_t n = 0; n < len; n++)
 		ATF_CHECK(!features_decode(buf, n, &out, cause, sizeof(cause)));
