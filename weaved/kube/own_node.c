@@ -137,7 +137,6 @@ scope_is_due(void)
 
 	return own != NULL &&
 	    (own->scope != scope ||
-		own->covers_first != (scope != SCOPE_POD_TO_POD) ||
 		own->covers_further != encryption_scope_covers_further() ||
 		strcmp(own->exempt, encryption_scope_exempt_ports()) != 0);
 }
@@ -169,8 +168,8 @@ add_scope(char list[ANNOTATIONS_MAX])
 
 	add_annotation(list, NODE_SCOPE_ANNOTATION,
 	    scope == SCOPE_POD_TO_POD ? NULL : ctl_scope_name(scope));
-	add_annotation(list, NODE_COVERS_ANNOTATION,
-	    scope == SCOPE_POD_TO_POD ? NULL : NODE_COVERS_FIRST);
+	/* Only 0.11.0 writes this one, and an uninstall must not leave it. */
+	add_annotation(list, "weaved/encryption-address", NULL);
 	add_annotation(list, NODE_FURTHER_ANNOTATION,
 	    encryption_scope_covers_further() ? "yes" : NULL);
 	add_annotation(

@@ -595,6 +595,7 @@ serve_patch(struct talk *talk, const char *name)
 		annotate(patch, "weaved/host", node->host, sizeof(node->host));
 		annotate(patch, "weaved/encryption-scope", node->scope,
 		    sizeof(node->scope));
+		/* 0.11.0 repeats its patch until it sees this one. */
 		annotate(patch, "weaved/encryption-address", node->covers,
 		    sizeof(node->covers));
 		annotate(patch, "weaved/encryption-exempt-ports", node->exempt,

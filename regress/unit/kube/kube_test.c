@@ -3,9 +3,7 @@
 #include "weaved/kube/core/nodes.h"
 
 #define BRIDGE "'" NODE_BRIDGE_ANNOTATION "':'10.32.0.1'"
-#define SCOPE                                                                \
-	"'" NODE_SCOPE_ANNOTATION "':'pod-to-node','" NODE_COVERS_ANNOTATION \
-	"':'" NODE_COVERS_FIRST "'"
+#define SCOPE "'" NODE_SCOPE_ANNOTATION "':'pod-to-node'"
 #define OWN_NODE_HAS(annotations) \
 	"{'type':'MODIFIED','object':" NODE("own", 0, annotations) "}\n"
 

@@ -1,8 +1,7 @@
 /*
  * The saved record of flows, as lines of JSON:
  *
- *	{"Version": 1, "Since": TIME, "Lost": 0, "LostAt": 0, "Ends": N,
- *	    "Id": N, "Losses": {...}}
+ *	{"Version": 1, "Since": TIME, "Ends": N, "Id": N, "Losses": {...}}
  *	[SHOWN, POD]		for each end; see struct end
  *	[CLIENT, SERVER, CLIENT-FURTHER, SERVER-FURTHER, PROTOCOL, PORT, PASSED,
  *	    FIRST, LAST, CLIENT-ADDRESS, SERVER-ADDRESS,
@@ -12,8 +11,7 @@
  * CLIENT and SERVER count the ends from 0. LOW and HIGH are empty unless the
  * flow has a range of addresses in one zone. Format 4 lacks the fields from
  * "Id" on, and from END-PORT on. It has an end for each address, and Lost and
- * LostAt in place of Losses. We write these two as 0, because the reader of
- * 0.10.0 refuses a record without them.
+ * LostAt in place of Losses.
  *
  * A node's text is such a record, followed by further ones with only the flows
  * and losses that have changed since. So the text grows only at its end.
@@ -127,7 +125,7 @@ save_record(
 	struct end *end;
 
 	fprintf(file,
-	    "{\"Version\":1,\"Since\":%lld,\"Lost\":0,\"LostAt\":0,\"Ends\":%zu,\"Id\":%u,\"Losses\":",
+	    "{\"Version\":1,\"Since\":%lld,\"Ends\":%zu,\"Id\":%u,\"Losses\":",
 	    (long long)flows->since, nends, flows->id);
 	json_dumpf(losses, file, JSON_COMPACT);
 	fputs("}\n", file);
