@@ -179,7 +179,7 @@ trial_is_printed_as_by_weavectl_body() {
 
 try_warns_that_a_deny_refuses_connections_to_itself_body() {
 	cluster
-	jq -n '{apiVersion: "policy.networking.k8s.io/v1alpha2", kind: "ClusterNetworkPolicy",
+	jq -n '{apiVersion: "policy.networking.k8s.io/v1beta1", kind: "ClusterNetworkPolicy",
 	    metadata: {name: "c"}, spec: {ingress: [{action: "Deny"}]}}' >c.json
 	weave_says 1 '^warning: a Deny also refuses' policy try -f c.json
 	change c.json '.spec.ingress[0].action = "Pass"'

@@ -2,8 +2,6 @@
  * Most clusters lack ClusterNetworkPolicies, and then answer 404 for them. But
  * so can a server that is starting. The definition tells the two apart.
  */
-#include <string.h>
-
 #include "weaved/kube/api/watch_loop.h"
 #include "weaved/kube/tier_definition.h"
 
@@ -25,22 +23,11 @@ list_end(void *store)
 	definition.exists = definition.listed;
 }
 
-/* A definition with only other versions than ours has nothing for us. */
+/* The versions do not matter: policies that we cannot read still exist. */
 static enum watch_result
 list_put(void *store, const json_t *object)
 {
-	const json_t *versions = json_object_get(
-	    json_object_get(object, "status"), "storedVersions");
-
-	definition.listed = false;
-	for (size_t i = 0; i < json_array_size(versions); i++) {
-		const char *name =
-		    json_string_value(json_array_get(versions, i));
-
-		definition.listed |=
-		    name != NULL && strcmp(name, "v1alpha2") == 0;
-	}
-	definition.exists = definition.listed;
+	definition.exists = definition.listed = true;
 	return WATCH_CHANGED;
 }
 
@@ -55,7 +42,7 @@ static const struct watch_kind kind = {
     .path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
     .only = "clusternetworkpolicies.policy.networking.k8s.io",
     .plural = "definitions of resources",
-    .fields = (const char *const[]){"status.storedVersions", NULL},
+    .fields = (const char *const[]){NULL},
     .left_out = "weaved believes a server that has no cluster policies",
     .optional = true,
     .max = 1,

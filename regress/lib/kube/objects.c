@@ -40,6 +40,7 @@ struct objects {
 	unsigned version;
 	struct list lists[LISTS];
 	_Atomic bool has_tiers;
+	const char *_Atomic tiers_version; /* the only one, or NULL for all */
 };
 
 static const char *const names[] = {"pods", "namespaces", "networkpolicies",
@@ -95,14 +96,31 @@ objects_define_tiers(struct objects *objects, bool defined)
 	objects->has_tiers = defined;
 }
 
+void
+objects_serve_tiers_as(struct objects *objects, const char *version)
+{
+	objects->tiers_version = version;
+}
+
+static bool
+serves_tiers(struct objects *objects, const char *path, const char *version)
+{
+	const char *only = objects->tiers_version;
+	char tiers[80];
+
+	snprintf(tiers, sizeof(tiers),
+	    "/apis/policy.networking.k8s.io/%s/clusternetworkpolicies?",
+	    version);
+	return objects->has_tiers && strncmp(path, tiers, strlen(tiers)) == 0 &&
+	    (only == NULL || strcmp(only, version) == 0);
+}
+
 bool
 objects_serve(struct objects *objects, const char *path)
 {
-	static const char tiers[] =
-	    "/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies?";
-
-	if (strncmp(path, tiers, sizeof(tiers) - 1) == 0)
-		return objects->has_tiers;
+	if (serves_tiers(objects, path, "v1beta1") ||
+	    serves_tiers(objects, path, "v1alpha2"))
+		return true;
 	return strncmp(path, "/api/v1/pods?", 13) == 0 ||
 	    strncmp(path, "/api/v1/namespaces?", 19) == 0 ||
 	    strstr(path, "/configmaps?") != NULL ||

@@ -31,6 +31,8 @@ void objects_hold(struct objects *objects, bool held);
 unsigned objects_asked(struct objects *objects);
 /* Installs the kind ClusterNetworkPolicy, which is missing at first. */
 void objects_define_tiers(struct objects *objects, bool defined);
+/* Serves that kind only in this version, instead of v1beta1 and v1alpha2. */
+void objects_serve_tiers_as(struct objects *objects, const char *version);
 /* Returns true if path names a list that the server has. */
 bool objects_serve(struct objects *objects, const char *path);
 /* Returns the page of a list that the path asks for. The caller frees it. */

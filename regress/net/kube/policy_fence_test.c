@@ -259,12 +259,27 @@ TEST(pods_stay_blocked_while_a_defined_kind_is_not_found)
 	begin(false);
 	objects_put(objects, "customresourcedefinitions",
 	    json_pack("{s:{s:s}, s:{s:[s]}}", "metadata", "name", name,
-		"status", "storedVersions", "v1alpha2"));
+		"status", "storedVersions", "v1beta1"));
 	boot();
 	NET_WAIT(says(host, "status", "cluster network policies: "));
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
 	objects_delete(objects, "customresourcedefinitions", NULL, name);
 	NET_WAIT(pod_sends_udp(web, db, 100));
+}
+
+TEST(cluster_policies_are_read_in_either_version)
+{
+	static const char *const versions[] = {"v1beta1", "v1alpha2"};
+
+	begin(true);
+	put_fence("Deny", "{\"namespaces\":{}}");
+	for (size_t i = 0; i < 2; i++) {
+		objects_serve_tiers_as(objects, versions[i]);
+		boot();
+		NET_WAIT(pod_sends_udp(db, web, 100));
+		ATF_CHECK_MSG(!pod_sends_udp(web, db, 100), "%s", versions[i]);
+	}
+	ATF_CHECK(!host_log_has(host, "answered 404"));
 }
 
 /* New connections lead to a server that works, as does the watch of pods. */

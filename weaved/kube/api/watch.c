@@ -22,6 +22,10 @@
  * empties the list and sets "absent_status". If "kind_exists" is set, it does
  * so only WATCH_ABSENT_MS after "absent_since", and with "defined" never.
  *
+ * A kind with an "older_path" is absent only if both paths answer 404, one
+ * after the other. They share their resource versions, so a watch can go on at
+ * the other path. After each steady watch, the newer path is tried again.
+ *
  * An object that cannot be stored whole is "omitted". A list collects such
  * objects in "omitting", which replaces "omitted" after the last page. If an
  * omitted object may fit later, the list is read again: at the end of the watch
@@ -77,6 +81,7 @@ watcher_new(const struct watch_kind *kind, void *store,
 	if (watcher == NULL)
 		return NULL;
 	watcher->kind = kind;
+	watcher->path = kind->path;
 	watcher->store = store;
 	watcher->ops = ops;
 	watcher->arg = arg;
@@ -291,7 +296,7 @@ request_version(struct watcher *watcher)
 
 	watcher->state = WATCH_LISTING;
 	watcher->objects_read = 0;
-	snprintf(path, sizeof(path), "%s?%slimit=1", watcher->kind->path,
+	snprintf(path, sizeof(path), "%s?%slimit=1", watcher->path,
 	    watcher->kind->only != NULL ? watcher->selector : "");
 	watcher->ops->get(watcher->arg, path, PAGE_SECONDS);
 }
@@ -310,7 +315,7 @@ request_watch(struct watcher *watcher, uint64_t now)
 	snprintf(path, sizeof(path),
 	    "%s?%swatch=1&allowWatchBookmarks=true"
 	    "&timeoutSeconds=%u&resourceVersion=%s",
-	    watcher->kind->path, watcher->selector, seconds, watcher->version);
+	    watcher->path, watcher->selector, seconds, watcher->version);
 	watcher->ops->get(watcher->arg, path, seconds + LATE_SECONDS);
 }
 
@@ -338,7 +343,7 @@ request_page(struct watcher *watcher)
 	else if (watcher->selector[0] != '\0' &&
 	    (!watcher->synced || watcher->kind->on_demand))
 		start = "&resourceVersion=0";
-	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
+	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->path,
 	    watcher->selector, watcher->unpaged ? 0 : watcher->kind->page_size,
 	    start, watcher->next_page);
 	watcher->ops->get(watcher->arg, path, PAGE_SECONDS);
@@ -742,10 +747,29 @@ watcher_hold(struct watcher *watcher, uint64_t until)
 }
 
 /*
+ * Call this after the HTTP status 404. Returns true if the request is repeated
+ * immediately at the kind's older path.
+ */
+static bool
+watcher_try_older_path(struct watcher *watcher, uint64_t now)
+{
+	const struct watch_kind *kind = watcher->kind;
+
+	if (kind->older_path == NULL || watcher->path == kind->older_path) {
+		watcher->path = kind->path;
+		return false;
+	}
+	watcher->path = kind->older_path;
+	watcher->state = WATCH_WAITING;
+	watcher->retry_at = MAX(now, watcher->not_before);
+	return true;
+}
+
+/*
  * Handles the HTTP status 404 or 403 for an optional kind, whose list then
  * counts as empty. Such an answer is the only sign that objects were deleted
  * together with their kind while we were not watching. Returns true if it has
- * emptied the list.
+ * planned the next request.
  */
 static bool
 watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
@@ -756,6 +780,8 @@ watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
 	const bool absent = watcher->kind->optional && !watcher->defined &&
 	    (status == HTTP_NOT_FOUND || never_permitted);
 
+	if (status == HTTP_NOT_FOUND && watcher_try_older_path(watcher, now))
+		return true;
 	if (!absent) {
 		watcher->absent_since = 0;
 		if (status == HTTP_OK)
@@ -793,6 +819,8 @@ watch_done(struct watcher *watcher, bool steady, uint64_t now)
 	}
 	if (watcher->refill_due)
 		watcher->version[0] = '\0';
+	if (steady)
+		watcher->path = watcher->kind->path;
 	watcher_note_rx(watcher, now);
 	watcher->state = WATCH_WAITING;
 	if (steady || watcher->probe.promoted)
@@ -847,7 +875,7 @@ request_failed(
  * Plans the next request. The first case that applies decides:
  *
  *   1. The watcher has cancelled the request itself: nothing is left to do.
- *   2. An optional kind is absent: its list counts as empty.
+ *   2. An optional kind is not found: try its older path, or empty its list.
  *   3. Success: go on with the next page or the next watch.
  *   4. The server throttles us: back off, and repeat the same request.
  *   5. A page other than the first has failed: see later_page_failed().

@@ -48,6 +48,12 @@ enum watch_result {
  */
 struct watch_kind {
 	const char *path; /* path of the list, such as "/api/v1/nodes" */
+	/*
+	 * The same objects in an older version of the API, or NULL. They are
+	 * read there while the server answers 404 for "path". Only for an
+	 * optional kind.
+	 */
+	const char *older_path;
 	const char *only; /* name of the only object to read, or NULL */
 	const char *plural; /* name of the objects, such as "nodes" */
 	const char *const

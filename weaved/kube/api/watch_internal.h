@@ -48,6 +48,7 @@ struct watcher {
 	watch_listener *on_event;
 	void *event_arg;
 	enum watcher_state state;
+	const char *path; /* the kind's "path" or "older_path" */
 	bool synced; /* a complete list has been read at least once */
 	struct omission omitted; /* objects missing from the caller's list */
 	struct omission omitting; /* the same for the list being read */

@@ -77,8 +77,8 @@ watch_probe_tick(struct watcher *watcher, uint64_t now)
 	probe->due = now + retry_pause(probe);
 	probe->tries++;
 	snprintf(path, sizeof(path),
-	    "%s?%swatch=1&timeoutSeconds=1&resourceVersion=%s",
-	    watcher->kind->path, watcher->selector, watcher->version);
+	    "%s?%swatch=1&timeoutSeconds=1&resourceVersion=%s", watcher->path,
+	    watcher->selector, watcher->version);
 	watcher->ops->cancel_probe(watcher->arg);
 	watcher->ops->probe(watcher->arg, path, TIMEOUT_SECONDS);
 	return probe->due;

@@ -19,7 +19,10 @@ static enum watch_result tiers_put(void *, const json_t *);
 static bool tiers_remove(void *, const json_t *);
 
 const struct watch_kind tiers_watch = {
-    .path = "/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies",
+    .path = "/apis/policy.networking.k8s.io/v1beta1/clusternetworkpolicies",
+    /* Both versions have the same fields. */
+    .older_path =
+	"/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies",
     .plural = "cluster network policies",
     .fields = (const char *const[]){"spec.tier", "spec.priority",
 	"spec.subject", "spec.ingress", "spec.egress", NULL},

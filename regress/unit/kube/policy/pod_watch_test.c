@@ -142,12 +142,26 @@ begin_tiers(bool expected)
 	ATF_CHECK_EQ(0, rig.messages);
 }
 
-/* Answers the next request. Returns how many pods are isolated then. */
-static size_t
-answer_tiers(unsigned status, const char *text)
+/* Waits for the next request. Returns true if it asks for this version. */
+static bool
+asks_for(const char *version)
 {
 	while (rig.path[TIERS][0] == '\0')
 		rig_pass(100);
+	return strstr(rig.path[TIERS], version) != NULL;
+}
+
+/*
+ * Answers the next request; 404 holds for both versions. Returns how many pods
+ * are isolated then.
+ */
+static size_t
+answer_tiers(unsigned status, const char *text)
+{
+	if (asks_for("/v1beta1/") && status == 404) {
+		rig_answer(TIERS, status, text);
+		ATF_REQUIRE(asks_for("/v1alpha2/"));
+	}
 	rig_answer(TIERS, status, text);
 	rig_pass(100);
 	if (strstr(rig.path[ENFORCER_PODS], "pods?limit") != NULL) {
@@ -188,6 +202,38 @@ TEST(tiers_are_dropped_only_if_their_kind_stays_absent)
 	rig_end();
 }
 
+/* Answers 404 for one version, which must lead to a request for the other. */
+static void
+refuse_version(const char *version, const char *other)
+{
+	ATF_REQUIRE(asks_for(version));
+	rig_answer(TIERS, 404, "");
+	ATF_REQUIRE(asks_for(other));
+	ATF_CHECK_EQ(1, fake_netcfg_pods(rig.applied));
+}
+
+TEST(tiers_stay_in_force_while_the_served_versions_change)
+{
+	begin_tiers(false);
+	ATF_REQUIRE(asks_for("/v1beta1/"));
+	rig_answer(TIERS, 404, "");
+	ATF_REQUIRE(asks_for("/v1alpha2/"));
+	ATF_CHECK_EQ(0, rig.messages);
+	ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
+	refuse_version("/v1alpha2/", "/v1beta1/");
+	ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
+	refuse_version("/v1beta1/", "/v1alpha2/");
+	ATF_CHECK_EQ(0, rig_outdated_since());
+
+	/* The newer version is asked for again when a long watch ends. */
+	watcher_data(rig.watchers[TIERS], "", 0, rig.now);
+	rig_pass(20000);
+	rig_answer(TIERS, 200, "");
+	ATF_CHECK(asks_for("/v1beta1/"));
+	ATF_CHECK_EQ(1, fake_netcfg_pods(rig.applied));
+	rig_end();
+}
+
 /* If the kernel has such rules, a new process does not believe one answer. */
 TEST(expected_tiers_need_second_answer)
 {
@@ -222,6 +268,8 @@ TEST(answer_that_is_no_list_removes_no_tier)
 	answer_tiers(200, "{\"kind\"]");
 	ATF_CHECK_EQ(0, rig.messages);
 	for (int i = 0; i < 2; i++) {
+		ATF_CHECK_EQ(0, answer_tiers(200, other));
+		ATF_REQUIRE(asks_for("/v1alpha2/"));
 		ATF_CHECK_EQ(0, answer_tiers(200, other));
 		ATF_CHECK(rig_state() == CTL_NETPOL_ENFORCED &&
 		    rig_outdated_since() == 0);
