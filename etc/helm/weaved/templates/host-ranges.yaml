@@ -29,9 +29,11 @@ spec:
         dyn(object).?spec.?podCIDRs.orValue([]) ==
         (oldObject == null ? [] : dyn(oldObject).?spec.?podCIDRs.orValue([]))
       message: a kubelet may not choose its node's podCIDR
+    # The API server itself copies the node's region and zone to the pod.
     - expression: >-
         request.resource.resource != 'pods' || request.namespace == 'kube-system' &&
-        object.metadata.?labels.orValue({}).all(key, key in
+        object.metadata.?labels.orValue({}).all(key,
+        key in ['topology.kubernetes.io/region', 'topology.kubernetes.io/zone'] || key in
         {{ .Values.staticPodLabels | default (list "component" "tier") | toJson }})
       message: a static pod must be in kube-system, and have only the labels in weaved's value staticPodLabels
 ---
