@@ -214,12 +214,13 @@ flows_ref_end(struct flows *flows, json_t *shown, json_t *pod)
 {
 	const char *namespace =
 	    json_string_value(json_object_get(shown, "Namespace"));
-	struct end fresh = {.kind = end_kind_of(shown),
+	struct end fresh, *end = NULL;
+
+	workload_drop_volatile(shown);
+	fresh = (struct end){.kind = end_kind_of(shown),
 	    .key = end_key(shown),
 	    .shown = dump_limited(shown),
 	    .pod = pod != NULL ? dump_limited(pod) : strdup("{}")};
-	struct end *end = NULL;
-
 	strlcpy(fresh.namespace, namespace != NULL ? namespace : "",
 	    sizeof(fresh.namespace));
 	if (fresh.key != NULL && fresh.shown != NULL)

@@ -6,8 +6,9 @@
 #include "weaved/kube/policy/object.h"
 
 /*
- * Labels that change between pods or releases of one workload. Records of
- * format 4 omit them. etc/helm/from_daemon.py reads both lists.
+ * Labels that change between pods or releases of one workload. The API server
+ * copies the last two from a pod's node. etc/helm/from_daemon.py reads both
+ * lists.
  */
 static const char *const volatile_labels[] = {"pod-template-hash",
     "pod-template-generation", "controller-revision-hash",
@@ -15,7 +16,8 @@ static const char *const volatile_labels[] = {"pod-template-hash",
     "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name",
     "batch.kubernetes.io/job-completion-index",
     "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index",
-    "app.kubernetes.io/version", "helm.sh/chart", NULL};
+    "app.kubernetes.io/version", "helm.sh/chart",
+    "topology.kubernetes.io/region", "topology.kubernetes.io/zone", NULL};
 /* Labels that name a workload without an owner, the best first. */
 static const char *const name_labels[] = {
     "app.kubernetes.io/name", "app", "k8s-app", "name", "run", NULL};
@@ -44,12 +46,12 @@ label_value(const struct pod *pod, uint32_t index)
 
 /*
  * Names a workload that has no owner: by one of name_labels, else by its
- * alphabetically first stable label, else by its Job, else by the pod's name.
+ * alphabetically first stable label, else by its Job, else by "otherwise".
  */
 static json_t *
-name_by_labels(const struct pod *pod, json_t *stable, const char *job)
+name_by_labels(const char *namespace, json_t *stable, const char *job,
+    const char *otherwise)
 {
-	const char *namespace = intern_string(pod->namespace->name);
 	const char *component = json_string_value(
 	    json_object_get(stable, "app.kubernetes.io/component"));
 	const char *key, *first = NULL;
@@ -70,7 +72,7 @@ name_by_labels(const struct pod *pod, json_t *stable, const char *job)
 	if (job != NULL)
 		return json_sprintf(
 		    "%s/%.*s", namespace, job_stem_len(job), job);
-	return json_sprintf("%s/%s", namespace, pod->name);
+	return json_sprintf("%s/%s", namespace, otherwise);
 }
 
 json_t *
@@ -91,8 +93,9 @@ workload_describe(const struct pod *pod)
 	}
 	if (pod->owner == NULL)
 		return json_pack("{s:o, s:s, s:s, s:o}", "Name",
-		    name_by_labels(pod, stable, job), "Namespace", namespace,
-		    "Kind", job != NULL ? "Job" : "None", "Labels", stable);
+		    name_by_labels(namespace, stable, job, pod->name),
+		    "Namespace", namespace, "Kind",
+		    job != NULL ? "Job" : "None", "Labels", stable);
 	owner = intern_string(pod->owner); /* "KIND/NAME" */
 	slash = strchr(owner, '/');
 	return json_pack("{s:s+, s:s, s:s%, s:o}", "Name", namespace, slash,
@@ -142,6 +145,35 @@ workload_owner_kind(const json_t *workload)
 		strcmp(kind, "None") == 0
 	    ? NULL
 	    : kind;
+}
+
+/*
+ * If no label is left, the description may stand for several Jobs and single
+ * pods, whose names were never recorded.
+ */
+void
+workload_drop_volatile(json_t *workload)
+{
+	const char *namespace =
+	    json_string_value(json_object_get(workload, "Namespace"));
+	json_t *labels = json_object_get(workload, "Labels");
+	const size_t before = json_object_size(labels);
+	const char *key;
+	json_t *value;
+	void *next;
+
+	json_object_foreach_safe(labels, next, key, value)
+	{
+		if (is_volatile(key) || !json_is_string(value))
+			json_object_del(labels, key);
+	}
+	if (json_object_size(labels) == before || namespace == NULL ||
+	    workload_owner_kind(workload) != NULL)
+		return;
+	json_object_set_new(workload, "Name",
+	    name_by_labels(namespace, labels, NULL, "pods without labels"));
+	if (json_object_size(labels) == 0)
+		json_object_set_new(workload, "Kind", json_string("None"));
 }
 
 /* Returns true if the pod's owner has this kind and name, which is "/NAME". */

@@ -21,6 +21,11 @@ json_t *workload_sample(const struct pod *pod);
  * by labels.
  */
 const char *workload_owner_kind(const json_t *workload);
+/*
+ * Removes the labels that an older version has stored as part of the workload's
+ * identity, and renames the workload if its name came from them.
+ */
+void workload_drop_volatile(json_t *workload);
 /* The pod must be in the workload's namespace. */
 bool workload_has(const json_t *workload, const struct pod *pod);
 /* Removes the workload's labels that the other description does not have. */

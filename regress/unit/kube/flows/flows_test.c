@@ -797,6 +797,73 @@ TEST(file_of_format_4_opens)
 	end();
 }
 
+#define ZONE(name)                                 \
+	"'topology.kubernetes.io/region':'north'," \
+	"'topology.kubernetes.io/zone':'" name "'"
+
+TEST(zone_is_no_part_of_a_workload)
+{
+	begin();
+	put_owned("Job/import", "{'app':'import'," ZONE("a") "}", 3);
+	put_owned("Job/import", "{'app':'import'," ZONE("b") "}", 4);
+	put_owned("Job/one", "{'job-name':'one'," ZONE("a") "}", 5);
+	put_owned("Job/two", "{'job-name':'two'," ZONE("a") "}", 6);
+	for (unsigned n = 3; n <= 6; n++)
+		remember(ADDR(n), ADDR(2), 5432, true, NOW);
+	ATF_CHECK_EQ(3, flows->n);
+	ATF_CHECK_EQ(1, count(NULL, "'Name':'x/import'"));
+	ATF_CHECK_EQ(1, count(NULL, "'Name':'x/one'"));
+	ATF_CHECK_EQ(1, count(NULL, "'Name':'x/two'"));
+	ATF_CHECK_EQ(0, count(NULL, "topology"));
+	/* A policy can still tell the zones apart. */
+	ATF_CHECK_STREQ("partly",
+	    verdict(FROM("{'podSelector': {'matchLabels': {" ZONE("a") "}}}")));
+	end();
+}
+
+/* Loads a record of 0.11.0, in which this client talks to an address. */
+static void
+load_client(const char *kind, const char *name, const char *labels)
+{
+	char record[1024];
+
+	snprintf(record, sizeof(record),
+	    "{'Version':1,'Since':1799990000,'Ends':2}\n"
+	    "[{'Kind':'%s','Labels':{%s},'Name':'x/%s','Namespace':'x'},"
+	    "{'metadata':{'labels':{%s}},'spec':{'containers':[{'ports':[]}]}}]\n"
+	    "[{'Name':'other addresses'},{}]\n"
+	    "[0,1,0,0,6,80,1,1799999990,1799999995,'10.32.0.9','198.18.0.9',"
+	    "80,80,0,'198.18.0.9','198.18.0.9']\n{}\n",
+	    kind, labels, name, labels);
+	ATF_REQUIRE(flows_load(flows, quoted(record), strlen(record)));
+}
+
+TEST(stored_workloads_lose_their_zones)
+{
+	static const char by_region[] = "topology.kubernetes.io/region=north";
+
+	begin();
+	load_client("Job", "import", "'app':'import'," ZONE("a"));
+	load_client("Job", "import", "'app':'import'," ZONE("b"));
+	load_client("Deployment", "shop", "'app':'other'," ZONE("a"));
+	load_client("None", by_region, ZONE("a") ",'type':'debug'");
+	load_client("Job", by_region, ZONE("a"));
+	ATF_CHECK_EQ(4, flows->n);
+	ATF_CHECK_EQ(0, count(NULL, "topology"));
+	ATF_CHECK_EQ(
+	    1, count(NULL, "'Labels':{'app':'import'},'Name':'x/import'"));
+	ATF_CHECK_EQ(1, count(NULL, "'Name':'x/shop'"));
+	ATF_CHECK_EQ(1, count(NULL, "'Name':'x/type=debug'"));
+	ATF_CHECK_EQ(1,
+	    count(NULL,
+		"'Kind':'None','Labels':{},'Name':'x/pods without labels'"));
+	/* A pod in a third zone goes on with the same flow. */
+	put_owned("Job/import", "{'app':'import'," ZONE("c") "}", 3);
+	remember(ADDR(3), OUTSIDE(9), 80, true, NOW);
+	ATF_CHECK_EQ(4, flows->n);
+	end();
+}
+
 TEST(dry_run_leaves_out_policies_of_other_apis)
 {
 	begin();

@@ -83,6 +83,18 @@ TEST(line_has_time_workloads_port_verdict_and_policy)
 	end_trail();
 }
 
+TEST(job_is_not_named_after_its_zone)
+{
+	begin_trail();
+	put_owned("Job/import",
+	    "{'job-name': 'import', 'topology.kubernetes.io/region': 'north', "
+	    "'topology.kubernetes.io/zone': 'a'}",
+	    3);
+	remember(ADDR(3), ADDR(2), 5432, true, NOW);
+	ATF_CHECK_EQ(1, logged("{'Client': 'x/import', 'Server': 'x/db'}"));
+	end_trail();
+}
+
 TEST(policy_is_named_for_a_pod_that_has_ended)
 {
 	begin_trail();
