@@ -49,7 +49,13 @@ cluster() {
 	    Flows: [flow(app("web"); app("db"); 5432) + {IsolatedBy: {Ingress: ["shop/p"]}}]}' >a.flows
 	cp a.flows b.flows
 	for node in a b; do
-		printf '#!/bin/sh\ncat >%s.input; cat %s.flows\n' $node $node >pod-$node
+		# NODE.check is the answer to a trial of suggestions.
+		echo '{"Flows": []}' >$node.check
+		cat >pod-$node <<-END
+		#!/bin/sh
+		cat >$node.input
+		if grep -q suggested- $node.input; then cat $node.check; else cat $node.flows; fi
+		END
 		chmod +x pod-$node
 	done
 	echo '{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
@@ -245,6 +251,45 @@ suggest_allows_recorded_flows_body() {
 	weave_says 0 '^warning: without those objects of shop' policy suggest -n shop
 	weave_says 1 'no flow of the namespace empty' policy suggest -n empty
 	weave_says 2 'needs -n' policy suggest
+}
+
+suggestions_are_tried_on_the_nodes_body() {
+	cluster
+	atf_check -o save:good.yaml sh "$WEAVED_BUILDDIR/kubectl-weave" policy suggest -n shop
+	tried '["shop","suggested-deployment-db","shop","suggested-deployment-web"]'
+	atf_check -o inline:'5432\n' jq '.items[0].spec.ingress[1].ports[0].port' b.input
+	change b.check '.Doubts = [flow(app("web"); app("db"); 1)]'
+	weave_says 0 '^note: cannot tell whether the suggestions admit shop/web to shop/db:1/tcp$' policy suggest -n shop
+	cp b.flows b.check
+	atf_check -s exit:1 -o file:good.yaml -e match:'^warning: the suggestions would refuse shop/web to shop/db:5432/tcp' \
+	    sh "$WEAVED_BUILDDIR/kubectl-weave" policy suggest -n shop
+	for answer in '{"Flows": [], "Omitted": 1}' ''; do
+		echo "$answer" >b.check
+		weave_says 1 '^warning: b: the suggestions were not tried with all flows$' policy suggest -n shop
+	done
+}
+
+# The API server has given the pods the zones of their nodes.
+suggestion_selects_by_no_zone_body() {
+	cluster
+	change objects.json '. += [("a", "b") as $zone | object("Pod"; "import-\($zone)") |
+	    .metadata.labels = {app: "import", "job-name": "import", "topology.kubernetes.io/zone": $zone}]'
+	change a.flows '.Flows += [flow(app("import") + {Kind: "Job"}; app("db"); 5432)]'
+	suggest_rules
+	has_rules 'deployment-db from pods(app=import,job-name:Exists) 5432/TCP'
+	atf_check -o not-match:topology cat out.yaml
+}
+
+try_expects_no_zone_in_the_file_of_a_pod_body() {
+	cluster
+	change a.flows '.Flows = []'
+	cp a.flows b.flows
+	change objects.json '. += [object("Pod"; "debug"), object("NetworkPolicy"; "p") + {apiVersion: "networking.k8s.io/v1",
+	    spec: {podSelector: {matchLabels: {"topology.kubernetes.io/zone": "a"}}}}]'
+	jq '{items: .}' objects.json >new.json
+	change objects.json '.[2].metadata += {labels: {"topology.kubernetes.io/zone": "a"},
+	    annotations: {"meta.helm.sh/release-name": "shop"}}'
+	weave_says 0 '^0 flows' policy try -f new.json
 }
 
 # Writes the file "rules", with a line for each selector, and for each peer and port.
