@@ -65,7 +65,7 @@ given=$*
 # Options may stand anywhere. Those with a value become one word, and the other
 # words stay in "$@". "only" is the user's namespace; "namespace" is that of the
 # test, which remove_pods deletes.
-context='' kubeconfig='' node='' namespace='' only='' since='' json=false help=false option=''
+context='' kubeconfig='' kuberc='' node='' namespace='' only='' since='' json=false help=false option=''
 for word; do
 	shift
 	word=$option$word option=
@@ -86,6 +86,7 @@ for word; do
 done
 [ -z "$option" ] || die "${option%=} needs a value"
 if [ -n "$node" ]; then
+	begin_work
 	run_weavectl "$node" "$@"
 	exit
 fi
@@ -141,9 +142,7 @@ case $#,${1:-} in
 *) refuse_command ;;
 esac
 command -v jq >/dev/null || die "jq is missing; install the package jq"
-work=$(mktemp -d)
-trap 'remove_pods; rm -rf "$work"' EXIT
-trap 'echo; exit 130' INT TERM HUP
+begin_work
 command=$(echo "$1" | tr - _)
 shift
 "command_$command" "$@"
