@@ -136,8 +136,6 @@ compliance_joins_the_reports_of_all_nodes_body() {
 	weave_says 1 '^  b: the guard is off$' compliance
 	change nodes.json '.items += [{metadata: {name: "w", labels: {"kubernetes.io/os": "windows"}}}]'
 	weave_says 1 '^  w: all traffic, because' compliance
-	change b.flows 'del(.Problems)'
-	weave_says 1 '^  b: an older pod of weaved cannot make this report' compliance
 	rm b.flows
 	weave_says 1 '^b +unknown +unknown ' compliance
 	atf_check -o match:'^Nodes: +1 of 3 have' -o match:'^  b: unknown, so possibly all traffic$' cat out

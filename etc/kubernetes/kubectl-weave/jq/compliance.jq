@@ -3,16 +3,14 @@
 # Variables: cluster context json nodes
 include "records";
 
-def answered: .report.Problems != null;
-def silence: if .report then "an older pod of weaved cannot make this report; upgrade it, or wait for its hand-over"
-	else first(absence).Text end;
+def answered: .report != null;
 # Takes the nodes. Returns each different object once, with the nodes that have it.
 def with_nodes(objects): [.[] | .node as $node | objects | {$node, it: .}] |
 	to_entries | group_by(.value.it) | sort_by(.[0].key) |
 	map(.[0].value.it + {Nodes: map(.value.node) | unique});
 
 # A node that has joined later, or was down, has a later date.
-def passwords: [.[].report | select(.Problems).Passwords[] | select(.Written)] | group_by(.Hardened) |
+def passwords: [.[] | select(answered).report.Passwords[] | select(.Written)] | group_by(.Hardened) |
 	map(min_by(.Written) | {Hardened, Changed: .Written, Age, MayBeOlder});
 def open_namespaces: [.[].report.WithoutDefaultDeny // empty] |
 	if . == [] then null else {Ingress: map(.Ingress[]) | unique, Egress: map(.Egress[]) | unique} end;
@@ -23,7 +21,7 @@ def joined: (($nodes[0].items | map(.metadata.name)) - map(.node)) as $others | 
 	    [select($others != []) | {Kind: "other-nodes", Nodes: $others,
 		Text: "all traffic, because this kind of node cannot run weaved"}]),
 	WithoutDefaultDeny: open_namespaces,
-	Problems: with_nodes({Text: (if answered then .report.Problems[] else silence end)}),
+	Problems: with_nodes({Text: (if answered then .report.Problems[] else first(absence).Text end)}),
 	Nodes: map({Name: .node, Answered: answered, Report: .report})};
 
 # These take a node's report.
