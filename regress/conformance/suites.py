@@ -68,7 +68,7 @@ def read_report(part):
 
 def kubernetes_tests():
     subprocess.run(ginkgo("list", "--dry-run"), stdout=subprocess.DEVNULL, check=True)
-    return {name for name in read_report("list") if name.startswith("[sig-network]") and re.search(only, name)}
+    return {name for name in read_report("list") if name.startswith("[sig-network]")}
 
 
 def kubernetes(part, names):
@@ -112,8 +112,12 @@ def with_exit_status(found, suite, succeeded):
 
 
 def main():
-    selected = kubernetes_tests()
-    found = {name: f"skipped: {reason}" for name, reason in read_skips().items() if name in selected}
+    known, skips = kubernetes_tests(), read_skips()
+    # A renamed test would run, and might wait for many minutes.
+    if unknown := sorted(set(skips) - known):
+        sys.exit("\n".join(["these lines of the file skips name no test:", *unknown]))
+    selected = {name for name in known if re.search(only, name)}
+    found = {name: f"skipped: {reason}" for name, reason in skips.items() if name in selected}
     wanted = selected - set(found)
     # These need all processors, for thousands of probes or for a least throughput.
     netpol = {name for name in wanted if "[Feature:NetworkPolicy]" in name}

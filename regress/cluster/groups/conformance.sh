@@ -53,7 +53,7 @@ judge_capture() {
 tests_that() { grep -c "^$1" "$results/results" || :; }
 
 step_suites() {
-	local traits=("STACK=$STACK")
+	local traits=("STACK=$STACK" "PROXY=$PROXY")
 	[ ! -e "$suites/no-sctp" ] || traits+=(no-sctp)
 	rm -rf "$results"
 	mkdir "$results"
