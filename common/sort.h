@@ -1,7 +1,6 @@
 /*
- * Sorting without system calls, for the engine. The C library's qsort(3)
- * allocates memory for large arrays, and first asks the kernel how much there
- * is, which the engine's system call filter forbids.
+ * Sorting for lists that others supply. The C library's qsort(3) allocates
+ * memory for large arrays, and without memory it may take quadratic time.
  */
 #ifndef COMMON_SORT_H
 #define COMMON_SORT_H

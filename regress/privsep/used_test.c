@@ -71,9 +71,8 @@ static const struct {
     {NULL, "exit_group"},
     /* only without the setting dns-upstream */
     {"dns", "openat"},
-    /* qsort(3) of older versions of glibc; docker shares its list with http */
-    {"http", "sysinfo"},
-    {"docker", "sysinfo"},
+    /* qsort(3) of older versions of glibc, for large arrays */
+    {NULL, "sysinfo"},
     /* only with iptables-legacy, as in host_firewall_test */
     {"netcfg", "getsockopt"},
     {"netcfg", "setsockopt"},

@@ -36,14 +36,16 @@
  * Calls that every child needs, for memory, its event loop, its pipes and exit.
  * libevent reads the time by gettimeofday(2), which is a system call only if
  * the kernel's clock source has no vDSO, as on machines without a stable TSC.
- * From version 2.2 on, libevent waits with epoll_pwait2(2).
+ * From version 2.2 on, libevent waits with epoll_pwait2(2). Up to glibc 2.36,
+ * qsort(3) calls sysinfo(2) for an array of 1,024 bytes or more.
  */
 #define CALLS_COMMON                                                           \
 	"read", "readv", "writev", "recvmsg", "sendmsg", "close",              \
 	    "epoll_wait", "epoll_pwait", "epoll_pwait2", "epoll_ctl", "fcntl", \
 	    "clock_gettime", "gettimeofday", "getrandom", "futex", "mmap",     \
 	    "mprotect", "munmap", "mremap", "madvise", "brk", "rt_sigreturn",  \
-	    "rt_sigprocmask", "restart_syscall", "exit", "exit_group"
+	    "rt_sigprocmask", "restart_syscall", "exit", "exit_group",         \
+	    "sysinfo"
 
 #ifdef WEAVED_SANITIZE
 /*
@@ -56,7 +58,7 @@
 	    "sched_yield", "prctl", "clone", "clone3", "wait4", "ptrace",     \
 	    "process_vm_readv", "sched_getaffinity", "getdents64", "ioctl",   \
 	    "set_robust_list", "pipe2", "pipe", "kill", "getppid",            \
-	    "prlimit64", "getuid", "sysinfo", "uname",
+	    "prlimit64", "getuid", "uname",
 #else
 #define CALLS_SANITIZE
 #endif
@@ -80,17 +82,15 @@ static const char *const control_calls[] = {CALLS_COMMON,
  * getaddrinfo(3) reads files in /etc and talks to name servers. On a kernel
  * without Landlock, getaddrinfo(3) can also open the modules that
  * nsswitch.conf(5) names, but not load them: mapping a module as code fails
- * with EACCES, and getaddrinfo(3) tries the next module. To sort the addresses
- * that it found, getaddrinfo(3) calls qsort(3), which calls sysinfo(2) if there
- * are hundreds of them.
+ * with EACCES, and getaddrinfo(3) tries the next module.
  */
 static const char *const resolver_calls[] = {CALLS_COMMON,
-    CALLS_SANITIZE "mmap EACCES", "sysinfo", "write", "open", "openat", "fstat",
-    "stat", "newfstatat", "lseek", "access", "pread64", "getdents64",
-    "readlink", "uname", "getpid", "getuid", "socket", "connect", "bind",
-    "poll", "ppoll", "sendto", "sendmmsg", "recvfrom", "getsockname",
-    "getpeername", "setsockopt", "getsockopt", "ioctl", "time", "rt_sigaction",
-    "statx", "fstatfs", "statfs", "fadvise64", "geteuid", NULL};
+    CALLS_SANITIZE "mmap EACCES", "write", "open", "openat", "fstat", "stat",
+    "newfstatat", "lseek", "access", "pread64", "getdents64", "readlink",
+    "uname", "getpid", "getuid", "socket", "connect", "bind", "poll", "ppoll",
+    "sendto", "sendmmsg", "recvfrom", "getsockname", "getpeername",
+    "setsockopt", "getsockopt", "ioctl", "time", "rt_sigaction", "statx",
+    "fstatfs", "statfs", "fadvise64", "geteuid", NULL};
 
 /* All sockets of the netcfg process were opened before the sandbox. */
 static const char *const netcfg_calls[] = {CALLS_COMMON,
@@ -101,12 +101,11 @@ static const char *const netcfg_calls[] = {CALLS_COMMON,
 
 /* The kube process speaks TLS to the API server, by libcurl. */
 static const char *const kube_calls[] = {CALLS_COMMON,
-    CALLS_SANITIZE "mmap EACCES", "sysinfo", "write", "open", "openat", "fstat",
-    "stat", "newfstatat", "lseek", "access", "pread64", "readlink", "uname",
-    "getpid", "getuid", "geteuid", "getgid", "getegid", "socket", "connect",
-    "poll", "ppoll", "sendto", "recvfrom", "getsockname", "getpeername",
-    "setsockopt", "getsockopt", "shutdown", "ioctl", "time", "rt_sigaction",
-    NULL};
+    CALLS_SANITIZE "mmap EACCES", "write", "open", "openat", "fstat", "stat",
+    "newfstatat", "lseek", "access", "pread64", "readlink", "uname", "getpid",
+    "getuid", "geteuid", "getgid", "getegid", "socket", "connect", "poll",
+    "ppoll", "sendto", "recvfrom", "getsockname", "getpeername", "setsockopt",
+    "getsockopt", "shutdown", "ioctl", "time", "rt_sigaction", NULL};
 
 /*
  * The processes http and docker get their sockets from the parent, so they need
@@ -116,7 +115,6 @@ static const char *const kube_calls[] = {CALLS_COMMON,
 static const char *const http_calls[] = {CALLS_COMMON,
     CALLS_SANITIZE "accept4", /* connections from clients */
     "ioctl FIONREAD", "shutdown", /* closes finished or slow connections */
-    "sysinfo", /* qsort(3) makes this call for large arrays */
     NULL};
 
 static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
