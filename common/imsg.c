@@ -31,6 +31,7 @@ struct imsg_out {
 	TAILQ_ENTRY(imsg_out) entry;
 	int fd;
 	size_t len; /* length of the message, including its header */
+	size_t capacity; /* size of "bytes" */
 	size_t sent; /* bytes that the socket has accepted */
 	uint8_t bytes[];
 };
@@ -42,7 +43,7 @@ struct imsgbuf {
 	size_t end; /* index after the last unread byte */
 	int fds[FDS_MAX]; /* received descriptors, in order of arrival */
 	size_t nfds;
-	TAILQ_HEAD(, imsg_out) out;
+	TAILQ_HEAD(imsg_queue, imsg_out) out;
 	size_t pending; /* number of messages in "out" */
 };
 
@@ -241,9 +242,10 @@ imsg_out_free(struct imsg_out *out)
 	freezero(out, sizeof(*out) + out->len);
 }
 
-int
-imsg_compose(struct imsgbuf *buf, uint32_t type, uint32_t id, int fd,
-    const void *data, size_t len)
+/* Queues a message that can grow to "capacity" bytes of data. */
+static int
+imsg_enqueue(struct imsgbuf *buf, uint32_t type, uint32_t id, int fd,
+    const void *data, size_t len, size_t capacity)
 {
 	struct imsg_hdr hdr = {
 	    type, (uint32_t)(sizeof(hdr) + len), id, fd == -1 ? 0 : IMSG_HASFD};
@@ -254,7 +256,7 @@ imsg_compose(struct imsgbuf *buf, uint32_t type, uint32_t id, int fd,
 	else if (buf->pending >= IMSG_QUEUE_MAX)
 		errno = ENOBUFS;
 	else
-		out = malloc(sizeof(*out) + hdr.len);
+		out = malloc(sizeof(*out) + sizeof(hdr) + capacity);
 	if (out == NULL) {
 		if (fd != -1)
 			close(fd);
@@ -262,12 +264,39 @@ imsg_compose(struct imsgbuf *buf, uint32_t type, uint32_t id, int fd,
 	}
 	out->fd = fd;
 	out->len = hdr.len;
+	out->capacity = sizeof(hdr) + capacity;
 	out->sent = 0;
 	memcpy(out->bytes, &hdr, sizeof(hdr));
 	if (len > 0)
 		memcpy(out->bytes + sizeof(hdr), data, len);
 	TAILQ_INSERT_TAIL(&buf->out, out, entry);
 	buf->pending++;
+	return 0;
+}
+
+int
+imsg_compose(struct imsgbuf *buf, uint32_t type, uint32_t id, int fd,
+    const void *data, size_t len)
+{
+	return imsg_enqueue(buf, type, id, fd, data, len, len);
+}
+
+int
+imsg_compose_item(
+    struct imsgbuf *buf, uint32_t type, const void *item, size_t len)
+{
+	struct imsg_out *last = TAILQ_LAST(&buf->out, imsg_queue);
+	struct imsg_hdr hdr = {0};
+
+	if (last != NULL)
+		memcpy(&hdr, last->bytes, sizeof(hdr));
+	if (last == NULL || hdr.type != type || last->sent > 0 ||
+	    len > last->capacity - last->len)
+		return imsg_enqueue(buf, type, 0, -1, item, len, IMSG_DATA_MAX);
+	memcpy(last->bytes + last->len, item, len);
+	last->len += len;
+	hdr.len = (uint32_t)last->len;
+	memcpy(last->bytes, &hdr, sizeof(hdr));
 	return 0;
 }
 

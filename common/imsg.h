@@ -67,6 +67,12 @@ int imsg_take_fd(struct imsg *imsg);
 int imsg_compose(struct imsgbuf *buf, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len);
 /*
+ * Appends an item to the last queued message, if that has this type and room,
+ * and has not begun to leave. Otherwise acts like imsg_compose(), with id 0.
+ */
+int imsg_compose_item(
+    struct imsgbuf *buf, uint32_t type, const void *item, size_t len);
+/*
  * Sends as much as the socket accepts. Returns 0 even if messages are left (see
  * imsgbuf_pending()), or -1 with errno.
  */

@@ -237,9 +237,10 @@ is_refused(
     const struct direction *to, uint32_t type, const void *data, size_t len)
 {
 	const char *refused, *passed;
-	char marker[32];
+	char marker[64];
 
-	snprintf(marker, sizeof(marker), "(type %d,", NO_TYPE);
+	snprintf(marker, sizeof(marker), " sent an invalid message (type %d,",
+	    NO_TYPE);
 	takeover_send(to->pipe, type, data, len);
 	takeover_send(to->pipe, NO_TYPE, NULL, 0);
 	NET_WAIT((refused = strstr(read_log(), " sent an invalid ")) != NULL);

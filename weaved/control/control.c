@@ -266,8 +266,6 @@ control_malformed(enum clients_server server)
 {
 	if (server == CLIENTS_PARENT)
 		fatal_bug("the parent process sent an invalid answer");
-	log_error("the %s process sent an invalid answer",
-	    proc_name(servers[server].proc));
 	control_server_ended(SERVER(server), PIPE_BROKEN);
 }
 

@@ -223,7 +223,7 @@ static void
 netcfg_ended(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
-		fatalx("the netcfg process sent an invalid message");
+		fatalx("the netcfg process %s", pipe_fault());
 	pipe_free(health.netcfg);
 	health.netcfg = NULL;
 }

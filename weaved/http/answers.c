@@ -110,7 +110,7 @@ static void
 control_gone(enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
-		fatalx("the control process sent an invalid answer");
+		fatalx("the control process %s", pipe_fault());
 	if (state.asked != VIEWS)
 		answers_fail(state.asked,
 		    "weaved's control process restarts, try again");

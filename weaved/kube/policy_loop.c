@@ -263,10 +263,8 @@ netcfg_gone(enum pipe_end end)
 	denied_end(REASON(POLICIES_READING));
 	if (policies.enforcer != NULL)
 		enforcer_disconnected(policies.enforcer);
-	if (end == PIPE_BROKEN) {
-		log_error("the process netcfg sent an invalid message");
+	if (end == PIPE_BROKEN)
 		child_protocol_error(PROC_NETCFG);
-	}
 }
 
 static void
@@ -338,10 +336,8 @@ service_ended(void *arg, enum pipe_end end)
 {
 	pipe_free(policies.service);
 	policies.service = NULL;
-	if (end == PIPE_BROKEN) {
-		log_error("the control process sent an invalid question");
+	if (end == PIPE_BROKEN)
 		child_protocol_error(PROC_CONTROL);
-	}
 }
 
 static void

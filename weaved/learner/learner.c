@@ -145,6 +145,8 @@ resume(void *arg)
 static void
 netcfg_ended(void *arg, enum pipe_end end)
 {
+	if (end == PIPE_BROKEN)
+		log_error("the netcfg process %s", pipe_fault());
 	pipe_free(netcfg);
 	netcfg = NULL;
 	has_patterns = false;
@@ -153,6 +155,8 @@ netcfg_ended(void *arg, enum pipe_end end)
 static void
 kube_ended(void *arg, enum pipe_end end)
 {
+	if (end == PIPE_BROKEN)
+		log_error("the kube process %s", pipe_fault());
 	pipe_free(kube);
 	kube = NULL;
 }
@@ -164,7 +168,7 @@ handle_patterns(void *arg, struct imsg *imsg)
 
 	has_patterns = part->last;
 	if (!patterns_take(part))
-		fatalx("the process netcfg sent an invalid message");
+		fatalx("the netcfg process %s", pipe_fault());
 	resume(NULL);
 }
 
@@ -172,7 +176,7 @@ static void
 handle_aliases(void *arg, struct imsg *imsg)
 {
 	if (!patterns_restore(imsg->data, proc_now()))
-		fatalx("the process kube sent an invalid message");
+		fatalx("the kube process %s", pipe_fault());
 }
 
 static void

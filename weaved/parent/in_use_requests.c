@@ -3,9 +3,9 @@
  * does not allocate them again. Our saved state may lack them if pods were
  * started under Weave Net, or if the state is lost or old.
  *
- * In a "scan", we send netcfg IMSG_NETCFG_SCAN. netcfg answers with one
- * IMSG_IN_USE for each address, and then with IMSG_NETCFG_SCANNED. A scan has
- * one of two causes:
+ * In a "scan", we send netcfg IMSG_NETCFG_SCAN. netcfg answers with the
+ * list IMSG_IN_USE, and then with IMSG_NETCFG_SCANNED. A scan has one of two
+ * causes:
  *
  *  1. A new engine waits to be activated. The scan is sent immediately, even if
  *     others are unanswered, and is repeated if netcfg exits. The answer
@@ -168,6 +168,6 @@ void
 in_use_send(struct spawn *engine)
 {
 	for (size_t i = 0; i < scans.n; i++)
-		spawn_send(engine, IMSG_IN_USE, 0, -1, &scans.list[i],
-		    sizeof(scans.list[i]));
+		spawn_send_item(
+		    engine, IMSG_IN_USE, &scans.list[i], sizeof(scans.list[i]));
 }

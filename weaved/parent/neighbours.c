@@ -28,7 +28,7 @@ parent_redial(const struct endpoint *list, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		const struct imsg_neighbour message = {.at = list[i], .up = 1};
 
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_REDIAL, 0, -1,
+		spawn_send_item(parent.procs[PROC_ENGINE], IMSG_REDIAL,
 		    &message, sizeof(message));
 	}
 }

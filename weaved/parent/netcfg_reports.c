@@ -59,7 +59,7 @@ parent_handle_host_address(void *arg, struct imsg *imsg)
 {
 	parent_warn_servers();
 	if (parent.engine_started)
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_HOST_ADDRESS, 0, -1,
+		spawn_send_item(parent.procs[PROC_ENGINE], IMSG_HOST_ADDRESS,
 		    imsg->data, imsg->len);
 }
 

@@ -109,7 +109,7 @@ parent_handle_protocol_error(void *arg, struct imsg *imsg)
 	struct spawn *reporter = arg;
 
 	if (parent_are_linked(reporter, message->proc))
-		spawn_protocol_error(parent.procs[message->proc]);
+		spawn_reported(parent.procs[message->proc], reporter);
 	else
 		spawn_protocol_error(reporter);
 }

@@ -100,6 +100,8 @@ child_log(void *arg, enum log_level level, const char *line)
 static void
 child_pipe_ended(void *arg, enum pipe_end end)
 {
+	if (end == PIPE_BROKEN)
+		log_error("the parent process %s", pipe_fault());
 	if (child.at_end != NULL)
 		child.at_end();
 	exit(end == PIPE_EOF ? 0 : 1);
@@ -167,6 +169,12 @@ child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 }
 
 void
+child_send_item(uint32_t type, const void *item, size_t len)
+{
+	pipe_send_item(child.pipe, type, item, len);
+}
+
+void
 child_on_file(enum state_file which, void (*loaded)(struct evbuffer *),
     void (*saved)(const char *))
 {
@@ -216,6 +224,7 @@ child_protocol_error(enum proc_id proc)
 {
 	struct imsg_pipe message = {.proc = proc};
 
+	log_error("the %s process %s", names[proc], pipe_fault());
 	child_send(IMSG_PROTOCOL_ERROR, 0, &message, sizeof(message));
 }
 

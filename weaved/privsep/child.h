@@ -83,6 +83,8 @@ void child_before_filter(void (*prepare)(const struct imsg_start *start));
 bool child_is_congested(void);
 /* Sends a message to the parent. */
 void child_send(uint32_t type, uint32_t id, const void *data, size_t len);
+/* Sends the parent an item of a list; see pipe_send_item(). */
+void child_send_item(uint32_t type, const void *item, size_t len);
 /*
  * Reports that another child sent an invalid message to this one, so that the
  * parent restarts that other child.

@@ -10,6 +10,7 @@
  * when the callback has returned.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -33,7 +34,14 @@ struct pipe {
 	bool dispatching; /* a callback runs, so pipe_free() must defer */
 	bool freed; /* destroy the pipe when that callback returns */
 	bool overflow; /* a message was lost, so the pipe must end */
+	uint32_t lost_type; /* of the first such message */
 };
+
+/* What pipe_fault() describes. It is all zero outside a pipe's callbacks. */
+static struct {
+	const struct imsg *imsg;
+	const struct pipe *pipe;
+} subject;
 
 static void pipe_event(evutil_socket_t, short, void *);
 static void pipe_readable(struct pipe *);
@@ -95,49 +103,65 @@ pipe_free(struct pipe *pipe)
 		pipe_destroy(pipe);
 }
 
+static const struct dispatch_entry *
+dispatch_find(const struct dispatch_entry *table, size_t entries, uint32_t type)
+{
+	for (size_t i = 0; i < entries; i++)
+		if (table[i].type == type)
+			return &table[i];
+	return NULL;
+}
+
 const struct dispatch_entry *
 dispatch_check(
     const struct dispatch_entry *table, size_t entries, const struct imsg *imsg)
 {
-	for (size_t i = 0; i < entries; i++) {
-		if (table[i].type != imsg->hdr.type)
-			continue;
-		if (imsg->len < table[i].min || imsg->len > table[i].max ||
-		    table[i].with_fd != (imsg->fd != -1))
-			return NULL;
-		return &table[i];
-	}
-	return NULL;
+	const struct dispatch_entry *entry =
+	    dispatch_find(table, entries, imsg->hdr.type);
+
+	if (entry == NULL || imsg->len < entry->min || imsg->len > entry->max ||
+	    entry->with_fd != (imsg->fd != -1))
+		return NULL;
+	return entry->is_list && imsg->len % entry->min != 0 ? NULL : entry;
 }
 
-/*
- * Handles all messages received so far. Returns false if the other process sent
- * an invalid message.
- */
-static bool
-pipe_dispatch(struct pipe *pipe)
+const char *
+pipe_fault(void)
 {
-	struct imsg imsg;
-	int got;
+	static char text[128];
+	const struct pipe *pipe = subject.pipe;
+	const struct imsg *imsg = subject.imsg;
+	const struct dispatch_entry *entry = imsg == NULL
+	    ? NULL
+	    : dispatch_find(pipe->table, pipe->entries, imsg->hdr.type);
 
-	while ((got = imsg_get(pipe->buf, &imsg)) == 1) {
-		const struct dispatch_entry *entry =
-		    dispatch_check(pipe->table, pipe->entries, &imsg);
+	if (entry != NULL && entry->name != NULL)
+		snprintf(text, sizeof(text),
+		    "sent an invalid message (%s, %zu bytes)", entry->name,
+		    imsg->len);
+	else if (imsg != NULL)
+		snprintf(text, sizeof(text),
+		    "sent an invalid message (type %u, %zu bytes)",
+		    imsg->hdr.type, imsg->len);
+	else if (pipe != NULL && pipe->overflow)
+		snprintf(text, sizeof(text),
+		    "reads its messages too slowly (lost one of type %u)",
+		    pipe->lost_type);
+	else
+		return "sent an invalid message";
+	return text;
+}
 
-		if (entry == NULL) {
-			log_error(
-			    "another process of weaved sent an unexpected "
-			    "message (type %u, %zu bytes)",
-			    imsg.hdr.type, imsg.len);
-			imsg_clear(&imsg);
-			return false;
-		}
-		entry->handler(pipe->arg, &imsg);
-		imsg_clear(&imsg);
-		if (pipe->dead)
-			return true;
+static void
+pipe_handle_list(struct pipe *pipe, const struct dispatch_entry *entry,
+    const struct imsg *list)
+{
+	for (size_t at = 0; at < list->len && !pipe->dead; at += entry->min) {
+		struct imsg item = {
+		    list->hdr, (uint8_t *)list->data + at, entry->min, -1};
+
+		entry->handler(pipe->arg, &item);
 	}
-	return got == 0;
 }
 
 static void
@@ -151,14 +175,41 @@ pipe_end(struct pipe *pipe, enum pipe_end end)
 	pipe->ended(pipe->arg, end);
 }
 
+/* Handles all messages received so far. Ends the pipe at an invalid one. */
+static void
+pipe_dispatch(struct pipe *pipe)
+{
+	struct imsg imsg;
+	int got = 0;
+
+	while (!pipe->dead && (got = imsg_get(pipe->buf, &imsg)) == 1) {
+		const struct dispatch_entry *entry =
+		    dispatch_check(pipe->table, pipe->entries, &imsg);
+
+		subject.imsg = &imsg;
+		if (entry == NULL)
+			pipe_end(pipe, PIPE_BROKEN);
+		else if (entry->is_list)
+			pipe_handle_list(pipe, entry, &imsg);
+		else
+			entry->handler(pipe->arg, &imsg);
+		subject.imsg = NULL;
+		imsg_clear(&imsg);
+	}
+	if (got == -1)
+		pipe_end(pipe, PIPE_BROKEN);
+}
+
 static void
 pipe_event(evutil_socket_t fd, short what, void *pipe)
 {
 	lock_take();
+	subject.pipe = pipe;
 	if ((what & EV_READ) != 0)
 		pipe_readable(pipe);
 	else
 		pipe_writable(pipe);
+	subject.pipe = NULL;
 	lock_release();
 }
 
@@ -171,9 +222,9 @@ pipe_readable(struct pipe *pipe)
 	got = imsgbuf_read(pipe->buf);
 	if (got == -1)
 		pipe_end(pipe, errno == EPROTO ? PIPE_BROKEN : PIPE_EOF);
-	else if (!pipe_dispatch(pipe))
-		pipe_end(pipe, PIPE_BROKEN);
-	else if (got == 0)
+	else
+		pipe_dispatch(pipe);
+	if (got == 0)
 		pipe_end(pipe, PIPE_EOF);
 	pipe->dispatching = false;
 	if (pipe->freed)
@@ -191,8 +242,6 @@ pipe_writable(struct pipe *pipe)
 	if (pipe->dead)
 		return;
 	if (pipe->overflow) {
-		log_error(
-		    "another process of weaved reads its messages too slowly");
 		pipe->dispatching = true;
 		pipe_end(pipe, PIPE_BROKEN);
 		pipe->dispatching = false;
@@ -228,12 +277,28 @@ pipe_wake(void *arg)
 		event_add(pipe->write, NULL);
 }
 
+static void
+pipe_lose(struct pipe *pipe, uint32_t type)
+{
+	if (!pipe->overflow)
+		pipe->lost_type = type;
+	pipe->overflow = true;
+}
+
 void
 pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len)
 {
 	if (imsg_compose(pipe->buf, type, id, fd, data, len) == -1)
-		pipe->overflow = true;
+		pipe_lose(pipe, type);
+	lock_call(&pipe->wake);
+}
+
+void
+pipe_send_item(struct pipe *pipe, uint32_t type, const void *item, size_t len)
+{
+	if (imsg_compose_item(pipe->buf, type, item, len) == -1)
+		pipe_lose(pipe, type);
 	lock_call(&pipe->wake);
 }
 

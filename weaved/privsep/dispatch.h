@@ -21,14 +21,21 @@ struct dispatch_entry {
 	/* true: the message must bring a descriptor; false: it must not */
 	bool with_fd;
 	dispatch_handler *handler;
+	const char *name; /* of the type, for the log; may be NULL */
+	/* the data is a list, and the handler gets each item of "min" bytes */
+	bool is_list;
 };
 
 #define DISPATCH(type, payload, handler) \
-	{(type), sizeof(payload), sizeof(payload), false, (handler)}
-#define DISPATCH_EMPTY(type, handler) {(type), 0, 0, false, (handler)}
-#define DISPATCH_FD(type, handler) {(type), 0, 0, true, (handler)}
+	{(type), sizeof(payload), sizeof(payload), false, (handler), #type}
+#define DISPATCH_EMPTY(type, handler) {(type), 0, 0, false, (handler), #type}
+#define DISPATCH_FD(type, handler) {(type), 0, 0, true, (handler), #type}
 #define DISPATCH_WITH_FD(type, payload, handler) \
-	{(type), sizeof(payload), sizeof(payload), true, (handler)}
+	{(type), sizeof(payload), sizeof(payload), true, (handler), #type}
+/* For what pipe_send_item() sends. */
+#define DISPATCH_LIST(type, item, handler)                                  \
+	{(type), sizeof(item), IMSG_DATA_MAX / sizeof(item) * sizeof(item), \
+	    false, (handler), #type, true}
 
 enum pipe_end {
 	PIPE_EOF, /* the other process closed the pipe */
@@ -54,6 +61,12 @@ void pipe_free(struct pipe *pipe);
 void pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len);
 /*
+ * Like pipe_send(), but consecutive items of one type share a message. Use it
+ * where the count grows with the host or the mesh, so that the queue suffices.
+ */
+void pipe_send_item(
+    struct pipe *pipe, uint32_t type, const void *item, size_t len);
+/*
  * Sends one row of the answer to request "id"; "type" is the row's (ctl.h).
  * Does nothing if the pipe is NULL.
  */
@@ -71,6 +84,13 @@ void pipe_on_drain(struct pipe *pipe, void (*drained)(void *arg));
  * loop. Call this before the process exits.
  */
 void pipe_flush(struct pipe *pipe);
+
+/*
+ * For a handler that refuses its message, and after PIPE_BROKEN: returns what
+ * the other process did, such as "sent an invalid message (IMSG_DIAL, 4
+ * bytes)", in a static buffer.
+ */
+const char *pipe_fault(void);
 
 /* Returns a timer for event_after(). Exits if out of memory. */
 struct event *timer_new(

@@ -26,6 +26,12 @@ FAKE(void, pipe_send, struct pipe *pipe, uint32_t type, uint32_t id, int fd,
 	keep(&sent[type], id, data, len);
 }
 
+FAKE(void, pipe_send_item, struct pipe *pipe, uint32_t type, const void *item,
+    size_t len)
+{
+	keep(&sent[type], 0, item, len);
+}
+
 /* The child's last process exits, if it has one, and a new one gets ready. */
 static void
 restart_child(enum proc_id proc)

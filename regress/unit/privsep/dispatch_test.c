@@ -11,6 +11,7 @@
 #define TYPE_FIXED 1
 #define TYPE_RANGE 2
 #define TYPE_FD 3
+#define TYPE_LIST 4
 
 struct seen {
 	struct event_base *base;
@@ -44,6 +45,7 @@ static const struct dispatch_entry table[] = {
     {TYPE_FIXED, 4, 4, false, handle},
     {TYPE_RANGE, 2, 8, false, handle},
     {TYPE_FD, 0, 0, true, handle},
+    DISPATCH_LIST(TYPE_LIST, uint32_t, handle),
 };
 
 /* Sends one message and closes the pipe. Returns what the receiver has seen. */
@@ -59,7 +61,7 @@ deliver(uint32_t type, size_t len, bool with_fd)
 	ATF_REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
 	ATF_REQUIRE((seen.base = event_base_new()) != NULL);
 	ATF_REQUIRE((sender = imsgbuf_new(pair[0])) != NULL);
-	pipe = pipe_new(seen.base, pair[1], table, 3, ended, &seen);
+	pipe = pipe_new(seen.base, pair[1], table, 4, ended, &seen);
 	ATF_REQUIRE(pipe != NULL);
 	ATF_REQUIRE(
 	    imsg_compose(sender, type, 0,
@@ -98,7 +100,7 @@ TEST(only_stated_lengths_are_accepted)
 TEST(unknown_types_break_pipe)
 {
 	check(0, 0, false, false);
-	check(TYPE_FD + 1, 4, false, false);
+	check(TYPE_LIST + 1, 4, false, false);
 	check(UINT32_MAX, 4, false, false);
 }
 
@@ -207,4 +209,54 @@ TEST(watch_repeats_and_timer_fires_once)
 	event_free(timer);
 	event_free(watch);
 	event_base_free(base);
+}
+
+TEST(list_has_only_whole_items)
+{
+	ATF_CHECK_EQ(3, deliver(TYPE_LIST, 12, false).handled);
+	ATF_CHECK_EQ(PIPE_BROKEN, deliver(TYPE_LIST, 0, false).ended);
+	ATF_CHECK_EQ(0, deliver(TYPE_LIST, 13, false).handled);
+}
+
+#define ITEMS (100 * IMSG_QUEUE_MAX)
+
+static void
+take_next(void *arg, struct imsg *imsg)
+{
+	struct seen *seen = arg;
+
+	ATF_REQUIRE_EQ(sizeof(uint32_t), imsg->len);
+	ATF_REQUIRE_EQ((uint32_t)seen->handled, *(uint32_t *)imsg->data);
+	if (++seen->handled == ITEMS)
+		event_base_loopbreak(seen->base);
+}
+
+/* Other messages and partial writes come between the items. */
+TEST(more_items_than_a_queue_has_messages_arrive_in_order)
+{
+	static const struct dispatch_entry counting[] = {
+	    DISPATCH_LIST(TYPE_LIST, uint32_t, take_next),
+	    DISPATCH(TYPE_FIXED, uint32_t, take_next)};
+	struct seen seen = {event_base_new(), .ended = -1};
+	struct pipe *ends[2];
+	int pair[2];
+
+	ATF_REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
+	for (int i = 0; i < 2; i++)
+		ends[i] =
+		    pipe_new(seen.base, pair[i], counting, 2, ended, &seen);
+	for (uint32_t i = 0; i < ITEMS; i++) {
+		if (i % 10007 == 0)
+			pipe_send(ends[0], TYPE_FIXED, 0, -1, &i, sizeof(i));
+		else
+			pipe_send_item(ends[0], TYPE_LIST, &i, sizeof(i));
+		if (i % 3001 == 0)
+			pipe_flush(ends[0]);
+	}
+	event_base_dispatch(seen.base);
+	ATF_CHECK_EQ(ITEMS, seen.handled);
+	ATF_CHECK_EQ(-1, seen.ended);
+	pipe_free(ends[0]);
+	pipe_free(ends[1]);
+	event_base_free(seen.base);
 }

@@ -13,9 +13,9 @@ static dispatch_handler netcfgpipe_handle;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_RESULT, struct policy_result, netcfgpipe_handle),
-    DISPATCH(POLICY_PORT, struct policy_port, netcfgpipe_handle),
+    DISPATCH_LIST(POLICY_PORT, struct policy_port, netcfgpipe_handle),
     DISPATCH(POLICY_STATE, struct policy_state, netcfgpipe_handle),
-    DISPATCH(POLICY_DENIED, struct policy_denied, netcfgpipe_handle),
+    DISPATCH_LIST(POLICY_DENIED, struct policy_denied, netcfgpipe_handle),
     DISPATCH_EMPTY(POLICY_DENIED_END, netcfgpipe_handle),
     DISPATCH_EMPTY(POLICY_NODES_READY, netcfgpipe_handle),
     DISPATCH_EMPTY(POLICY_NODES_FAILED, netcfgpipe_handle),

@@ -177,10 +177,8 @@ requests_set_bypassed(bool bypassed)
 static void
 close_kube_pipe(void *arg, enum pipe_end end)
 {
-	if (end == PIPE_BROKEN) {
-		log_error("the process kube sent an invalid message");
+	if (end == PIPE_BROKEN)
 		child_protocol_error(PROC_KUBE);
-	}
 	event_del(kube.poll_state);
 	pipe_free(kube.pipe);
 	kube.pipe = NULL;
@@ -442,7 +440,7 @@ send_port(const struct policy_port *port)
 	/* Refusals come first, while kube still knows the pod. */
 	if (port->gone)
 		send_denied();
-	pipe_send(kube.pipe, POLICY_PORT, 0, -1, port, sizeof(*port));
+	pipe_send_item(kube.pipe, POLICY_PORT, port, sizeof(*port));
 	pipe_flush(kube.pipe);
 }
 
@@ -475,9 +473,9 @@ report_denied(const struct policy_denied *denied)
 	struct policy_denied message = *denied;
 
 	message.table = kube.table_serial;
-	if (pipe_pending(kube.pipe) < IMSG_QUEUE_MAX * 3 / 4)
-		pipe_send(
-		    kube.pipe, POLICY_DENIED, 0, -1, &message, sizeof(message));
+	if (pipe_pending(kube.pipe) < IMSG_QUEUE_MAX / 16)
+		pipe_send_item(
+		    kube.pipe, POLICY_DENIED, &message, sizeof(message));
 }
 
 static void

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -233,15 +234,31 @@ spawn_renew(struct spawn *spawn)
  * Kills the child only once, although other children may report many invalid
  * messages from it.
  */
-void
-spawn_protocol_error(struct spawn *spawn)
+static void
+spawn_kill_for(struct spawn *spawn, const char *fault)
 {
 	if (spawn->state == SPAWN_DOWN || spawn->protocol_error)
 		return;
 	spawn->protocol_error = true;
-	log_error("the %s process sent an invalid message; restarting it",
-	    proc_name(spawn->proc));
+	log_error(
+	    "the %s process %s; restarting it", proc_name(spawn->proc), fault);
 	spawn_kill(spawn);
+}
+
+void
+spawn_protocol_error(struct spawn *spawn)
+{
+	spawn_kill_for(spawn, pipe_fault());
+}
+
+void
+spawn_reported(struct spawn *spawn, const struct spawn *reporter)
+{
+	char fault[64];
+
+	snprintf(fault, sizeof(fault), "has broken its pipe to the %s process",
+	    proc_name(reporter->proc));
+	spawn_kill_for(spawn, fault);
 }
 
 const char *
@@ -366,6 +383,14 @@ spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
 		pipe_send(spawn->pipe, type, id, fd, data, len);
 	else if (fd != -1)
 		close(fd);
+}
+
+void
+spawn_send_item(
+    struct spawn *spawn, uint32_t type, const void *item, size_t len)
+{
+	if (spawn->state == SPAWN_READY)
+		pipe_send_item(spawn->pipe, type, item, len);
 }
 
 void

@@ -74,6 +74,8 @@ bool spawn_reap(struct spawn *spawn, pid_t pid, int status);
 void spawn_stop(struct spawn *spawn);
 /* Kills a child that sent an invalid message. A new one is started. */
 void spawn_protocol_error(struct spawn *spawn);
+/* The same, if another child reports the message, and has logged it. */
+void spawn_reported(struct spawn *spawn, const struct spawn *reporter);
 void spawn_kill(struct spawn *spawn);
 /* Restarts a child deliberately, not because of a fault. */
 void spawn_renew(struct spawn *spawn);
@@ -92,6 +94,9 @@ struct pipe *spawn_pipe(struct spawn *spawn);
  */
 void spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len);
+/* Sends an item of a list, if the child is ready; see pipe_send_item(). */
+void spawn_send_item(
+    struct spawn *spawn, uint32_t type, const void *item, size_t len);
 /* Sends the data of a file as IMSG_FILE_PART. "data" may be NULL. */
 void spawn_send_parts(struct spawn *child, enum state_file which,
     const uint8_t *data, size_t len);

@@ -33,7 +33,7 @@ parent_send_target(const struct target *target)
 	if (!parent.engine_started)
 		return;
 	strlcpy(message.text, target->text, sizeof(message.text));
-	spawn_send(parent.procs[PROC_ENGINE], IMSG_TARGET_ADD, 0, -1, &message,
+	spawn_send_item(parent.procs[PROC_ENGINE], IMSG_TARGET_ADD, &message,
 	    sizeof(message));
 }
 
@@ -43,7 +43,7 @@ parent_send_target_removal(uint32_t target)
 	const struct imsg_target_id message = {.target = target};
 
 	if (parent.engine_started)
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_TARGET_REMOVE, 0, -1,
+		spawn_send_item(parent.procs[PROC_ENGINE], IMSG_TARGET_REMOVE,
 		    &message, sizeof(message));
 }
 

@@ -13,7 +13,7 @@ pins_announce_eviction(const struct ctl_host *host, bool begins)
 	const struct imsg_evicted message = {host->peer_id, begins};
 
 	if (host->state == CTL_HOST_EVICTED && parent.engine_started)
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_EVICTED, 0, -1,
+		spawn_send_item(parent.procs[PROC_ENGINE], IMSG_EVICTED,
 		    &message, sizeof(message));
 }
 
