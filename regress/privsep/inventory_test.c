@@ -156,7 +156,23 @@ describe_socket(int fd, char item[ITEM_MAX])
 		    families[option(fd, SO_PROTOCOL)]);
 }
 
-/* Leaves out what libevent and libcurl make to wake their own process. */
+static bool
+is_standard_error_of_child(const char *link)
+{
+	char theirs[256];
+
+	for (enum proc_id i = PROC_ENGINE; i < PROC_MAX; i++)
+		if (process_link(host_process(host, proc_name(i)), "fd/2",
+			theirs, sizeof(theirs)) &&
+		    strcmp(link, theirs) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Leaves out what libevent and libcurl make to wake their own process, and the
+ * parent's end of each child's standard error.
+ */
 static void
 note_descriptor(pid_t pid, int number, int fd)
 {
@@ -169,7 +185,8 @@ note_descriptor(pid_t pid, int number, int fd)
 	strlcpy(item, link[0] == '/' ? basename(link) : link, sizeof(item));
 	if (strstr(link, "anon_inode:[event") == link ||
 	    (strstr(link, "pipe:") == link &&
-		process_descriptors(pid, link) == 2))
+		(process_descriptors(pid, link) == 2 ||
+		    is_standard_error_of_child(link))))
 		return;
 	if (strstr(link, "socket:") == link)
 		describe_socket(fd, item);

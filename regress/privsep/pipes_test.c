@@ -724,3 +724,33 @@ TEST(engine_gets_no_key_before_proof)
 		host_stop(host);
 	}
 }
+
+TEST(log_says_why_a_child_has_ended)
+{
+	struct host *host = net_host(net_new(NET_PLAIN));
+	struct takeover it;
+	int errors;
+
+	host_start(host);
+	it = taken(host, "netcfg");
+	takeover_send(it.parent, IMSG_NETCFG_MTU, "abc", 3);
+	NET_WAIT(host_log_has(host,
+	    "netcfg process sent an invalid message (IMSG_NETCFG_MTU, 3 bytes)"));
+	NET_WAIT(host_log_has(
+	    host, "netcfg process was killed by signal 9 (Killed)\n"));
+	takeover_end(&it);
+
+	it = taken(host, "resolver");
+	ATF_REQUIRE((errors = process_copy_fd(it.pid, STDERR_FILENO)) != -1);
+	ATF_REQUIRE(write(errors, "two\nlines", 9) == 9);
+	kill(it.pid, SIGKILL);
+	NET_WAIT(host_log_has(host,
+	    "resolver process was killed by signal 9 (Killed): two\\nlines;"));
+	takeover_end(&it);
+
+	/* The child finds its pipe ended, so it exits. */
+	it = taken(host, "control");
+	shutdown(imsgbuf_fd(it.parent), SHUT_RD);
+	kill(it.pid, SIGCONT);
+	NET_WAIT(host_log_has(host, "control process exited with status 0"));
+}

@@ -604,3 +604,57 @@ TEST_WITH(sandbox_lets_engine_merge_large_topology, "require.user", "root")
 	ATF_CHECK_MSG(WIFEXITED(status) && WEXITSTATUS(status) == SURVIVED,
 	    "status %#x", (unsigned int)status);
 }
+
+static int
+compare_longs(const void *a, const void *b)
+{
+	return (*(const long *)a > *(const long *)b) -
+	    (*(const long *)a < *(const long *)b);
+}
+
+/* The C library makes some calls only for large arrays and allocations. */
+static void
+act_on_large_array(long n)
+{
+	long *array = NULL;
+
+	for (long size = 1; size <= n; size *= 2) {
+		if ((array = reallocarray(
+			 array, (size_t)size, sizeof(*array))) == NULL)
+			_exit(1);
+		for (long i = 0; i < size; i++)
+			array[i] = -i;
+		qsort(array, (size_t)size, sizeof(*array), compare_longs);
+	}
+	free(array);
+}
+
+TEST_WITH(each_child_can_grow_and_sort_large_arrays, "require.user", "root")
+{
+	prepare();
+	for (enum proc_id i = PROC_ENGINE; i < PROC_MAX; i++) {
+		const int status = run(i, act_on_large_array, 1 << 17);
+
+		ATF_CHECK_MSG(
+		    WIFEXITED(status) && WEXITSTATUS(status) == SURVIVED,
+		    "process %d: status %#x", (int)i, (unsigned)status);
+	}
+}
+
+TEST_WITH(refused_call_is_named_on_standard_error, "require.user", "root")
+{
+	char text[64] = "", expected[64];
+	const int saved = dup(STDERR_FILENO);
+	int errors[2], status;
+
+	prepare();
+	ATF_REQUIRE(pipe2(errors, O_NONBLOCK) == 0);
+	dup2(errors[1], STDERR_FILENO);
+	status = run(PROC_NETCFG, act_call, SYS_getpgid);
+	dup2(saved, STDERR_FILENO);
+	ATF_CHECK(WIFSIGNALED(status) && WTERMSIG(status) == SIGSYS);
+	ATF_REQUIRE(read(errors[0], text, sizeof(text) - 1) > 0);
+	snprintf(expected, sizeof(expected),
+	    "the sandbox refused system call %d", SYS_getpgid);
+	ATF_CHECK_STREQ(expected, text);
+}

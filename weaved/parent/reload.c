@@ -85,8 +85,11 @@ parent_switch_conf(struct conf *conf)
 	if (expect_npc_changed)
 		parent_update_warnings();
 	/* The kube process reads these two settings only when it starts. */
-	if ((renamed || expect_npc_changed) && conf->set.kubernetes)
+	if ((renamed || expect_npc_changed) && conf->set.kubernetes) {
+		log_info("restarting the kube process, because %s has changed",
+		    renamed ? "nickname" : "expect-npc");
 		spawn_renew(parent.procs[PROC_KUBE]);
+	}
 	parent_send_netcfg();
 	log_set_level(conf->set.log);
 	for (int i = PROC_ENGINE; i < PROC_MAX; i++) {

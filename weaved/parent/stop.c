@@ -2,6 +2,7 @@
 #include <sys/wait.h>
 
 #include "weaved/parent/parent_internal.h"
+#include "weaved/privsep/child.h"
 
 #define STOP_MS 700 /* children that take longer to end are killed, ms */
 
@@ -30,6 +31,10 @@ void
 parent_stop_timeout(evutil_socket_t fd, short what, void *arg)
 {
 	for (int i = PROC_ENGINE; i < PROC_MAX; i++) {
+		if (spawn_running(parent.procs[i]))
+			log_info(
+			    "the %s process has not ended in time; killing it",
+			    proc_name((enum proc_id)i));
 		spawn_stop(parent.procs[i]);
 		spawn_kill(parent.procs[i]);
 	}

@@ -1,11 +1,13 @@
 #include <sys/param.h>
 #include <sys/prctl.h>
+#include <sys/uio.h>
 
 #include <sodium.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/clock.h"
 #include "common/log.h"
@@ -24,6 +26,7 @@ static struct {
 	void (*prepare)(const struct imsg_start *);
 	const struct imsg_start *start; /* valid during child_start() */
 	bool started;
+	char last_error[LOG_LINE_MAX];
 	struct imsg_conf conf;
 	void (*at_conf)(const struct imsg_conf *);
 	struct child_file {
@@ -84,6 +87,8 @@ child_log(void *arg, enum log_level level, const char *line)
 	uint32_t number = level;
 	size_t len = strnlen(line, LOG_LINE_MAX - 1);
 
+	if (level == LOGLEVEL_ERROR)
+		strlcpy(child.last_error, line, sizeof(child.last_error));
 	if (child_is_congested())
 		return;
 	memcpy(data, &number, sizeof(number));
@@ -91,6 +96,19 @@ child_log(void *arg, enum log_level level, const char *line)
 	pipe_send(child.pipe, IMSG_LOG, 0, -1, data, sizeof(number) + len);
 	if (level == LOGLEVEL_ERROR)
 		pipe_flush(child.pipe);
+}
+
+/*
+ * Repeats a fatal error on standard error, because the pipe may be full, and
+ * the parent may see our exit before our last messages.
+ */
+static void
+child_explain_exit(int status, void *arg)
+{
+	const struct iovec line = {child.last_error, strlen(child.last_error)};
+
+	if (status != 0)
+		(void)!writev(STDERR_FILENO, &line, 1);
 }
 
 /*
@@ -128,6 +146,7 @@ child_init(enum proc_id proc, const struct dispatch_entry *table,
 		 child_pipe_ended, arg)) == NULL)
 		fatal("%s: cannot start", names[proc]);
 	log_init(child_log, NULL);
+	on_exit(child_explain_exit, NULL);
 }
 
 void

@@ -1,7 +1,8 @@
 /*
  * What all children share. A child is this program, re-executed with one pipe
  * to the parent. The parent's first message makes the child enter its sandbox.
- * The child logs through the pipe, and exits when the pipe ends.
+ * The child logs through the pipe, and exits when the pipe ends. When it has
+ * failed, the parent logs the beginning of its standard error.
  */
 #ifndef PRIVSEP_CHILD_H
 #define PRIVSEP_CHILD_H

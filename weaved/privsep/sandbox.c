@@ -13,6 +13,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 
 #include <errno.h>
 #include <fcntl.h>
@@ -402,14 +403,37 @@ sandbox_add_calls(scmp_filter_ctx ctx, const char *const *calls)
 	return true;
 }
 
+/*
+ * Names the call that the filter has refused, and ends the process by SIGSYS.
+ * The call may come from within malloc(3), so this handler allocates nothing.
+ */
+static void
+sandbox_report_call(int number, siginfo_t *info, void *context)
+{
+	char text[48];
+	struct iovec line = {text, 0};
+
+	line.iov_len = (size_t)snprintf(text, sizeof(text),
+	    "the sandbox refused system call %d", info->si_syscall);
+	if (info->si_code > 0) /* from the kernel, not from kill(2) */
+		(void)!writev(STDERR_FILENO, &line, 1);
+	/* The signal has its default action again, also if this is refused. */
+	raise(SIGSYS);
+	_exit(1);
+}
+
+/* The kernel never runs a refused call, whatever the signal's handler does. */
 static bool
 sandbox_seccomp(const struct sandbox_profile *profile)
 {
-	scmp_filter_ctx ctx = seccomp_init(SCMP_ACT_KILL_PROCESS);
+	const struct sigaction report = {.sa_sigaction = sandbox_report_call,
+	    .sa_flags = (int)(SA_SIGINFO | SA_RESETHAND | SA_NODEFER)};
+	scmp_filter_ctx ctx = seccomp_init(SCMP_ACT_TRAP);
 	bool done;
 
 	if (ctx == NULL)
 		return false;
+	sigaction(SIGSYS, &report, NULL);
 	done = seccomp_attr_set(ctx, SCMP_FLTATR_CTL_TSYNC, 1) == 0 &&
 	    sandbox_add_calls(ctx, profile->calls) && seccomp_load(ctx) == 0;
 	seccomp_release(ctx);
@@ -481,6 +505,8 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	sandbox_set_rlimit(RLIMIT_CORE, 0);
 	sandbox_set_rlimit(RLIMIT_FSIZE, 0);
+	/* If standard error is a file, a report there must fail, not kill. */
+	signal(SIGXFSZ, SIG_IGN);
 	sandbox_restrict_access(profile, policy, &report);
 	if (prepare != NULL)
 		prepare();

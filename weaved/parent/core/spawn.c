@@ -35,6 +35,7 @@
  */
 #define SPAWN_DEATHS 3
 #define SPAWN_SHORT_LIFE_MS 120000
+#define SPAWN_ERRORS_MAX 200 /* logged part of standard error, bytes */
 #define SPAWN_FILES_MAX 8192 /* maximum number of descriptors in a child */
 /*
  * Limits on a child's log lines: how many at once (a large mesh logs many when
@@ -65,13 +66,13 @@ struct spawn {
 	const struct spawn_ops *ops;
 	struct pipe *pipe;
 	pid_t pid;
+	int errors; /* reads the instance's standard error, or -1 */
 	enum spawn_state state;
 	/* the child has been ready at least once since the parent started */
 	bool was_ready;
 	bool failed_at_start; /* the child exited before it was ever ready */
 	bool no_restart; /* set by spawn_stop(), cleared by spawn_start() */
-	/* this instance was killed because it sent an invalid message */
-	bool protocol_error;
+	bool explained; /* the log says why the parent kills this instance */
 	uint32_t restarts;
 	/*
 	 * Ticks of "ping" since the child last answered. Counting ticks instead
@@ -104,6 +105,7 @@ spawn_new(struct event_base *base, enum proc_id proc,
 	if ((spawn = calloc(1, sizeof(*spawn))) == NULL)
 		return NULL;
 	spawn->base = base;
+	spawn->errors = -1;
 	spawn->proc = proc;
 	spawn->conf = *conf;
 	spawn->ops = ops;
@@ -134,7 +136,7 @@ spawn_set_file_limit(void)
  * program's file.
  */
 __attribute__((noreturn)) static void
-spawn_exec(enum proc_id proc, int fd)
+spawn_exec(enum proc_id proc, int fd, int errors)
 {
 	char *const argv[] = {(char *)(uintptr_t)"weaved",
 	    (char *)(uintptr_t)"-P", (char *)(uintptr_t)proc_name(proc), NULL};
@@ -146,20 +148,40 @@ spawn_exec(enum proc_id proc, int fd)
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	spawn_set_file_limit();
 	/*
-	 * Move fd above 3, because the calls below overwrite the descriptors 0
-	 * to 3.
+	 * Move both descriptors above 3, because the calls below overwrite
+	 * those from 0 to 3.
 	 */
 	if ((fd = fcntl(fd, F_DUPFD, 10)) == -1 ||
+	    (errors = fcntl(errors, F_DUPFD, 10)) == -1 ||
 	    (null = open("/dev/null", O_RDWR)) == -1)
 		_exit(1);
 	for (int i = 0; i < PROC_PIPE_FD; i++)
-		if (dup2(null, i) == -1)
+		if (dup2(i == STDERR_FILENO ? errors : null, i) == -1)
 			_exit(1);
 	if (dup2(fd, PROC_PIPE_FD) == -1)
 		_exit(1);
 	closefrom(PROC_PIPE_FD + 1);
 	execve("/proc/self/exe", argv, envp);
 	_exit(1);
+}
+
+/* Returns the pid of a new instance, whose pipe is fd, or -1 with errno. */
+static pid_t
+spawn_fork(struct spawn *spawn, int fd)
+{
+	int errors[2];
+	pid_t pid;
+
+	if (pipe2(errors, O_CLOEXEC | O_NONBLOCK) == -1)
+		return -1;
+	if ((pid = fork()) == 0)
+		spawn_exec(spawn->proc, fd, errors[1]);
+	close(errors[1]);
+	if (pid == -1)
+		close(errors[0]);
+	else
+		spawn->errors = errors[0];
+	return pid;
 }
 
 int
@@ -177,8 +199,7 @@ spawn_start(struct spawn *spawn)
 	spawn->started_at = proc_now();
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == -1)
 		return -1;
-	if ((pid = fork()) == 0)
-		spawn_exec(spawn->proc, pair[1]);
+	pid = spawn_fork(spawn, pair[1]);
 	close(pair[1]);
 	if (pid == -1) {
 		close(pair[0]);
@@ -186,7 +207,7 @@ spawn_start(struct spawn *spawn)
 	}
 	spawn->pid = pid;
 	spawn->state = SPAWN_STARTING;
-	spawn->protocol_error = false;
+	spawn->explained = false;
 	spawn->unanswered_ticks = 0;
 	event_after(spawn->ping, SPAWN_PING_MS);
 	spawn->pipe = pipe_new(spawn->base, pair[0], spawn->ops->table,
@@ -227,6 +248,7 @@ void
 spawn_renew(struct spawn *spawn)
 {
 	spawn->deaths = 0;
+	spawn->explained = true;
 	spawn_kill(spawn);
 }
 
@@ -237,9 +259,9 @@ spawn_renew(struct spawn *spawn)
 static void
 spawn_kill_for(struct spawn *spawn, const char *fault)
 {
-	if (spawn->state == SPAWN_DOWN || spawn->protocol_error)
+	if (spawn->state == SPAWN_DOWN || spawn->explained)
 		return;
-	spawn->protocol_error = true;
+	spawn->explained = true;
 	log_error(
 	    "the %s process %s; restarting it", proc_name(spawn->proc), fault);
 	spawn_kill(spawn);
@@ -269,10 +291,41 @@ spawn_signal_hint(int signal)
 	    : "";
 }
 
+/* The child controls its standard error, so that text is encoded. */
+static void
+spawn_log_end(const struct spawn *spawn, int status)
+{
+	const char *name = proc_name(spawn->proc);
+	char raw[SPAWN_ERRORS_MAX], words[4 * SPAWN_ERRORS_MAX] = "";
+	const ssize_t len = read(spawn->errors, raw, sizeof(raw));
+	const char *colon = len > 0 ? ": " : "";
+
+	if (len > 0)
+		encode_bytes(words, sizeof(words), raw, (size_t)len,
+		    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
+	if (WIFSIGNALED(status))
+		log_error("the %s process was killed by signal %d (%s)%s%s%s",
+		    name, WTERMSIG(status), strsignal(WTERMSIG(status)), colon,
+		    words,
+		    spawn->explained ? ""
+				     : spawn_signal_hint(WTERMSIG(status)));
+	else
+		log_error("the %s process exited with status %d%s%s", name,
+		    WEXITSTATUS(status), colon, words);
+}
+
+/* A stopping child exits when its pipe ends, or the parent kills it. */
+static bool
+spawn_is_orderly(int status)
+{
+	return WIFSIGNALED(status)
+	    ? WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM
+	    : WEXITSTATUS(status) == 0;
+}
+
 bool
 spawn_reap(struct spawn *spawn, pid_t pid, int status)
 {
-	const char *name = proc_name(spawn->proc);
 	const bool was_stopping = spawn->state == SPAWN_STOPPING;
 
 	if (pid != spawn->pid)
@@ -283,17 +336,14 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	event_del(spawn->ping);
 	pipe_free(spawn->pipe);
 	spawn->pipe = NULL;
+	if (!(was_stopping || spawn->no_restart) || !spawn_is_orderly(status))
+		spawn_log_end(spawn, status);
+	close(spawn->errors);
+	spawn->errors = -1;
 	if (spawn->no_restart)
 		return true;
 	if (was_stopping)
 		spawn->deaths = 0;
-	else if (WIFSIGNALED(status))
-		log_error("the %s process was killed by signal %d (%s)%s", name,
-		    WTERMSIG(status), strsignal(WTERMSIG(status)),
-		    spawn_signal_hint(WTERMSIG(status)));
-	else
-		log_error("the %s process exited with status %d", name,
-		    WEXITSTATUS(status));
 	spawn->lived = proc_now() - spawn->started_at;
 	spawn->deaths =
 	    spawn->lived < SPAWN_SHORT_LIFE_MS ? spawn->deaths + 1 : 1;

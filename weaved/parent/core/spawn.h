@@ -77,7 +77,7 @@ void spawn_protocol_error(struct spawn *spawn);
 /* The same, if another child reports the message, and has logged it. */
 void spawn_reported(struct spawn *spawn, const struct spawn *reporter);
 void spawn_kill(struct spawn *spawn);
-/* Restarts a child deliberately, not because of a fault. */
+/* Restarts a child deliberately. The caller logs why. */
 void spawn_renew(struct spawn *spawn);
 bool spawn_running(const struct spawn *spawn);
 /*
