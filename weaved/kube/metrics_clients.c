@@ -1,14 +1,17 @@
 #include <sys/param.h>
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/log.h"
 #include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/metrics_clients.h"
 #include "weaved/privsep/child.h"
 
 #define ADDRESSES (NODE_ADDRS_MAX + 1) /* of one node */
+#define SAVE_PAUSE_MS 1000 /* between two saves */
 
 _Static_assert(
     POLICY_TOTAL_NODES_MAX >= ADDRESSES * NODES_MAX, "room for all nodes");
@@ -21,7 +24,11 @@ struct addresses {
 static struct {
 	bool changed; /* the nodes have changed since "last" was made */
 	bool has_sent; /* the present netcfg process has received "last" */
-	struct addresses last;
+	bool is_loaded; /* the file has come from the parent */
+	bool is_saving; /* a save, or the pause after it, goes on */
+	bool needs_save; /* "last" differs from the file */
+	struct addresses last; /* "list" is NULL while no node is known */
+	struct event *pause;
 } clients;
 
 static void
@@ -47,8 +54,13 @@ update_list(const struct nodes *nodes)
 	if (all.list == NULL)
 		fatalx("no memory for the nodes' addresses");
 	nodes_each(nodes, add_node, &all);
-	clients.has_sent = clients.has_sent && all.n == clients.last.n &&
-	    memcmp(all.list, clients.last.list, all.n * sizeof(*all.list)) == 0;
+	if (all.n != clients.last.n ||
+	    (all.n > 0 &&
+		memcmp(all.list, clients.last.list,
+		    all.n * sizeof(*all.list)) != 0)) {
+		clients.has_sent = false;
+		clients.needs_save = true;
+	}
 	free(clients.last.list);
 	clients.last = all;
 }
@@ -69,6 +81,69 @@ send_list(const struct addresses *all)
 	} while (at < all->n);
 }
 
+static void
+save_if_needed(void)
+{
+	char *text = NULL, addr[IPADDR_STRLEN];
+	size_t len;
+	FILE *out;
+
+	if (!clients.needs_save || clients.is_saving)
+		return;
+	out = open_memstream(&text, &len);
+	for (size_t i = 0; out != NULL && i < clients.last.n; i++)
+		fprintf(out, "%s\n", ipaddr_format(clients.last.list[i], addr));
+	if (out == NULL || fclose(out) == EOF)
+		fatalx("no memory for the nodes' addresses");
+	child_save(STATE_FILE_NODES, (const uint8_t *)text, len);
+	free(text);
+	clients.needs_save = false;
+	clients.is_saving = true;
+}
+
+static void
+save_next(evutil_socket_t fd, short what, void *arg)
+{
+	clients.is_saving = false;
+	save_if_needed();
+}
+
+static void
+on_file_saved(const char *error)
+{
+	if (error != NULL) {
+		log_rarely(LOGLEVEL_WARNING,
+		    "cannot save the nodes' addresses: %s", error);
+		clients.needs_save = true;
+	}
+	event_after(clients.pause, SAVE_PAUSE_MS);
+}
+
+/* Skips malformed lines. */
+static void
+on_file_loaded(struct evbuffer *file)
+{
+	struct addresses *all = &clients.last;
+	struct ipaddr addr, *kept;
+	char *line;
+
+	while ((line = evbuffer_readln(file, NULL, EVBUFFER_EOL_LF)) != NULL) {
+		if (ipaddr_parse(line, &addr) &&
+		    (kept = ARRAY_APPEND(
+			 all->list, all->n, POLICY_TOTAL_NODES_MAX)) != NULL)
+			*kept = addr;
+		free(line);
+	}
+	clients.is_loaded = true;
+}
+
+void
+metrics_clients_init(void)
+{
+	clients.pause = timer_new(child_base(), save_next, NULL);
+	child_on_file(STATE_FILE_NODES, on_file_loaded, on_file_saved);
+}
+
 void
 metrics_clients_nodes_changed(void)
 {
@@ -78,19 +153,22 @@ metrics_clients_nodes_changed(void)
 void
 metrics_clients_send(const struct nodes *nodes)
 {
-	if (!clients.changed || !nodes_listed(nodes) ||
+	if (!clients.is_loaded)
+		return;
+	if (clients.changed && nodes_listed(nodes)) {
+		update_list(nodes);
+		clients.changed = false;
+		save_if_needed();
+	}
+	if (clients.has_sent || clients.last.list == NULL ||
 	    child_settings()->metrics.port == 0)
 		return;
-	update_list(nodes);
-	if (!clients.has_sent)
-		send_list(&clients.last);
-	clients.changed = false;
+	send_list(&clients.last);
 	clients.has_sent = true;
 }
 
 void
 metrics_clients_repeat(void)
 {
-	clients.changed = true;
 	clients.has_sent = false;
 }

@@ -36,3 +36,30 @@ TEST(outsider_reads_metrics_only_if_it_is_listed)
 	host_start(a);
 	NET_WAIT(reads(outside->ns, a->address));
 }
+
+TEST(nodes_read_metrics_after_restart_without_api_server)
+{
+	const struct kube_net it = kube_net_new(3);
+	struct host *outside = &it.net->hosts[0], *a = outside + 1;
+	struct host *node = a + 1, *deleted = a + 2;
+
+	host_option(a, "metrics", "0.0.0.0:6782");
+	host_start(a);
+	NET_WAIT(reads(deleted->ns, a->address));
+	kubeapi_node(it.api, "host4", NULL);
+	NET_WAIT(
+	    net_try(a->ns,
+		"f=%s/state/node-addresses; grep -qx %s $f && ! grep -qx %s $f",
+		a->directory, node->address, deleted->address) == 0);
+	kubeapi_pause(it.api);
+	host_stop(a);
+	net_run(a->ns, "echo garbage >>%s/state/node-addresses", a->directory);
+	host_start(a);
+	NET_WAIT(reads(node->ns, a->address));
+	ATF_CHECK(!reads(outside->ns, a->address));
+	ATF_CHECK(!reads(deleted->ns, a->address));
+
+	kubeapi_node(it.api, "host3", NULL);
+	kubeapi_resume(it.api);
+	NET_WAIT(!reads(node->ns, a->address));
+}

@@ -96,7 +96,8 @@ TEST(addresses_of_pods_wait_for_no_other_file)
 	    [STATE_FILE_RANGES] = "/ranges.new",
 	    [STATE_FILE_ADDRBOOK] = "/address-book.new",
 	    [STATE_FILE_ANSWERS] = "/dns-answers.new",
-	    [STATE_FILE_REFUSALS] = "/refusals.new"};
+	    [STATE_FILE_REFUSALS] = "/refusals.new",
+	    [STATE_FILE_NODES] = "/node-addresses.new"};
 
 	setup();
 	for (enum state_file i = STATE_FILE_IPAM + 1; i < STATE_FILES; i++) {

@@ -52,6 +52,7 @@ static struct save saves[STATE_FILES] = {
     SAVE(STATE_FILE_ADDRBOOK, DISK_RECORDS, begin_save),
     SAVE(STATE_FILE_ANSWERS, DISK_RECORDS, begin_save),
     SAVE(STATE_FILE_REFUSALS, DISK_RECORDS, begin_save),
+    SAVE(STATE_FILE_NODES, DISK_RECORDS, begin_save),
 };
 
 bool

@@ -18,7 +18,8 @@
 #include "weaved/parent/state/state_internal.h"
 
 static const char *const child_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES,
-    STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK, STATE_ANSWERS, STATE_REFUSALS};
+    STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK, STATE_ANSWERS, STATE_REFUSALS,
+    STATE_NODES};
 
 /*
  * Makes the directory and, like mkdir -p, all missing ones above it. Of the new
@@ -357,7 +358,7 @@ state_erase(const struct state *state, const char *directory)
 	    STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS,
 	    STATE_ADDRBOOK, STATE_ANSWERS, STATE_RESTORED, STATE_SECRET,
 	    STATE_SUBNETS_ONLY, STATE_REFUSALS, STATE_PASSWORD_DATES,
-	    STATE_NEXT_BOOT, MEMBERSHIP_RANGE, STATE_LOCK};
+	    STATE_NEXT_BOOT, STATE_NODES, MEMBERSHIP_RANGE, STATE_LOCK};
 	char temporary[64];
 	int error = 0;
 

@@ -25,6 +25,7 @@
 #define STATE_ADDRBOOK "address-book"
 #define STATE_ANSWERS "dns-answers"
 #define STATE_REFUSALS "refusals"
+#define STATE_NODES "node-addresses"
 #define STATE_PASSWORD_DATES "password-dates"
 #define STATE_NEXT_BOOT "next-boot"
 #define STATE_RESTORED "restored"
