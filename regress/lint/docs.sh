@@ -1,12 +1,13 @@
 #!/bin/sh
 # Checks the documentation: links and anchors in README.md and docs/ lead
 # somewhere, files and tests that the pages name exist, and so do the sections of
-# the pages that comments cite, such as "protocol.md 4 and 8".
+# the pages that comments cite, such as "protocol.md 4 and 8". Each stated limit
+# has a test.
 set -u
 export LC_ALL=C
 
 cd "$(dirname "$0")/../.." || exit 2
-pages="README.md CHANGES.md SECURITY.md regress/README.md regress/cluster/README.md $(echo docs/*.md docs/*/*.md)"
+pages="README.md CHANGES.md SECURITY.md regress/README.md regress/cluster/README.md regress/net/sizes/README.md $(echo docs/*.md docs/*/*.md)"
 failed=0
 
 wrong() {
@@ -76,10 +77,20 @@ check_citations() {
 	done
 }
 
+# Each row of a table of limits needs a row that names its test.
+check_limits() {
+	awk '/^\| what \| limit \|/ { on = 1; next } !/^\|/ { on = 0 } on && /^\| /' \
+	    docs/reference/limits.md | cut -d '|' -f 2 |
+	    sed 's/]([^)]*)//g; s/[[`]//g' | while read -r limit; do
+		grep -F "| $limit |" regress/net/sizes/README.md | grep -q _test ||
+		    echo "regress/net/sizes/README.md names no test for the limit \"$limit\""
+	done
+}
+
 for page in $pages; do
 	found=$(check_links "$page"; check_files "$page"; check_tests "$page")
 	[ -z "$found" ] || wrong "$found"
 done
-found=$(check_citations)
+found=$(check_citations; check_limits)
 [ -z "$found" ] || wrong "$found"
 exit $failed

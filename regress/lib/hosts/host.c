@@ -23,7 +23,7 @@
 #include "regress/lib/hosts/weaver.h"
 
 #define ARGS_MAX (2 * NET_OPTIONS_MAX + NET_HOSTS_MAX + 8)
-#define OUTPUT_MAX (1 << 20)
+#define OUTPUT_MAX (8 << 20)
 #define CRASH_LINES 200 /* how much of a log is shown from a crash on */
 
 static void host_environment(struct host *);

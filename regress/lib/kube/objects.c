@@ -6,6 +6,7 @@
 
 #include <atf-c.h>
 
+#include "common/array.h"
 #include "regress/lib/kube/objects.h"
 
 #define WAIT_MS 50
@@ -316,10 +317,9 @@ objects_event(struct objects *objects, const char *path, unsigned *version)
 	pthread_mutex_lock(&objects->lock);
 	for (int tries = 0; tries < 2 && text == NULL; tries++) {
 		const struct list *list = list_of_path(objects, path);
-		size_t i = list->nevents;
+		const size_t i = ARRAY_LOWER_BOUND_BY(
+		    list->events, list->nevents, version, *version + 1);
 
-		while (i > 0 && list->events[i - 1].version > *version)
-			i--;
 		if (i == list->nevents) {
 			pthread_cond_timedwait(
 			    &objects->changed, &objects->lock, &until);

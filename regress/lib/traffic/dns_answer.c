@@ -48,7 +48,8 @@ message_add(struct dns_message *message, const char *name, uint16_t ttl,
 	const uint16_t fields[5] = {htons(type), htons(1), 0, htons(ttl)};
 	size_t start;
 
-	message->data[7]++;
+	if (++message->data[7] == 0)
+		message->data[6]++;
 	put_name(message, name);
 	put(message, fields, sizeof(fields));
 	start = message->len;

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 struct dns_message {
-	uint8_t data[16384];
+	uint8_t data[20000];
 	size_t len;
 };
 

@@ -12,6 +12,7 @@
 
 #include "common/sockaddr.h"
 #include "regress/lib/clients/dig.h"
+#include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -321,4 +322,41 @@ TEST(names_spread_although_port_is_taken)
 	ATF_CHECK(host_doctor_says(host, "127.0.0.1:53"));
 	ATF_CHECK_EQ(0, host_process(host, "dns"));
 	port_53("127.0.0.1", SOCK_DGRAM, true);
+}
+
+/* Each waiting query has its own socket. */
+TEST(queries_for_a_silent_server_are_limited)
+{
+	static const char query[] = "id\1\0\0\1\0\0\0\0\0\0\1a\4test\0\0\1\0\1";
+	const struct sockaddr_in to = {
+	    AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}};
+	int clients[10];
+	size_t idle, waiting = 0;
+	pid_t pid;
+
+	prepare(UPSTREAM);
+	port_53(UPSTREAM, SOCK_DGRAM, true);
+	start();
+	idle = process_descriptors(pid = host_process(host, "dns"), "socket:");
+	for (uint32_t i = 0; i < 10; i++) {
+		const struct sockaddr_in from = {
+		    AF_INET, 0, {htonl(INADDR_LOOPBACK + 10 + i)}};
+
+		clients[i] =
+		    traffic_socket(host->net, host->ns, AF_INET, SOCK_DGRAM, 0);
+		ATF_REQUIRE(bind(clients[i], (const struct sockaddr *)&from,
+				sizeof(from)) == 0);
+	}
+	for (int full = 0, round = 0; full < 10; round++) {
+		ATF_REQUIRE(round < 5000);
+		for (int i = 0; i < 100; i++)
+			sendto(clients[i % 10], query, sizeof(query) - 1, 0,
+			    (const struct sockaddr *)&to, sizeof(to));
+		net_pause();
+		waiting = process_descriptors(pid, "socket:") - idle;
+		ATF_REQUIRE(waiting <= ALL_ADDRESSES);
+		full += waiting == ALL_ADDRESSES;
+	}
+	ATF_CHECK(dig_says("db", "10.32.0.7"));
+	ATF_CHECK_EQ(pid, host_process(host, "dns"));
 }

@@ -1,0 +1,234 @@
+/* One daemon with as many peers as it can hold, played or remembered. */
+#include <sys/socket.h>
+
+#include <linux/if_packet.h>
+#include <net/if.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "regress/lib/clients/member.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/traffic/groups.h"
+#include "regress/net/sizes/sizes_fixture.h"
+
+#define DIALLERS 16
+
+static struct member members[512 + 1];
+static size_t limit; /* of connections */
+
+/* Returns false if the daemon turns the peer away, as when it is busy. */
+static bool
+join(struct host *hub, size_t i)
+{
+	struct member *member = &members[i];
+	char source[16];
+	uint8_t reason;
+
+	snprintf(source, sizeof(source), "10.78.%zu.%zu", i / 250, 1 + i % 250);
+	member->peer_id = UINT64_C(0x5a0000010000) + i;
+	if (member_begin(member, hub + 1, hub, source) &&
+	    member_end(member, &reason))
+		return true;
+	close(member->fd);
+	member->fd = -1;
+	return false;
+}
+
+/* Several processes dial, so that no peer times out before the last is in. */
+static void
+check_connections(struct host *hub)
+{
+	pid_t diallers[DIALLERS];
+
+	for (size_t k = 0; k < DIALLERS; k++) {
+		if ((diallers[k] = net_fork()) != 0)
+			continue;
+		for (size_t i = k; i < limit; i += DIALLERS)
+			while (!join(hub, i))
+				net_pause();
+		pause();
+	}
+	NET_WAIT(
+	    count_printed(hub, "peer connections", " pending ") == (long)limit);
+	join(hub, limit);
+	NET_WAIT(host_log_has(hub, "connection limit reached"));
+	close(members[limit].fd);
+	for (size_t k = 0; k < DIALLERS; k++)
+		kill(diallers[k], SIGKILL);
+}
+
+/* The peers prove the password, but send no packets, and so stay pending. */
+static void
+fill_connections(size_t n, bool is_default)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *hub = net_host(net), *from = net_host(net);
+
+	limit = n;
+	if (!is_default)
+		host_option(hub, "connection-limit", "%zu", n);
+	member_stretch(members, NET_PASSWORD);
+	for (size_t i = 1; i <= limit; i++)
+		memcpy(members[i].prs, members[0].prs, MEMBER_KEY);
+	net_run(from->ns, "ip route add local 10.78.0.0/16 dev lo");
+	net_run(hub->ns, "ip route add 10.78.0.0/16 via %s", from->address);
+	host_start(hub);
+	check_twice(hub, check_connections);
+}
+
+TEST(host_takes_200_connections)
+{
+	fill_connections(200, true);
+}
+
+TEST(host_takes_512_connections_with_the_setting)
+{
+	fill_connections(512, false);
+}
+
+#define PEER_ID "5a:00:00:01:%02x:%02x"
+#define PEER_ID_OF_I "i / 256, i % 256"
+
+static struct pair pair;
+
+static void
+check_keys(struct host *host)
+{
+	pair_require(&pair);
+	ATF_CHECK_EQ(4095, count_printed(host, "peer keys", "5a:00:00:01:"));
+	ATF_CHECK_EQ(1, count_printed(host, "peer keys", pair.b->name));
+}
+
+TEST(new_host_replaces_one_of_4096_old_keys)
+{
+	pair = pair_new(NET_ENCRYPTED);
+	write_lines(pair.a, "state/hosts", 4096,
+	    "\"" PEER_ID " %064d 1700000000 old%d\\n\", " PEER_ID_OF_I
+	    ", i + 1, i");
+	host_option(pair.a, "strict-keys", "yes");
+	host_start(pair.a);
+	host_start(pair.b);
+	NET_WAIT(host_has_cause(pair.a, CAUSE_HOST_KEY));
+	ATF_CHECK_EQ(4096, count_printed(pair.a, "peer keys", "5a:00:00:01:"));
+	host_stop(pair.b);
+	host_stop(pair.a);
+	host_option(pair.a, "strict-keys", "no");
+	pair_start(&pair, PAIR_MTU);
+	check_twice(pair.a, check_keys);
+}
+
+static void
+check_absent_peers(struct host *host)
+{
+	pair_require(&pair);
+	ATF_CHECK_EQ(1024, count_printed(host, "peer targets", "10\\.79\\."));
+	NET_WAIT(net_try(host->ns,
+		     "cd %s/state && grep -q %s address-book && "
+		     "test $(grep -c :6783 address-book) = 1024",
+		     host->directory, pair.b->name) == 0);
+}
+
+/* A new engine gets all these lists at once. No route leads to those hosts. */
+TEST(full_lists_of_targets_addresses_and_evictions_do_no_harm)
+{
+	pair = pair_new(NET_ENCRYPTED);
+	write_lines(pair.a, "state/hosts", 4000,
+	    "\"" PEER_ID " evicted 1700000000 old%d\\n\", " PEER_ID_OF_I ", i");
+	write_lines(pair.a, "state/targets", 1024,
+	    "\"10.79.%d.%d\\n\", i / 250, 1 + i % 250");
+	write_lines(pair.a, "state/address-book", 1, "\"\\n\"");
+	write_lines(pair.a, "state/address-book", 1024,
+	    "\"5a:00:00:02:%02x:%02x 10.80.%d.%d:6783\\n\", " PEER_ID_OF_I
+	    ", i / 250, 1 + i % 250");
+	write_lines(pair.a, "state/address-book", 1, "\"joined\\n\"");
+	pair_start(&pair, PAIR_MTU);
+	check_twice(pair.a, check_absent_peers);
+}
+
+/* Sends 24 MB from 4 sources to 16 MAC addresses that nobody has. */
+TEST(waiting_frames_take_bounded_memory)
+{
+	uint8_t frame[1300] = {2, 0, 0, 0, 1, 0, 2, 0, 0, 0, 2, 0, 0x88, 0xb5};
+	struct sockaddr_ll to = {AF_PACKET};
+	uint64_t before;
+	pid_t engine;
+	int s;
+
+	pair = pair_new(NET_ENCRYPTED);
+	host_option(pair.a, "sealed-only", "yes");
+	host_option(pair.a, "workers", "1");
+	host_option(pair.a, "discovery", "no");
+	host_option(pair.b, "discovery", "no");
+	host_peer(net_host(pair.net), pair.b->address);
+	host_option(pair.b + 1, "discovery", "no");
+	pair_start(&pair, PAIR_MTU);
+	host_start(pair.b + 1);
+	NET_WAIT(says(pair.a, "peer list", "host3"));
+	s = traffic_socket(pair.net, pair.x->ns, AF_PACKET, SOCK_RAW, 0);
+	net_enter(pair.x->ns);
+	to.sll_ifindex = (int)if_nametoindex("eth0");
+	net_leave(pair.net);
+	before = process_rss(engine = host_process(pair.a, "engine"));
+	for (int i = 1; i <= 18432; i++) {
+		frame[5] = (uint8_t)(i / 4 % 16);
+		frame[11] = (uint8_t)(i % 4);
+		ATF_REQUIRE(sendto(s, frame, sizeof(frame), 0,
+				(struct sockaddr *)&to, sizeof(to)) > 0);
+		if (i % 64 == 0)
+			NET_WAIT(pod_sends_udp(pair.x, pair.y, 100));
+	}
+	ATF_CHECK(process_fits(process_rss(engine), before + 12 * 1024));
+	NET_WAIT(host_counter(pair.a, "overlay.drop.unknown_mac") == 18432);
+	require_intact(pair.a);
+}
+
+static void
+check_groups(struct host *host)
+{
+	NET_WAIT(host_counter(host, "multicast.groups") == 1024 &&
+	    host_counter(pair.b, "multicast.flooded") == 0 &&
+	    count_printed(pair.b, "multicast list", "239\\.2\\.") == 1024);
+}
+
+TEST(host_gets_all_multicast_beyond_1024_groups)
+{
+	int sockets[1024 / GROUPS_PER_SOCKET + 1];
+
+	pair = pair_new(NET_ENCRYPTED);
+	host_option(pair.a, "multicast-snooping", "yes");
+	host_option(pair.b, "multicast-snooping", "yes");
+	pair_start(&pair, PAIR_MTU);
+	net_run(pair.x->ns, "ip route add 224.0.0.0/4 dev eth0");
+	group_join_many(pair.x, "239.2.0.1", 1024, sockets);
+	check_twice(pair.a, check_groups);
+	group_join(pair.x, "239.3.0.1");
+	NET_WAIT(host_counter(pair.b, "multicast.flooded") == 1);
+	require_intact(pair.a);
+}
+
+/* Host 1 has 66 neighbours that own addresses, and removes the last. */
+TEST(peer_remove_works_with_more_hosts_than_it_asks)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *hub = net->hosts, *dead = hub + 66;
+
+	for (struct host *host = hub; host <= dead; host++) {
+		host_option(net_host(net), "ipalloc-range", "10.32.0.0/16");
+		host_option(host, "ipalloc-init",
+		    host == hub ? "consensus=1" : "observer");
+		host_option(host, "discovery", "no");
+		host_option(host, "fast-path", "no");
+		host_option(host, "health-check", "no");
+		if (host != hub)
+			host_peer(host, hub->address);
+		host_start(host);
+		NET_WAIT(weavectl_format(host, "ip claim pod 10.32.%d.1/16",
+			     host->number) == 0);
+	}
+	host_kill(dead, SIGKILL);
+	NET_WAIT(weavectl_format(hub, "peer remove --yes %s", dead->name) == 0);
+	NET_WAIT(says(dead - 1, "ip owners", hub->name) &&
+	    strstr(printed, dead->name) == NULL);
+	require_intact(hub);
+}
