@@ -97,7 +97,6 @@ static const char *const resolver_calls[] = {CALLS_COMMON,
 static const char *const netcfg_calls[] = {CALLS_COMMON,
     CALLS_SANITIZE "sendto", "recvfrom", /* netlink */
     "getsockopt", "setsockopt", /* the tables of iptables-legacy */
-    "uname", /* the kernel's version decides which rules it accepts */
     NULL};
 
 /* The kube process speaks TLS to the API server, by libcurl. */
