@@ -97,6 +97,68 @@ TEST(host_reserves_1024_addresses_for_their_containers)
 	require_intact(host);
 }
 
+/* Of the host's 300 ranges, those from this one on have a pod. */
+#define FIRST_USED 44
+#define RANGE_STEP 128 /* each range has the first half of so many addresses */
+
+static void
+check_local_ranges(struct host *owner)
+{
+	NET_WAIT(
+	    net_try(owner->ns,
+		"nft list sets | sed -n '/set local {/,/}/p' | grep -o '10\\.32\\.[0-9./]*' | cmp -s - %s/used",
+		owner->directory) == 0);
+}
+
+static void
+check_excess_range(struct host *owner)
+{
+	NET_WAIT(host_log_has(owner, "uses 257 separate ranges"));
+	check_local_ranges(owner);
+}
+
+static void
+expect_local_ranges(int first)
+{
+	char line[128];
+
+	net_run(host->ns, "rm -f %s/used", host->directory);
+	snprintf(line, sizeof(line),
+	    "\"10.32.%%d.%%d/26\\n\", (i + %d) / 2, (i + %d) %% 2 * %d", first,
+	    first, RANGE_STEP);
+	write_lines(host, "used", 256, line);
+}
+
+TEST(no_masq_local_covers_256_ranges_with_pods)
+{
+	host = net_host(net_new(NET_ENCRYPTED));
+	host_option(host, "ipalloc-range", "10.32.0.0/16");
+	host_option(host, "no-masq-local", "yes");
+	restart();
+	net_run(host->ns,
+	    "cd %s && %s -s ctl ip range 10.32.0.0/26 | awk '{ for (i = 0; i < 300; i++) "
+	    "printf \"10.32.%%d.%%d/26 %%s %%s\\n\", i / 2, i %% 2 * %d, $2, $3 }' >ranges",
+	    host->directory, net_program("weavectl"), RANGE_STEP);
+	host_option(host, "host-ranges", "%s/ranges", host->directory);
+	restart();
+	weavectl_await(host, "ip expose 10.32.149.130/16");
+	for (unsigned i = FIRST_USED; i < 300; i++)
+		ask(CTL_IP_CLAIM, i, FIRST + i * RANGE_STEP);
+	expect_local_ranges(FIRST_USED);
+	check_local_ranges(host);
+	ATF_CHECK(!host_log_has(host, "separate ranges"));
+
+	ask(CTL_IP_CLAIM, 0, FIRST + (FIRST_USED - 1) * RANGE_STEP);
+	expect_local_ranges(FIRST_USED - 1);
+	check_excess_range(host);
+	require_intact(host);
+	host_stop(host);
+	net_run(host->ns, "nft flush ruleset");
+	host_start(host);
+	check_excess_range(host);
+	require_intact(host);
+}
+
 /* Returns true if the daemon refuses the command, and does not let it wait. */
 static bool
 refuses_target(unsigned i, int wait_ms)

@@ -203,6 +203,139 @@ TEST(flows_of_two_workloads_fold_beyond_64)
 	check_twice(host, check_folded);
 }
 
+/* Adds a pod with this index to the workload of client 0. */
+static void
+add_replica(int i)
+{
+	objects_put(objects, "pods",
+	    json_pack("{s:{s:s, s:o, s:{s:s, s:o}}, s:{s:s}, s:{s:o}}",
+		"metadata", "namespace", "n0", "name",
+		json_sprintf("replica%d", i), "labels", "app", "client0",
+		"apps.kubernetes.io/pod-index", json_sprintf("%d", i), "spec",
+		"nodeName", "other", "status", "podIP",
+		json_sprintf("10.32.101.%d", i)));
+}
+
+/* Tries a policy that admits all pods, but names each index. */
+static bool
+try_says(struct host *host, const char *text)
+{
+	static const char policy[] =
+	    "{\"apiVersion\": \"networking.k8s.io/v1\", \"kind\": \"NetworkPolicy\", "
+	    "\"metadata\": {\"namespace\": \"n0\", \"name\": \"all\"}, "
+	    "\"spec\": {\"podSelector\": {}, \"ingress\": [{\"from\": [{\"podSelector\": {}}, "
+	    "{\"podSelector\": {\"matchExpressions\": [{\"key\": \"apps.kubernetes.io/pod-index\", "
+	    "\"operator\": \"In\", \"values\": [\"1\", \"2\", \"3\", \"4\", \"5\", \"6\", \"7\", \"8\", "
+	    "\"9\", \"10\", \"11\", \"12\", \"13\", \"14\", \"15\", \"16\"]}]}}]}]}}";
+	char path[256];
+
+	snprintf(path, sizeof(path), "%s/tried.json", host->directory);
+	net_write_file(path, policy);
+	weavectl_format(host, "policy try -f %s", path);
+	return strstr(printed, text) != NULL;
+}
+
+static void
+check_sure(struct host *host)
+{
+	NET_WAIT(try_says(host, "\n0 flows would be refused"));
+}
+
+TEST(policy_try_tells_16_pods_of_a_workload_apart)
+{
+	struct host *host = start_node(1, false);
+
+	for (int i = 1; i < 16; i++)
+		add_replica(i);
+	send_from(0, 1, 5000);
+	check_twice(host, check_sure);
+	add_replica(16);
+	NET_WAIT(try_says(host, "1 flows stand for several pods"));
+	require_intact(host);
+}
+
+/* Sums the numbers that sed's expression makes of the lines of the log. */
+static long
+sum_logged(struct host *host, const char *expression)
+{
+	char command[512];
+
+	snprintf(command, sizeof(command),
+	    "sed -n '%s' %s | awk '{ n += $1 } END { print n + 0 }'",
+	    expression, host->log);
+	return number_printed(host, command);
+}
+
+#define TRAIL_OF(client) "s|^{.*\"Client\":\"n0/" client "\".*|1|p"
+#define LEFT_OUT \
+	"s|.*\"LeftOut\":\\([0-9]*\\),\"Workload\":\"n0/client0\".*|\\1|p"
+
+/* Adds 600 flows of client 0, and waits until the node has read them. */
+static void
+send_600_flows(struct host *host, int round)
+{
+	for (int i = 0; i < 5; i++)
+		send_from(0, SERVERS, 5000 + 5 * round + i);
+	NET_WAIT(count_flows(host) == 600 * (round + 1));
+}
+
+/* The node counts whole seconds, so it may be one ahead. */
+static void
+check_trail(struct host *host, long least, uint64_t begun)
+{
+	long lines;
+
+	NET_WAIT((lines = sum_logged(host, TRAIL_OF("client0"))) >= least);
+	ATF_CHECK(lines <= 500 + 5 * (long)((net_now() - begun) / 1000 + 2));
+}
+
+TEST(trail_has_500_lines_of_a_workload_and_then_5_a_second)
+{
+	struct host *host = start_node(1, false);
+	const uint64_t begun = net_now();
+	uint64_t used_up;
+	long seconds;
+
+	send_600_flows(host, 0);
+	used_up = net_now();
+	check_trail(host, 500, begun);
+	NET_WAIT(sum_logged(host, LEFT_OUT) > 0);
+	NET_WAIT((seconds = (long)(net_now() - used_up) / 1000) >= 5);
+	send_600_flows(host, 1);
+	check_trail(host, 500 + 5 * seconds, begun);
+	send_from(1, SERVERS, 5000);
+	NET_WAIT(count_flows(host) == 1200 + SERVERS);
+	NET_WAIT(sum_logged(host, TRAIL_OF("client1")) == SERVERS);
+	require_intact(host);
+}
+
+#define REFUSALS_OF(client) "s|.* refused n0/" client " to .*|1|p"
+#define OMITTED "s|.* refused \\([0-9]*\\) more connections.*|\\1|p"
+
+TEST(log_has_100_refusals_in_10_seconds_and_20_of_a_client)
+{
+	struct host *host = start_node(1, true);
+	long omitted;
+
+	/* The line that counts the rest begins the next ten seconds. */
+	send_from(0, SERVERS, 5000);
+	weavectl_require(host, "policy denied");
+	NET_WAIT(sum_logged(host, REFUSALS_OF("client0")) +
+		(omitted = sum_logged(host, OMITTED)) ==
+	    SERVERS);
+	send_from(1, SERVERS, 5000);
+	NET_WAIT(
+	    count_printed(host, "policy denied", "/client1 to") == SERVERS);
+	for (int i = 10; i < 20; i++)
+		send_from(i, 12, 5000);
+	weavectl_require(host, "policy denied");
+	NET_WAIT(sum_logged(host, OMITTED) > omitted);
+	ATF_CHECK_EQ(20, sum_logged(host, REFUSALS_OF("client1")));
+	ATF_CHECK_EQ(80, sum_logged(host, REFUSALS_OF("client1[0-9]")));
+	ATF_CHECK_EQ(100 + 40, sum_logged(host, OMITTED) - omitted);
+	require_intact(host);
+}
+
 static bool
 has_saved_refusals(struct host *host, int n)
 {

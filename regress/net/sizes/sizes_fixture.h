@@ -45,24 +45,33 @@ write_lines(
 	    host->directory, n, printed_for_i, file);
 }
 
-/* Returns the number that the filter makes of a command's output, or -1. */
+/* Returns the number that a shell command prints on the host, or -1. */
 static inline long
-filter_printed(struct host *host, const char *command, const char *filter)
+number_printed(struct host *host, const char *command)
 {
-	char line[512];
+	char line[64];
 	long number = -1;
 	FILE *output;
 
-	snprintf(line, sizeof(line), "%s -s %s/ctl %s | %s",
-	    net_program("weavectl"), host->directory, command, filter);
 	net_enter(host->ns);
-	ATF_REQUIRE((output = popen(line, "re")) != NULL);
+	ATF_REQUIRE((output = popen(command, "re")) != NULL);
 	net_leave(host->net);
 	if (fgets(line, sizeof(line), output) != NULL)
 		number = atol(line);
 	pclose(output);
-	printf("%s | %s: %ld\n", command, filter, number);
+	printf("%s: %ld\n", command, number);
 	return number;
+}
+
+/* Returns the number that the filter makes of weavectl's output, or -1. */
+static inline long
+filter_printed(struct host *host, const char *command, const char *filter)
+{
+	char line[512];
+
+	snprintf(line, sizeof(line), "%s -s %s/ctl %s | %s",
+	    net_program("weavectl"), host->directory, command, filter);
+	return number_printed(host, line);
 }
 
 /* Returns how often the pattern occurs in a command's output. */
