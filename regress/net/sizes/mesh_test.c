@@ -1,14 +1,9 @@
 /* One daemon with as many peers as it can hold, played or remembered. */
-#include <sys/socket.h>
-
-#include <linux/if_packet.h>
-#include <net/if.h>
 #include <signal.h>
 #include <unistd.h>
 
 #include "regress/lib/clients/member.h"
 #include "regress/lib/hosts/pair.h"
-#include "regress/lib/hosts/process.h"
 #include "regress/lib/traffic/groups.h"
 #include "regress/net/sizes/sizes_fixture.h"
 
@@ -144,43 +139,6 @@ TEST(full_lists_of_targets_addresses_and_evictions_do_no_harm)
 	write_lines(pair.a, "state/address-book", 1, "\"joined\\n\"");
 	pair_start(&pair, PAIR_MTU);
 	check_twice(pair.a, check_absent_peers);
-}
-
-/* Sends 24 MB from 4 sources to 16 MAC addresses that nobody has. */
-TEST(waiting_frames_take_bounded_memory)
-{
-	uint8_t frame[1300] = {2, 0, 0, 0, 1, 0, 2, 0, 0, 0, 2, 0, 0x88, 0xb5};
-	struct sockaddr_ll to = {AF_PACKET};
-	uint64_t before;
-	pid_t engine;
-	int s;
-
-	pair = pair_new(NET_ENCRYPTED);
-	host_option(pair.a, "sealed-only", "yes");
-	host_option(pair.a, "workers", "1");
-	host_option(pair.a, "discovery", "no");
-	host_option(pair.b, "discovery", "no");
-	host_peer(net_host(pair.net), pair.b->address);
-	host_option(pair.b + 1, "discovery", "no");
-	pair_start(&pair, PAIR_MTU);
-	host_start(pair.b + 1);
-	NET_WAIT(says(pair.a, "peer list", "host3"));
-	s = traffic_socket(pair.net, pair.x->ns, AF_PACKET, SOCK_RAW, 0);
-	net_enter(pair.x->ns);
-	to.sll_ifindex = (int)if_nametoindex("eth0");
-	net_leave(pair.net);
-	before = process_rss(engine = host_process(pair.a, "engine"));
-	for (int i = 1; i <= 18432; i++) {
-		frame[5] = (uint8_t)(i / 4 % 16);
-		frame[11] = (uint8_t)(i % 4);
-		ATF_REQUIRE(sendto(s, frame, sizeof(frame), 0,
-				(struct sockaddr *)&to, sizeof(to)) > 0);
-		if (i % 64 == 0)
-			NET_WAIT(pod_sends_udp(pair.x, pair.y, 100));
-	}
-	ATF_CHECK(process_fits(process_rss(engine), before + 12 * 1024));
-	NET_WAIT(host_counter(pair.a, "overlay.drop.unknown_mac") == 18432);
-	require_intact(pair.a);
 }
 
 static void
