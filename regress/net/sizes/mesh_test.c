@@ -1,5 +1,6 @@
 /* One daemon with as many peers as it can hold, played or remembered. */
 #include <signal.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "regress/lib/clients/member.h"
@@ -139,6 +140,49 @@ TEST(full_lists_of_targets_addresses_and_evictions_do_no_harm)
 	write_lines(pair.a, "state/address-book", 1, "\"joined\\n\"");
 	pair_start(&pair, PAIR_MTU);
 	check_twice(pair.a, check_absent_peers);
+}
+
+/* Returns for how many hosts the leader would wait. It names only some. */
+static long
+count_awaited(struct host *leader)
+{
+	return filter_printed(leader, "password status --mesh 2>&1",
+	    "sed -n 's/.*take part: //p' | "
+	    "awk '{ n = gsub(/5a:00:00:01:/, \"\"); sub(/.* and /, \"\"); print n + $1 }'");
+}
+
+static void
+check_64_awaited(struct host *reporter)
+{
+	pair_require(&pair);
+	ATF_CHECK_EQ(64, count_awaited(pair.a));
+}
+
+/* Host b lost 100 neighbours 23 hours ago, and 10 others 25 hours ago. */
+TEST(leader_learns_of_64_absent_neighbours)
+{
+	const long long now = time(NULL);
+	char line[128];
+	uint8_t reason;
+
+	pair = pair_new(NET_ENCRYPTED);
+	snprintf(line, sizeof(line),
+	    "\"%s %%s\\n\", 0, i, i < 10 ? \"%lld\" : \"%lld\"", PEER_ID,
+	    now - 25 * 3600LL, now - 23 * 3600LL);
+	write_lines(pair.b, "state/members", 110, line);
+	pair_start(&pair, PAIR_MTU);
+	check_twice(pair.b, check_64_awaited);
+	ATF_CHECK(!says(pair.a, "peer keys", "5a:00:00:01:00:09"));
+	CHECK_HAS(printed, "5a:00:00:01:00:0a");
+
+	/* The first of them returns, and makes room for the 65th. */
+	member_stretch(members, NET_PASSWORD);
+	members->peer_id = UINT64_C(0x5a000001000a);
+	ATF_REQUIRE(member_begin(members, net_host(pair.net), pair.b, "") &&
+	    member_end(members, &reason));
+	NET_WAIT(count_awaited(pair.a) == 65);
+	require_intact(pair.a);
+	require_intact(pair.b);
 }
 
 static void

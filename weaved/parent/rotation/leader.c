@@ -820,7 +820,7 @@ on_deadline(struct rotation *rotation, uint64_t now)
 {
 	bool force_helps = !rotation->force;
 	char text[MISSING_TEXT_SIZE] = "";
-	size_t count = 0, len = 0;
+	size_t count = 0, unnamed = 0, len = 0;
 	struct reason why;
 
 	for (size_t i = 0; i < rotation->nmembers; i++) {
@@ -836,13 +836,18 @@ on_deadline(struct rotation *rotation, uint64_t now)
 		}
 		if (!skippable)
 			force_helps = false;
+		if (len > sizeof(text) - MISSING_ROOM_MIN) {
+			unnamed++;
+			continue;
+		}
 		len += put_name(rotation, text + len, sizeof(text) - len,
 		    member->peer_id, count++);
 		len += put_refusal(
 		    rotation, member, text + len, sizeof(text) - len);
-		if (len > sizeof(text) - MISSING_ROOM_MIN)
-			break;
 	}
+	if (unnamed > 0)
+		snprintf(
+		    text + len, sizeof(text) - len, " and %zu more", unnamed);
 	reason_set_detail(
 	    &why, force_helps ? CAUSE_MESH_FORCE : CAUSE_MESH_MISSING, text);
 	if (count > 0)
