@@ -241,7 +241,7 @@ check_sure(struct host *host)
 	NET_WAIT(try_says(host, "\n0 flows would be refused"));
 }
 
-TEST(policy_try_tells_16_pods_of_a_workload_apart)
+TEST(policy_try_judges_16_different_pods_of_a_workload)
 {
 	struct host *host = start_node(1, false);
 
