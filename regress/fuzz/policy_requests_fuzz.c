@@ -9,7 +9,7 @@
 
 #include "common/net/netlink.h"
 #include "regress/fuzz/child.h"
-#include "weaved/netcfg/nft/nft.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/netcfg/scope/scope.h"
@@ -138,13 +138,16 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (child.base == NULL) {
 		child_init(PROC_NETCFG, NULL, 0, NULL);
 		scope_init(ignore_change, requests_report_nodes);
-		require(nft_open() && requests_init(child.base, ignore_change));
+		require(nft_open());
+		requests_init(child.base);
+		tables_name(conf.bridge);
+		tables_watch(child.base, ignore_change);
 	}
 	ruleset_sync_start(&conf, NULL);
 	restart_kube();
 	steps_run(data, size, POLICY_TYPE_MAX, take);
 	require_recovery();
 	requests_stop();
-	ruleset_sync_stop(conf.bridge);
+	ruleset_sync_stop();
 	return 0;
 }

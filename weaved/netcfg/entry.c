@@ -84,7 +84,7 @@ format_exposed(const struct ctl_expose *address, char text[IPNET_STRLEN])
 }
 
 void
-entry_check(const char *table, const struct settings *set)
+entry_check(const struct settings *set)
 {
 	static struct finding_slot slot;
 	char client[IPNET_STRLEN], own[IPNET_STRLEN];
@@ -92,7 +92,7 @@ entry_check(const char *table, const struct settings *set)
 	const struct ctl_expose *exposed = links_exposed(&nexposed);
 	struct ctl_expose by_hand;
 
-	if (nexposed > 0 && recent_find(table, "refuse_entry", client))
+	if (nexposed > 0 && recent_find("refuse_entry", client))
 		finding_add(&slot,
 		    REASON(
 			ENTRY_REFUSED, client, format_exposed(exposed, own)));

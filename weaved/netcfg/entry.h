@@ -15,6 +15,6 @@ void entry_write(
  * Warns if this table has lately refused to forward a connection, or hides a
  * host to whose bridge somebody else has given an address.
  */
-void entry_check(const char *table, const struct settings *set);
+void entry_check(const struct settings *set);
 
 #endif

@@ -39,10 +39,9 @@ void leaks_add_routes(
 /* Adds the chains to a table of the family inet. */
 void leaks_write(
     struct nft_batch *batch, const struct leaks *leaks, int priority);
-/* Returns true if the rules in this table were written with "masqueraded". */
-bool leaks_were_masqueraded(const char *table);
+/* Returns true if the rules in the kernel were written with "masqueraded". */
+bool leaks_were_masqueraded(void);
 /* Names addresses in the range that the table has dropped, and an exception. */
-void leaks_check(
-    const struct leaks *leaks, const char *table, const struct settings *set);
+void leaks_check(const struct leaks *leaks, const struct settings *set);
 
 #endif

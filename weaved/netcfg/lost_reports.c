@@ -7,10 +7,10 @@
 #include <stdio.h>
 
 #include "common/log.h"
-#include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/guard/table.h"
 #include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/lost_reports.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/privsep/child.h"
 
@@ -24,7 +24,6 @@
 
 static struct {
 	const struct imsg_conf *conf;
-	const char *table;
 	/* the counters at the last poll */
 	uint32_t tap_dropped;
 	uint64_t guard_dropped;
@@ -32,13 +31,6 @@ static struct {
 	size_t exposed; /* the host's addresses at the last poll */
 	struct log_problem firewall;
 } lost;
-
-void
-lost_reports_configure(const struct imsg_conf *conf, const char *table)
-{
-	lost.conf = conf;
-	lost.table = table;
-}
 
 void
 lost_reports_probe(void)
@@ -146,21 +138,38 @@ write_host_hooks(struct nft_batch *batch, const char *name, int priority)
  * chains of its firewall, which the bridge's hooks do not see. So a table of
  * the family "inet" counts them before and after these chains.
  */
-bool
-lost_reports_commit(struct reason *why)
+static void
+write_host_table(void)
 {
 	struct nft_batch batch;
 
-	lost.bridge_dropped = lost.host_dropped = 0;
-	nft_begin(&batch, NFPROTO_INET, lost.table);
-	if (lost.conf->set.multicast_snooping) {
-		nft_replace_table(&batch);
-		write_host_hooks(&batch, "sent", INT_MIN + 1);
-		write_host_hooks(&batch, "passed", INT_MAX - 1);
-	} else {
-		nft_remove_table(&batch);
+	table_begin_new(&batch, TABLE_HOST_REPORTS);
+	write_host_hooks(&batch, "sent", INT_MIN + 1);
+	write_host_hooks(&batch, "passed", INT_MAX - 1);
+	if (table_commit(&batch, TABLE_HOST_REPORTS)) {
+		lost.host_dropped = 0;
+		lost_reports_probe();
 	}
-	return nft_commit(&batch, why);
+}
+
+void
+lost_reports_configure(const struct imsg_conf *conf)
+{
+	lost.conf = conf;
+	if (!conf->set.multicast_snooping) {
+		table_remove(TABLE_HOST_REPORTS);
+		return;
+	}
+	table_keep(TABLE_HOST_REPORTS, write_host_table);
+	write_host_table();
+}
+
+/* Until now, nothing was counted. */
+void
+lost_reports_begin_counting(void)
+{
+	lost.bridge_dropped = 0;
+	lost_reports_probe();
 }
 
 /*
@@ -169,11 +178,13 @@ lost_reports_commit(struct reason *why)
  * difference too small, and never too large.
  */
 static bool
-record_new_drops(uint8_t family, int64_t *known)
+record_new_drops(enum table_id id, int64_t *known)
 {
-	const uint64_t sent = denied_sum_counters(family, lost.table, "sent");
-	const int64_t dropped =
-	    (int64_t)(sent - denied_sum_counters(family, lost.table, "passed"));
+	const uint8_t family = table_list[id].family;
+	const uint64_t sent =
+	    denied_sum_counters(family, table_name(id), "sent");
+	const int64_t dropped = (int64_t)(sent -
+	    denied_sum_counters(family, table_name(id), "passed"));
 
 	if (dropped <= *known)
 		return false;
@@ -190,8 +201,9 @@ static bool
 poll_firewall_drops(void)
 {
 	const bool on_bridge =
-	    record_new_drops(NFPROTO_BRIDGE, &lost.bridge_dropped);
-	const bool at_host = record_new_drops(NFPROTO_INET, &lost.host_dropped);
+	    record_new_drops(TABLE_MULTICAST, &lost.bridge_dropped);
+	const bool at_host =
+	    record_new_drops(TABLE_HOST_REPORTS, &lost.host_dropped);
 	const bool was_exposed = lost.exposed > 0;
 
 	links_exposed(&lost.exposed);
@@ -207,8 +219,8 @@ poll_firewall_drops(void)
 void
 lost_reports_poll(void)
 {
-	const uint64_t guard_dropped =
-	    denied_sum_counters(NFPROTO_BRIDGE, guard_table(), GUARD_LOST);
+	const uint64_t guard_dropped = denied_sum_counters(
+	    NFPROTO_BRIDGE, table_name(TABLE_GUARD), GUARD_LOST);
 	struct netlink_link tap = {0};
 
 	netlink_get_link(links_netlink(), lost.conf->tap, &tap);

@@ -11,16 +11,15 @@
 #include <netinet/in.h>
 
 #include <linux/netfilter_bridge.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/array.h"
-#include "common/log.h"
 #include "common/net/pod.h"
 #include "weaved/netcfg/links/link_cache.h"
 #include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/lost_reports.h"
 #include "weaved/netcfg/multicast.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/privsep/child.h"
 
 #define POLL_MS 1000 /* interval for reading the kernel's counters */
@@ -47,11 +46,9 @@ struct links {
 
 static struct {
 	struct imsg_conf conf;
-	char table[32]; /* empty unless configured */
-	bool in_sync; /* the tables match "conf" and "links" */
+	bool configured;
 	struct links links;
 	struct event *timer;
-	struct log_problem refused;
 } multicast;
 
 static const struct link *
@@ -120,49 +117,34 @@ write_hairpin_changes(struct nft_batch *batch, const struct links *links,
 	}
 }
 
-static bool
-tables_exist(void)
-{
-	return nft_has_chain(NFPROTO_BRIDGE, multicast.table, "forward") &&
-	    (!multicast.conf.set.multicast_snooping ||
-		nft_has_chain(NFPROTO_INET, multicast.table, "passed"));
-}
-
-/*
- * Updates the set "hairpin" from multicast.links to "links". If that fails, or
- * the tables are missing or outdated, makes both tables again.
- */
 static void
-write_tables(const struct links *links)
+write_table(void)
 {
-	char text[CAUSE_TEXT_MAX];
 	struct nft_batch batch;
-	struct reason why;
 
-	if (multicast.in_sync && tables_exist()) {
-		nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
-		write_hairpin_changes(&batch, &multicast.links, links, false);
-		write_hairpin_changes(&batch, links, &multicast.links, true);
-		if (nft_commit(&batch, &why))
-			return;
-	}
-	nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
-	nft_replace_table(&batch);
+	table_begin_new(&batch, TABLE_MULTICAST);
 	nft_add_set(&batch, "hairpin", "iface_index . iface_index", 0, 0);
 	lost_reports_add_hook(&batch, "forward", NF_BR_FORWARD);
 	nft_add_rule(&batch, "forward", "iif . oif @hairpin drop");
 	lost_reports_write(&batch);
-	write_hairpin_changes(&batch, links, &(struct links){0}, true);
-	multicast.in_sync =
-	    nft_commit(&batch, &why) && lost_reports_commit(&why);
-	if (!multicast.in_sync) {
-		log_problem(&multicast.refused,
-		    "pods may get their own multicast twice, and snooping does not notice firewalls: %s",
-		    reason_text(&why, text));
-		return;
-	}
-	log_solved(&multicast.refused);
-	lost_reports_probe(); /* until now, nothing was counted */
+	write_hairpin_changes(
+	    &batch, &multicast.links, &(struct links){0}, true);
+	if (table_commit(&batch, TABLE_MULTICAST))
+		lost_reports_begin_counting();
+}
+
+/* Replaces multicast.links, and updates the set "hairpin". */
+static void
+replace_links(struct links links)
+{
+	struct nft_batch batch;
+
+	table_begin_change(&batch, TABLE_MULTICAST);
+	write_hairpin_changes(&batch, &multicast.links, &links, false);
+	write_hairpin_changes(&batch, &links, &multicast.links, true);
+	free(multicast.links.list);
+	multicast.links = links;
+	table_patch(&batch, TABLE_MULTICAST);
 }
 
 void
@@ -172,7 +154,7 @@ multicast_update(void)
 	struct links links = {0};
 	bool missed = false;
 
-	if (multicast.table[0] == '\0')
+	if (!multicast.configured)
 		return;
 	netlink_get_link(links_netlink(), multicast.conf.set.bridge, &bridge);
 	links.bridge = bridge.index > 0 ? bridge.index : -1;
@@ -185,16 +167,12 @@ multicast_update(void)
 		missed |= may_have_missed_reports(&links.list[i]);
 	if (missed)
 		lost_reports_probe();
-	write_tables(&links);
-	free(multicast.links.list);
-	multicast.links = links;
+	replace_links(links);
 }
 
 static void
 poll_counters(evutil_socket_t fd, short what, void *arg)
 {
-	if (multicast.in_sync && !tables_exist())
-		multicast_update();
 	lost_reports_poll();
 	event_after(multicast.timer, POLL_MS);
 }
@@ -202,33 +180,28 @@ poll_counters(evutil_socket_t fd, short what, void *arg)
 void
 multicast_configure(const struct imsg_conf *conf)
 {
-	if (conf->set.multicast_snooping !=
-	    multicast.conf.set.multicast_snooping)
-		multicast.in_sync = false;
+	const bool same = multicast.configured &&
+	    conf->set.multicast_snooping ==
+		multicast.conf.set.multicast_snooping;
+
 	multicast.conf = *conf;
-	snprintf(multicast.table, sizeof(multicast.table),
-	    "weaved-%s-multicast", conf->set.bridge);
-	lost_reports_configure(&multicast.conf, multicast.table);
+	multicast.configured = true;
 	if (multicast.timer == NULL)
 		multicast.timer = timer_new(child_base(), poll_counters, NULL);
 	event_del(multicast.timer);
 	if (conf->set.multicast_snooping)
 		event_after(multicast.timer, POLL_MS);
+	if (!same) {
+		lost_reports_configure(&multicast.conf);
+		table_keep(TABLE_MULTICAST, write_table);
+		write_table();
+	}
 	multicast_update();
 }
 
 void
-multicast_erase(void)
+multicast_stop(void)
 {
-	struct nft_batch batch;
-	struct reason ignored;
-
 	event_del(multicast.timer);
-	nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
-	nft_remove_table(&batch);
-	nft_commit(&batch, &ignored);
-	nft_begin(&batch, NFPROTO_INET, multicast.table);
-	nft_remove_table(&batch);
-	nft_commit(&batch, &ignored);
-	multicast.table[0] = '\0';
+	multicast.configured = false;
 }

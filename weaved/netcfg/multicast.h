@@ -10,11 +10,9 @@
 #include "weaved/weaved.h"
 
 void multicast_configure(const struct imsg_conf *conf);
-/*
- * Call this when links or tables have changed, before the links are repaired.
- */
+/* Call this when links have changed, before they are repaired. */
 void multicast_update(void);
-/* Removes the tables, and does nothing more until multicast_configure(). */
-void multicast_erase(void);
+/* Does nothing more until multicast_configure(). */
+void multicast_stop(void);
 
 #endif

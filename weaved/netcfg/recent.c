@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/recent.h"
 
 #define RECENT_S 30 /* how long an address is remembered */
@@ -47,13 +48,13 @@ keep_lowest(const struct nft_element *element, void *arg)
 }
 
 bool
-recent_find(const char *table, const char *chain, char text[IPNET_STRLEN])
+recent_find(const char *chain, char text[IPNET_STRLEN])
 {
 	struct ipnet lowest = {0};
 	char set[SET_NAME_SIZE];
 
 	for (int ipv6 = 0; ipv6 <= 1 && lowest.family == 0; ipv6++)
-		nft_each_element(NFPROTO_INET, table,
+		nft_each_element(NFPROTO_INET, table_name(TABLE_MAIN),
 		    set_name(chain, ipv6, set), keep_lowest, &lowest);
 	if (lowest.family == 0)
 		return false;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "weaved/netcfg/guard/guard.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/rules.h"
 #include "weaved/privsep/child.h"
 
@@ -10,17 +11,17 @@ bool
 netcfg_drop_leaks(const struct settings *set, const struct imsg_next_boot *seen)
 {
 	static struct leaks leaks;
-	char table[RULES_TABLE_NAME_SIZE], text[CAUSE_TEXT_MAX];
+	char text[CAUSE_TEXT_MAX];
 	struct netlink *netlink;
 	struct reason why;
 
 	leaks_configure(&leaks, set);
 	if (leaks.nranges == 0 || !rules_name_ok(set->bridge))
 		return true;
-	if (nft_open() && rules_exist(set->bridge))
+	tables_name(set->bridge);
+	if (nft_open() && rules_exist())
 		return true;
-	leaks.masqueraded =
-	    leaks_were_masqueraded(rules_table(set->bridge, table));
+	leaks.masqueraded = leaks_were_masqueraded();
 	if ((netlink = netlink_open(-1)) != NULL)
 		leaks_read_routes(&leaks, netlink);
 	netlink_close(netlink);

@@ -11,6 +11,7 @@
 
 #include "common/log.h"
 #include "common/net/xfrm.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/vxlan_filter.h"
 #include "weaved/shared/fast.h"
 
@@ -20,8 +21,6 @@
 #define TO_PORT "udp dport %u meta nfproto ipv4 "
 
 static struct {
-	/* where the rules were last written */
-	char table[NFT_TABLE_MAXNAMELEN];
 	/* by the connection's number; "remote" is 0 unless it is trusted */
 	struct imsg_esp_peer trusted[ESP_PEERS_MAX];
 } filter;
@@ -78,9 +77,8 @@ write_direction(struct nft_batch *batch, uint16_t port, bool inbound)
 }
 
 void
-vxlan_filter_write(struct nft_batch *batch, const char *table, uint16_t port)
+vxlan_filter_write(struct nft_batch *batch, uint16_t port)
 {
-	strlcpy(filter.table, table, sizeof(filter.table));
 	nft_add_set(batch, TRUSTED, "ipv4_addr . ipv4_addr", 0, 0);
 	add_trusted(batch);
 	write_source(batch, port);
@@ -89,9 +87,9 @@ vxlan_filter_write(struct nft_batch *batch, const char *table, uint16_t port)
 }
 
 bool
-vxlan_filter_exists(const char *table)
+vxlan_filter_exists(void)
 {
-	return nft_has_set(NFPROTO_INET, table, TRUSTED);
+	return nft_has_set(NFPROTO_INET, table_name(TABLE_MAIN), TRUSTED);
 }
 
 /* Rewrites the whole set, because two connections can share an element. */
@@ -107,9 +105,9 @@ vxlan_filter_trust(const struct imsg_esp_peer *peer, bool trusted)
 	if (!trusted && entry->remote == 0)
 		return;
 	*entry = trusted ? *peer : (struct imsg_esp_peer){0};
-	if (!vxlan_filter_exists(filter.table))
+	if (!vxlan_filter_exists())
 		return;
-	nft_begin(&batch, NFPROTO_INET, filter.table);
+	table_begin_change(&batch, TABLE_MAIN);
 	nft_flush_set(&batch, TRUSTED);
 	add_trusted(&batch);
 	if (!nft_commit(&batch, &why))

@@ -21,10 +21,9 @@
 #define MATCH_VXLAN "udp dport %u @th,64,32 0x08000000"
 
 /* Adds the rules for this VXLAN port to a new table. */
-void vxlan_filter_write(
-    struct nft_batch *batch, const char *table, uint16_t port);
-/* Returns true if this table has the rules in the kernel. */
-bool vxlan_filter_exists(const char *table);
+void vxlan_filter_write(struct nft_batch *batch, uint16_t port);
+/* Returns true if the table in the kernel has these rules. */
+bool vxlan_filter_exists(void);
 /* Sets whether the packets of this connection may pass in clear. */
 void vxlan_filter_trust(const struct imsg_esp_peer *peer, bool trusted);
 

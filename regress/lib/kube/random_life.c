@@ -10,6 +10,7 @@
 #include "regress/lib/kube/random_life.h"
 #include "regress/lib/kube/random_policies.h"
 #include "weaved/netcfg/guard/table.h"
+#include "weaved/netcfg/nft/tables.h"
 
 #define PODS 6 /* pod i is on node i % RANDOM_NODES */
 #define LINKS 2 /* the most interfaces of a pod */
@@ -184,15 +185,15 @@ attach(size_t i)
 static void
 write_guard(unsigned node)
 {
-	char table[GUARD_TABLE_NAME_SIZE];
 	struct nft_batch batch;
 	struct reason why;
 
 	net_enter(it.nodes[node]->self.ns);
 	ATF_REQUIRE(nft_open());
 	net_leave(it.net);
-	nft_begin(&batch, NFPROTO_BRIDGE, guard_table_name("weave", table));
-	guard_table_make(&batch, &(struct settings){0}, false);
+	tables_name("weave");
+	table_begin_new(&batch, TABLE_GUARD);
+	guard_table_make(&batch, &(struct settings){0});
 	for (size_t i = node; it.guarded[node] && i < PODS; i += 2)
 		for (size_t j = 0; j < it.pods[i].nlinks; j++) {
 			struct port_label record = {true};

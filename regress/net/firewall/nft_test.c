@@ -8,7 +8,7 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/test.h"
-#include "weaved/netcfg/nft/nft.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/rules.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -341,7 +341,8 @@ TEST(only_chosen_addresses_are_masqueraded)
 	struct reason why;
 
 	start();
-	ATF_REQUIRE(rules_apply(&rules, &why));
+	tables_name("weave");
+	ATF_REQUIRE(rules_apply(&rules));
 	net_run(ours,
 	    "nft list set inet weaved-weave local | tr -d '\\n\\t' | "
 	    "grep -q '{ 10.32.0.1-10.39.255.255, *10.40.0.3 }'");
@@ -352,9 +353,9 @@ TEST(only_chosen_addresses_are_masqueraded)
 		NET("10.32.0.0/12") NET("10.49.1.1"));
 	rules.exposed = &exposed[1];
 	rules.nexposed = 1;
-	ATF_REQUIRE(rules_apply(&rules, &why));
+	ATF_REQUIRE(rules_apply(&rules));
 	ATF_CHECK(!nft_has_chain(NFPROTO_INET, "weaved-weave", "postrouting"));
-	ATF_CHECK(rules_exist("weave"));
-	ATF_CHECK(rules_remove("weave", &why) && rules_remove("weave", &why));
-	ATF_CHECK(!rules_exist("weave"));
+	ATF_CHECK(rules_exist());
+	ATF_CHECK(rules_remove(&why) && rules_remove(&why));
+	ATF_CHECK(!rules_exist());
 }

@@ -34,7 +34,7 @@ static void
 start(void)
 {
 	begin_bridge();
-	ATF_REQUIRE(requests_init(child_base(), ignore_change));
+	requests_init(child_base());
 	ruleset_sync_start(
 	    &(struct ruleset_conf){.bridge = "weave"}, links_netlink());
 	requests_connect(played_pipe());

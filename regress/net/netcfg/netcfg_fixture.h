@@ -14,7 +14,7 @@
 #include "regress/lib/hosts/own_host.h"
 #include "regress/unit/child_fixture.h"
 #include "weaved/netcfg/links/links.h"
-#include "weaved/netcfg/nft/nft.h"
+#include "weaved/netcfg/nft/tables.h"
 
 #define MTU 1376
 #define ALL 1000 /* more transactions than any case makes */
@@ -78,6 +78,8 @@ begin_bridge(void)
 	strlcpy(settings.bridge, "weave", sizeof(settings.bridge));
 	SH("ip link add tap type veth peer name engine && ip link set engine up");
 	ATF_REQUIRE(links_open() && nft_open());
+	tables_name("weave");
+	tables_watch(child_base(), ignore_change);
 	links_configure(&links);
 	ATF_REQUIRE_MSG(links_setup(error), "%s", error);
 }

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 
 #include "regress/lib/hosts/own_host.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/rules.h"
 #include "weaved/netcfg/vxlan_filter.h"
 #include "weaved/shared/fast.h"
@@ -29,11 +30,12 @@ apply_rules(void)
 	    .fast = true,
 	    .esp_only = true};
 	char text[CAUSE_TEXT_MAX];
-	struct reason why;
 
-	if (rules_apply(&rules, &why))
+	tables_name("weave");
+	if (rules_apply(&rules))
 		return;
-	if (strstr(reason_text(&why, text), "CONFIG_NFT_XFRM") != NULL)
+	if (strstr(reason_text(table_finding(TABLE_MAIN), text),
+		"CONFIG_NFT_XFRM") != NULL)
 		atf_tc_skip("this kernel has no CONFIG_NFT_XFRM");
 	atf_tc_fail("%s", text);
 }
@@ -135,8 +137,6 @@ TEST(saved_ruleset_loads_again)
 {
 	begin();
 	vxlan_filter_trust(&connection, true);
-	/* The copy ends with the daemon, which is this process here. */
-	rules_remove_copy("weave");
 	SH("nft list ruleset | tee saved && nft flush ruleset && "
 	   "nft -f saved && nft list ruleset | diff saved -");
 }

@@ -129,14 +129,6 @@ node_lacks_scope(bool on)
 }
 
 static void
-reload_after(bool on)
-{
-	if (!on)
-		ATF_REQUIRE_EQ(
-		    0, host_ctl(a, out, sizeof(out), "config reload"));
-}
-
-static void
 weak_password(bool on)
 {
 	strlcpy(a->password, on ? "abcdefgh" : "Zr4-kq8T/w1x+Lm9_vB2sYe7Hd",
@@ -711,7 +703,7 @@ static const struct fault faults[] = {
 	.options = {"fast-path=yes", "fast-path=no"}, .note = true},
     {"guard_failed", CAUSE_GUARD_FAILED, ALONE, "guard=yes",
 	.table = "bridge weaved-guard-weave"},
-    {"rules_refused", CAUSE_RULES_REFUSED, ALONE, .change = reload_after,
+    {"rules_refused", CAUSE_RULES_REFUSED, ALONE,
 	.table = "inet weaved-weave"},
     {"iptables_drops", CAUSE_IPTABLES_DROPS, ALONE,
 	.shell = {EXPOSE "iptables-nft -t mangle -P FORWARD DROP",
@@ -926,8 +918,10 @@ static const enum cause exempt[] = {
     CAUSE_STATE_STALLED, CAUSE_LOG_STALLED,
     /* net/kube/scope_cases_test has this. */
     CAUSE_SCOPE_NO_PODS,
+    /* net/firewall/tables_test has these. */
+    CAUSE_METRICS_OPEN, CAUSE_COPY_REFUSED, CAUSE_SERVICE_CLIENTS_REFUSED,
+    CAUSE_FLOW_LOG_REFUSED, CAUSE_MULTICAST_REFUSED,
     /* These need another kernel. */
-    CAUSE_METRICS_OPEN,
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,
     CAUSE_FAST_MEMORY, CAUSE_FAST_ESP_BLOCKED,

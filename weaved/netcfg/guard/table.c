@@ -116,13 +116,6 @@ static const struct {
 	"iface_index . ipv4_addr", "iif . " FRAGMENT_ID},
 };
 
-const char *
-guard_table_name(const char *bridge, char name[GUARD_TABLE_NAME_SIZE])
-{
-	snprintf(name, GUARD_TABLE_NAME_SIZE, "weaved-guard-%s", bridge);
-	return name;
-}
-
 /*
  * Adds a rule that refuses what matches. The mark selects the counter in the
  * chain "refuse".
@@ -459,13 +452,8 @@ add_hook(struct nft_batch *batch)
 }
 
 void
-guard_table_make(
-    struct nft_batch *batch, const struct settings *set, bool owned)
+guard_table_make(struct nft_batch *batch, const struct settings *set)
 {
-	if (owned)
-		nft_replace_owned_table(batch);
-	else
-		nft_replace_table(batch);
 	for (size_t i = 0; i < sizeof(granted) / sizeof(granted[0]); i++)
 		nft_add_set(batch, granted[i].name, granted[i].type, 0, 0);
 	for (size_t i = 0; i < sizeof(recorded) / sizeof(recorded[0]); i++)

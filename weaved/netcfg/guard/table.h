@@ -11,7 +11,6 @@
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/shared/settings.h"
 
-#define GUARD_TABLE_NAME_SIZE 32
 /* A further enum ctl_refusal; clients see it as CTL_REFUSED_BROADCAST. */
 #define GUARD_REFUSED_MULTICAST CTL_REFUSALS
 #define GUARD_REFUSALS (CTL_REFUSALS + 1)
@@ -26,11 +25,8 @@ struct guard_table_ops {
 	void (*claimed)(int index, const struct ipnet *address, uint64_t age);
 };
 
-const char *guard_table_name(
-    const char *bridge, char name[GUARD_TABLE_NAME_SIZE]);
-/* Replaces the batch's table by one that guards no port. */
-void guard_table_make(
-    struct nft_batch *batch, const struct settings *set, bool owned);
+/* Fills an empty table, which then guards no port. */
+void guard_table_make(struct nft_batch *batch, const struct settings *set);
 /* Removes all ports from the table, but keeps its counters and budgets. */
 void guard_table_clear(struct nft_batch *batch);
 /*

@@ -113,8 +113,8 @@ ignore_own_changes(void)
 	const struct sock_fprog program = {
 	    sizeof(code) / sizeof(code[0]), code};
 
-	setsockopt(
-	    nft_fd(), SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
+	setsockopt(mnl_socket_get_fd(nft.monitor), SOL_SOCKET, SO_ATTACH_FILTER,
+	    &program, sizeof(program));
 }
 
 bool
@@ -149,7 +149,7 @@ nft_open(void)
 int
 nft_fd(void)
 {
-	return mnl_socket_get_fd(nft.monitor);
+	return nft.usable ? mnl_socket_get_fd(nft.monitor) : -1;
 }
 
 /*
@@ -434,6 +434,14 @@ nft_each_element(uint8_t family, const char *table, const char *set,
 
 	return query(NFT_MSG_GETSETELEM, NLM_F_DUMP, family, table,
 	    NFTA_SET_ELEM_LIST_SET, set, report_elements, &visit)
+	    .succeeded;
+}
+
+bool
+nft_has_table(uint8_t family, const char *table)
+{
+	return query(
+	    NFT_MSG_GETTABLE, NLM_F_ACK, family, table, 0, NULL, NULL, NULL)
 	    .succeeded;
 }
 

@@ -72,7 +72,7 @@ struct nft_element {
 bool nft_open(void);
 /*
  * Returns a descriptor that becomes readable when another program has changed
- * rules.
+ * rules, or -1 if this kernel has no nftables.
  */
 int nft_fd(void);
 /*
@@ -118,6 +118,7 @@ bool nft_can_own(void);
 bool nft_adopt(uint8_t family, const char *table);
 /* Makes an owned table that ends with this process (Linux 5.13). */
 void nft_replace_transient_table(struct nft_batch *batch);
+bool nft_can_own_transient(void);
 /* Succeeds also if there is no such table. */
 void nft_remove_table(struct nft_batch *batch);
 
@@ -192,6 +193,7 @@ void nft_add_range(struct nft_batch *batch, const char *set,
 void nft_delete_element(
     struct nft_batch *batch, const char *set, const struct nft_key *key);
 
+bool nft_has_table(uint8_t family, const char *table);
 bool nft_has_set(uint8_t family, const char *table, const char *set);
 /* Returns the time that an element has left, ms, or 0 if it is missing. */
 uint64_t nft_time_left(uint8_t family, const char *table, const char *set,

@@ -257,16 +257,30 @@ nft_adopt(uint8_t family, const char *table)
 	return nft_commit(&batch, &why);
 }
 
-bool
-nft_can_own(void)
+/* Tries the flags on a table that it removes in the same transaction. */
+static bool
+knows_flags(uint32_t flags)
 {
 	struct nft_batch batch;
 	struct reason why;
 
 	nft_begin(&batch, NFPROTO_INET, "weaved-test-of-ownership");
-	nft_replace_owned_table(&batch);
+	nft_remove_table(&batch);
+	put_table(&batch, flags);
 	nft_remove_table(&batch);
 	return nft_commit(&batch, &why);
+}
+
+bool
+nft_can_own(void)
+{
+	return knows_flags(TABLE_OWNER | TABLE_PERSIST);
+}
+
+bool
+nft_can_own_transient(void)
+{
+	return knows_flags(TABLE_OWNER);
 }
 
 void

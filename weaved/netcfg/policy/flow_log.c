@@ -21,6 +21,7 @@
 
 #include "common/net/probe_ttl.h"
 #include "weaved/privsep/child.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/flow_log.h"
 
@@ -41,7 +42,9 @@
 #define TCP_FLAGS "@th,104,8"
 
 static struct {
+	struct ruleset_conf conf;
 	bool made; /* this process has made the table */
+	bool interrupted; /* by another program, since the last answer */
 	bool has_reported; /* the kube process has received an answer */
 	uint32_t exempt; /* see flow_log_exempt() */
 	uint64_t read_at; /* time of the last answer, ms */
@@ -64,13 +67,6 @@ enum pod_ends {
 static const struct family {
 	const char *suffix, *ip, *type;
 } families[] = {{"", "ip", "ipv4_addr"}, {"_6", "ip6", "ipv6_addr"}};
-
-static const char *
-table_name(const char *bridge, char name[RULESET_NAME_SIZE])
-{
-	snprintf(name, RULESET_NAME_SIZE, "weaved-%s-network-flows", bridge);
-	return name;
-}
 
 /*
  * Adds a set whose key has two addresses and "rest", or one address if "rest"
@@ -219,18 +215,16 @@ write_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 }
 
 /* The rules log the same addresses that policies evaluate. */
-static bool
-make_table(const struct ruleset_conf *conf)
+static void
+make_table(void)
 {
+	const struct ruleset_conf *conf = &flow_log.conf;
 	const struct subnet range = child_settings()->ipalloc_range;
 	const struct ipnet ip6map = ip6map_subnet(&conf->ip6map);
 	char text[IPNET_STRLEN];
 	struct nft_batch batch;
-	struct reason why;
-	char table[RULESET_NAME_SIZE];
 
-	nft_begin(&batch, NFPROTO_INET, table_name(conf->bridge, table));
-	ruleset_replace(&batch, conf);
+	table_begin_new(&batch, TABLE_FLOWS);
 	nft_add_chain(&batch, "note");
 	nft_add_chain(&batch, "full");
 	nft_add_chain(&batch, "lose");
@@ -254,7 +248,19 @@ make_table(const struct ruleset_conf *conf)
 	nft_add_rule(&batch, "full", "goto lose");
 	nft_add_rule(&batch, "lose",
 	    "update @unnamed { meta protocol timeout 1m counter }");
-	return nft_commit(&batch, &why);
+	flow_log.made = table_commit(&batch, TABLE_FLOWS);
+	if (flow_log.made)
+		flow_log.lost_total = 0;
+}
+
+/* A new table lacks the unread flows, so a mere suspicion is not enough. */
+static void
+restore_table(void)
+{
+	if (table_was_changed(TABLE_FLOWS))
+		flow_log.interrupted = true;
+	if (table_was_changed(TABLE_FLOWS) || !flow_log.made)
+		make_table();
 }
 
 static void
@@ -349,11 +355,11 @@ flow_log_report(
     struct pipe *kube, const struct ruleset_conf *conf, const char *policies)
 {
 	struct policy_flow_log_end end = {0};
-	char table[RULESET_NAME_SIZE];
+	const char *table = table_name(TABLE_FLOWS);
 	uint64_t lost, newly_lost, now = proc_now();
 	bool exists;
 
-	table_name(conf->bridge, table);
+	flow_log.conf = *conf;
 	flow_log.kube = kube;
 	flow_log.part.kind = POLICY_FLOW_LOG_PASSED;
 	exists = read_sets(table, "seen", report_if_new);
@@ -369,18 +375,22 @@ flow_log_report(
 	    lost >= flow_log.lost_total ? lost - flow_log.lost_total : lost;
 	end.lost = report_losses(table, newly_lost);
 	/*
-	 * The table was removed, or its elements have expired unread. The size
+	 * The table was changed, or its elements have expired unread. The size
 	 * of that loss is unknown, so count one packet.
 	 */
-	if (flow_log.made &&
-	    (!exists || now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL))
+	if (flow_log.interrupted ||
+	    (flow_log.made &&
+		(!exists ||
+		    now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL)))
 		end.lost++;
+	flow_log.interrupted = false;
 	flow_log.lost_total = lost;
 	flow_log.read_at = now;
 	flow_log.has_reported = true;
+	table_keep(TABLE_FLOWS, restore_table);
 	/* Recreate a table of an earlier process, so that we own it. */
 	if (!exists || !flow_log.made)
-		flow_log.made = make_table(conf);
+		make_table();
 	end.recording = flow_log.made;
 	pipe_send(kube, POLICY_FLOW_LOG_END, 0, -1, &end, sizeof(end));
 }
@@ -388,17 +398,15 @@ flow_log_report(
 void
 flow_log_exempt(uint32_t client)
 {
-	char table[RULESET_NAME_SIZE];
 	struct nft_batch batch;
 	struct reason why;
 
 	if (client == flow_log.exempt)
 		return;
 	flow_log.exempt = client;
-	table_name(child_settings()->bridge, table);
-	if (!nft_has_chain(NFPROTO_INET, table, "exempt"))
+	if (!nft_has_chain(NFPROTO_INET, table_name(TABLE_FLOWS), "exempt"))
 		return;
-	nft_begin(&batch, NFPROTO_INET, table);
+	table_begin_change(&batch, TABLE_FLOWS);
 	nft_flush_chain(&batch, "exempt");
 	write_exempt(&batch);
 	nft_commit(&batch, &why);
@@ -412,16 +420,8 @@ flow_log_repeat(void)
 }
 
 void
-flow_log_remove(const char *bridge)
+flow_log_remove(void)
 {
-	char table[RULESET_NAME_SIZE];
-	struct nft_batch batch;
-	struct reason why;
-
-	flow_log.made = false;
-	if (!nft_has_chain(NFPROTO_INET, table_name(bridge, table), "note"))
-		return;
-	nft_begin(&batch, NFPROTO_INET, table);
-	nft_remove_table(&batch);
-	nft_commit(&batch, &why);
+	flow_log.made = flow_log.interrupted = false;
+	table_remove(TABLE_FLOWS);
 }

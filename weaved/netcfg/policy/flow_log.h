@@ -19,6 +19,6 @@ void flow_log_report(
 void flow_log_exempt(uint32_t client);
 /* Makes the next answer include the whole table, for a new kube process. */
 void flow_log_repeat(void);
-void flow_log_remove(const char *bridge);
+void flow_log_remove(void);
 
 #endif

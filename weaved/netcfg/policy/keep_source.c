@@ -9,10 +9,7 @@
  */
 #include <sys/socket.h>
 
-#include <stdio.h>
-
-#include "common/log.h"
-#include "weaved/netcfg/nft/nft.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/keep_source.h"
 #include "weaved/privsep/child.h"
 
@@ -21,8 +18,6 @@
 #define PRIORITY_BEFORE_DNAT (-110)
 #define PRIORITY_BEFORE_SNAT 97
 #define RECENT_CLIENTS_MAX 4096
-
-static bool is_on;
 
 /*
  * A pod of another node can reach a NodePort here, and its replies must come
@@ -53,48 +48,38 @@ write_family(struct nft_batch *batch, const char *bridge, struct ipnet pods)
 }
 
 static void
-write_table(struct nft_batch *batch, const struct settings *set)
+write_table(void)
 {
+	const struct settings *set = child_settings();
 	struct ipnet pods[2];
 	const size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
 	    set->ipalloc_range.len, pods);
+	struct nft_batch batch;
 
-	nft_replace_table(batch);
-	nft_add_hook(batch, "before", "filter", NF_INET_PRE_ROUTING,
+	table_begin_new(&batch, TABLE_SERVICE_CLIENTS);
+	nft_add_hook(&batch, "before", "filter", NF_INET_PRE_ROUTING,
 	    PRIORITY_BEFORE_DNAT);
-	nft_add_hook(batch, "after", "filter", NF_INET_POST_ROUTING,
+	nft_add_hook(&batch, "after", "filter", NF_INET_POST_ROUTING,
 	    PRIORITY_BEFORE_SNAT);
 	for (size_t i = 0; i < n; i++)
-		write_family(batch, set->bridge, pods[i]);
+		write_family(&batch, set->bridge, pods[i]);
+	table_commit(&batch, TABLE_SERVICE_CLIENTS);
 }
 
 void
 keep_source_set(bool wanted)
 {
-	const struct settings *set = child_settings();
-	char table[NFT_TABLE_MAXNAMELEN], text[CAUSE_TEXT_MAX];
-	struct nft_batch batch;
-	struct reason why;
-
-	is_on = wanted && settings_want_policies(set);
-	snprintf(
-	    table, sizeof(table), "weaved-%s-service-clients", set->bridge);
-	if (!is_on && !nft_has_chain(NFPROTO_INET, table, "before"))
+	if (!wanted || !settings_want_policies(child_settings())) {
+		table_remove(TABLE_SERVICE_CLIENTS);
 		return;
-	nft_begin(&batch, NFPROTO_INET, table);
-	if (is_on)
-		write_table(&batch, set);
-	else
-		nft_remove_table(&batch);
-	if (!nft_commit(&batch, &why))
-		log_warn(
-		    "network policies may refuse allowed clients of Services: %s",
-		    reason_text(&why, text));
+	}
+	table_keep(TABLE_SERVICE_CLIENTS, write_table);
+	write_table();
 }
 
 void
-keep_source_restore(void)
+keep_source_inherit(void)
 {
-	if (is_on)
-		keep_source_set(true);
+	if (table_exists(TABLE_SERVICE_CLIENTS))
+		table_keep(TABLE_SERVICE_CLIENTS, write_table);
 }

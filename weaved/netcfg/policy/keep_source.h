@@ -6,7 +6,7 @@
 
 /* Writes the table if "wanted" is true and policies are on; else removes it. */
 void keep_source_set(bool wanted);
-/* Call this after another program may have removed tables. */
-void keep_source_restore(void);
+/* Keeps an earlier process's table, until kube says whether it is wanted. */
+void keep_source_inherit(void);
 
 #endif

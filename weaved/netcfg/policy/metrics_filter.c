@@ -1,11 +1,9 @@
 #include <sys/socket.h>
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/array.h"
-#include "common/finding.h"
-#include "weaved/netcfg/nft/nft.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/metrics_filter.h"
 #include "weaved/privsep/child.h"
 
@@ -15,17 +13,6 @@ struct addresses {
 };
 
 static struct addresses nodes, incoming;
-static struct finding_slot refusal;
-
-static const char *
-table_name(void)
-{
-	static char name[NFT_TABLE_MAXNAMELEN];
-
-	snprintf(name, sizeof(name), "weaved-%s-metrics-port",
-	    child_settings()->bridge);
-	return name;
-}
 
 static void
 admit(struct nft_batch *batch, struct ipnet clients)
@@ -88,34 +75,32 @@ write_clients(struct nft_batch *batch, const struct settings *set)
 	nft_add_rule(batch, "metrics", "counter drop");
 }
 
-void
-metrics_filter_apply(void)
+static void
+write_table(void)
 {
 	const struct settings *set = child_settings();
-	char text[CAUSE_TEXT_MAX];
 	struct nft_batch batch;
-	struct reason why;
 
-	if (!set->kubernetes)
-		return;
-	if (set->metrics.port == 0 || ipaddr_is_loopback(set->metrics.addr)) {
-		metrics_filter_remove();
-		return;
-	}
-	nft_begin(&batch, NFPROTO_INET, table_name());
-	if (nft_can_own())
-		nft_replace_owned_table(&batch);
-	else
-		nft_replace_table(&batch);
+	table_begin_new(&batch, TABLE_METRICS);
 	write_clients(&batch, set);
 	nft_add_hook(&batch, "input", "filter", NF_INET_LOCAL_IN, 0);
 	nft_add_rule(&batch, "input",
 	    "meta l4proto tcp th dport %u goto metrics", set->metrics.port);
-	finding_set(&refusal,
-	    nft_commit(&batch, &why)
-		? REASON(NONE)
-		: REASON(
-		      METRICS_OPEN, DETAIL("%.300s", reason_text(&why, text))));
+	table_commit(&batch, TABLE_METRICS);
+}
+
+void
+metrics_filter_apply(void)
+{
+	const struct settings *set = child_settings();
+
+	if (!set->kubernetes || set->metrics.port == 0 ||
+	    ipaddr_is_loopback(set->metrics.addr)) {
+		table_remove(TABLE_METRICS);
+		return;
+	}
+	table_keep(TABLE_METRICS, write_table);
+	write_table();
 }
 
 bool
@@ -140,19 +125,4 @@ metrics_filter_take(const struct policy_clients *part)
 		metrics_filter_apply();
 	}
 	return true;
-}
-
-void
-metrics_filter_remove(void)
-{
-	struct nft_batch batch;
-	struct reason why;
-
-	finding_set(&refusal, REASON(NONE));
-	if (!child_settings()->kubernetes ||
-	    !nft_has_chain(NFPROTO_INET, table_name(), "metrics"))
-		return;
-	nft_begin(&batch, NFPROTO_INET, table_name());
-	nft_remove_table(&batch);
-	nft_commit(&batch, &why);
 }

@@ -14,7 +14,5 @@ void metrics_filter_apply(void);
  * is too long.
  */
 bool metrics_filter_take(const struct policy_clients *part);
-/* Removes the table. It must not outlive the port that it protects. */
-void metrics_filter_remove(void);
 
 #endif

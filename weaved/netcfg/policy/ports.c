@@ -31,6 +31,7 @@
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
 #include "weaved/netcfg/links/link_cache.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/ports.h"
 
 /* before br_netfilter passes the frame to the rules of ruleset.c */
@@ -76,7 +77,6 @@ static struct {
 	 * earlier process, whose entries we do not know.
 	 */
 	bool in_sync;
-	struct reason problem; /* why the kernel refused the last attempt */
 } table;
 
 static void
@@ -448,7 +448,6 @@ fill_entry(
 void
 ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 {
-	char name[RULESET_NAME_SIZE], text[CAUSE_TEXT_MAX];
 	const size_t n = table.last.n;
 	struct entry *entries = calloc(n + 1, sizeof(*entries));
 	struct nft_batch batch;
@@ -458,9 +457,8 @@ ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 		fatal("no memory for the ports of the bridge");
 	for (size_t i = 0; i < n; i++)
 		fill_entry(&entries[i], &table.last.ports[i], chains);
-	ruleset_table_name(conf->bridge, RULESET_PORTS, name);
 	if (table.in_sync && !whole) {
-		nft_begin(&batch, NFPROTO_BRIDGE, name);
+		table_begin_change(&batch, TABLE_PORTS);
 		write_differing(
 		    &batch, conf, table.entries, table.n, entries, n, false);
 		write_differing(
@@ -468,49 +466,28 @@ ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 		table.in_sync = nft_commit(&batch, &why);
 	}
 	if (!table.in_sync || whole) {
-		nft_begin(&batch, NFPROTO_BRIDGE, name);
+		table_begin_change(&batch, TABLE_PORTS);
 		write_rules(&batch, conf);
 		write_differing(&batch, conf, entries, n, NULL, 0, true);
-		table.in_sync = nft_commit(&batch, &why);
+		table.in_sync = table_commit(&batch, TABLE_PORTS);
 	}
 	free(table.entries);
 	table.entries = entries;
 	table.n = n;
-	reason_set(&table.problem, CAUSE_NONE);
-	if (!table.in_sync)
-		reason_set(&table.problem, CAUSE_POLICIES_PARTLY,
-		    DETAIL("%.250s", reason_text(&why, text)));
 }
 
 void
-ports_inherit(const char *bridge)
+ports_inherit(void)
 {
-	char name[RULESET_NAME_SIZE];
-
-	ruleset_table_name(bridge, RULESET_PORTS, name);
-	table.in_sync = nft_has_chain(NFPROTO_BRIDGE, name, "senders");
-}
-
-const struct reason *
-ports_problem(void)
-{
-	return &table.problem;
+	table.in_sync =
+	    nft_has_chain(NFPROTO_BRIDGE, table_name(TABLE_PORTS), "senders");
 }
 
 void
-ports_remove(const char *bridge)
+ports_remove(void)
 {
-	char name[RULESET_NAME_SIZE];
-	struct nft_batch batch;
-	struct reason why;
-
 	free(table.last.ports);
 	free(table.entries);
 	memset(&table, 0, sizeof(table));
-	ruleset_table_name(bridge, RULESET_PORTS, name);
-	if (!nft_has_chain(NFPROTO_BRIDGE, name, "frames"))
-		return;
-	nft_begin(&batch, NFPROTO_BRIDGE, name);
-	nft_remove_table(&batch);
-	nft_commit(&batch, &why);
+	table_remove(TABLE_PORTS);
 }

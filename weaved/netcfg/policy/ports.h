@@ -46,10 +46,8 @@ void ports_write(
  * If the kernel has a table of an earlier process, makes ports_write() add to
  * it. Otherwise ports_write() will make a new one.
  */
-void ports_inherit(const char *bridge);
-/* Says why the kernel has refused the table, or CAUSE_NONE. */
-const struct reason *ports_problem(void);
+void ports_inherit(void);
 /* Removes the table, and forgets the ports. */
-void ports_remove(const char *bridge);
+void ports_remove(void);
 
 #endif

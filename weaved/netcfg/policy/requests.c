@@ -67,7 +67,6 @@ enum change_state {
 
 static struct {
 	struct event_base *base;
-	void (*changed)(void);
 	struct pipe *pipe; /* pipe to the kube process, or NULL */
 	enum change_state change_state;
 	/*
@@ -99,7 +98,6 @@ static void answer(uint32_t);
 static void send_denied(void);
 static void sync_retiring(void);
 static void sync_idle(uint32_t);
-static void sync_changed(void);
 static void send_port(const struct policy_port *);
 static void send_state(void);
 static void poll_state(evutil_socket_t, short, void *);
@@ -130,16 +128,16 @@ static const struct dispatch_entry table[] = {
 };
 
 static const struct ruleset_sync_ops ops = {
-    sync_idle, sync_changed, send_port, sync_retiring};
+    sync_idle, send_state, send_port, sync_retiring};
 
-bool
-requests_init(struct event_base *base, void (*changed)(void))
+void
+requests_init(struct event_base *base)
 {
 	kube.base = base;
-	kube.changed = changed;
 	kube.poll_state = event_new(base, -1, EV_PERSIST, poll_state, NULL);
+	if (kube.poll_state == NULL)
+		fatalx("no memory for a timer");
 	ruleset_sync_init(base, &ops);
-	return kube.poll_state != NULL;
 }
 
 void
@@ -424,13 +422,6 @@ sync_idle(uint32_t error)
 		commit();
 }
 
-static void
-sync_changed(void)
-{
-	send_state();
-	kube.changed();
-}
-
 /* Sends at once, so that kube knows a port before the plugin asks about it. */
 static void
 send_port(const struct policy_port *port)
@@ -557,7 +548,7 @@ handle_flow_log(void *arg, struct imsg *imsg)
 	const struct policy_flow_log_end off = {0};
 
 	if (imsg->hdr.type == POLICY_FLOW_LOG_STOP)
-		flow_log_remove(conf->bridge);
+		flow_log_remove();
 	else if (conf->bridge[0] != '\0')
 		flow_log_report(kube.pipe, conf, ruleset_sync_table());
 	else

@@ -9,12 +9,8 @@
 #include <event2/event.h>
 #include <stdbool.h>
 
-/*
- * Must be called once, before the other functions. The callback "changed"
- * reports that the result of ruleset_sync_problem() may have changed. Returns
- * false if there is no memory.
- */
-bool requests_init(struct event_base *base, void (*changed)(void));
+/* Must be called once, before the other functions. */
+void requests_init(struct event_base *base);
 /* Takes over fd, a pipe to the kube process, in place of the previous pipe. */
 void requests_connect(int fd);
 /*

@@ -56,19 +56,6 @@
 #define IS_TO "meta priority & 0xf8000000 == 0xe0000000" /* see RULESET_FROM */
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
 
-const char *
-ruleset_table_name(
-    const char *bridge, unsigned slot, char buf[RULESET_NAME_SIZE])
-{
-	if (slot == RULESET_PORTS)
-		snprintf(
-		    buf, RULESET_NAME_SIZE, "weaved-%s-network-ports", bridge);
-	else
-		snprintf(buf, RULESET_NAME_SIZE, "weaved-%s-network-policy-%u",
-		    bridge, slot + 1);
-	return buf;
-}
-
 void
 ruleset_replace(struct nft_batch *batch, const struct ruleset_conf *conf)
 {

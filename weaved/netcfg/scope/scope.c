@@ -27,7 +27,7 @@
  *    off                 remove_all() has removed everything
  *    on, no list         the kernel keeps what an earlier process has written;
  *                        after a boot, wait_for_list() writes a table
- *    on, not "written"   the kernel refused the table; write_all() is retried
+ *    on, not "written"   the kernel refused the table; tables.c calls restore()
  *    on, "written"       a new list needs only write_changes()
  *
  * While on, repair_tick() checks and repairs the kernel's state. Each step
@@ -45,6 +45,7 @@
 #include "common/net/route_lookup.h"
 #include "weaved/netcfg/links/bridge.h"
 #include "weaved/netcfg/links/links.h"
+#include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 #include "weaved/privsep/child.h"
 
@@ -64,11 +65,9 @@ static struct {
 	void (*report_ready)(bool);
 	struct event *timer;
 	struct imsg_conf conf;
-	char table[NFT_TABLE_MAXNAMELEN];
 	bool configured; /* the bridge is up, and "conf" is valid */
 	bool applied; /* apply() has run */
 	bool on; /* configured, and is_wanted() */
-	bool owned; /* other programs cannot change the table */
 	bool has_list; /* kube has sent a whole list */
 	bool written; /* the kernel's table has that list */
 	struct scope_list list, incoming;
@@ -83,7 +82,6 @@ static struct {
 	bool is_local[OWN_FAMILIES];
 	/* what has failed; a route that fails harms only its own node */
 	struct reason links_error; /* of set_up_links() */
-	struct reason table_error; /* of commit() */
 	struct reason rules_error; /* of set_up_rules() */
 	struct reason route_error; /* of add_route() */
 	/* what other programs cause */
@@ -99,15 +97,13 @@ set_failure(struct reason *why, const char *what, const char *error)
 	reason_set(why, CAUSE_SCOPE_FAILED, what, DETAIL("%.200s", error));
 }
 
-/* Returns the most serious error that keeps the scope from being ready. */
+/* Returns the most serious error that keeps a written scope from being ready. */
 static struct reason
 blocking_error(void)
 {
-	struct reason why = scope.table_error;
+	struct reason why = scope.links_error;
 	char text[IPADDR_STRLEN];
 
-	if (why.cause == CAUSE_NONE)
-		why = scope.links_error;
 	if (why.cause == CAUSE_NONE)
 		why = scope.rules_error;
 	for (int i = 0; i < OWN_FAMILIES && why.cause == CAUSE_NONE; i++)
@@ -136,7 +132,7 @@ would_leak(void)
 	if (!scope.configured || scope.conf.set.scope == SCOPE_POD_TO_POD)
 		return false;
 	if (!scope.has_list)
-		return !scope_table_has_list(scope.table);
+		return !scope_table_has_list(table_name(TABLE_SCOPE));
 	return scope.list.unpublished || (scope.on && !scope.ready);
 }
 
@@ -259,35 +255,10 @@ add_routes(void)
 		add_route(&scope.list.nodes[i], true);
 }
 
-/* Begins a transaction that replaces the table. */
-static void
-begin_table(struct nft_batch *batch)
-{
-	nft_begin(batch, NFPROTO_INET, scope.table);
-	if (scope.owned)
-		nft_replace_owned_table(batch);
-	else
-		nft_replace_table(batch);
-}
-
-static bool
-commit(struct nft_batch *batch)
-{
-	char text[CAUSE_TEXT_MAX];
-	struct reason why;
-
-	reason_set(&scope.table_error, CAUSE_NONE);
-	if (nft_commit(batch, &why))
-		return true;
-	set_failure(&scope.table_error, "load its firewall rules",
-	    reason_text(&why, text));
-	return false;
-}
-
 static bool
 has_table(void)
 {
-	return nft_has_set(NFPROTO_INET, scope.table, "exempt");
+	return nft_has_set(NFPROTO_INET, table_name(TABLE_SCOPE), "exempt");
 }
 
 /* Returns true if the kernel has no trace of an earlier run or scope. */
@@ -314,8 +285,8 @@ may_exempt_mounts(void)
 {
 	bool found = false;
 
-	if (nft_each_element(NFPROTO_INET, scope.table, SCOPE_LOOKALIKES,
-		note_element, &found))
+	if (nft_each_element(NFPROTO_INET, table_name(TABLE_SCOPE),
+		SCOPE_LOOKALIKES, note_element, &found))
 		return !found;
 	return is_first_since_boot();
 }
@@ -327,11 +298,13 @@ wait_for_list(void)
 	struct nft_batch batch;
 
 	set_up_links();
-	if (has_table())
+	if (has_table()) {
+		table_report(TABLE_SCOPE, REASON(NONE));
 		return;
-	begin_table(&batch);
+	}
+	table_begin_new(&batch, TABLE_SCOPE);
 	scope_table_write_waiting(&batch, &scope.conf.set, may_exempt_mounts());
-	commit(&batch);
+	table_commit(&batch, TABLE_SCOPE);
 }
 
 /*
@@ -343,11 +316,11 @@ write_table(bool exempt_mounts, bool with_reset)
 {
 	struct nft_batch batch;
 
-	begin_table(&batch);
+	table_begin_new(&batch, TABLE_SCOPE);
 	scope_table_write(&batch, &scope.conf.set, &scope.list, exempt_mounts);
 	if (with_reset)
 		scope_table_write_reset(&batch, &scope.conf.set, &scope.list);
-	return commit(&batch);
+	return table_commit(&batch, TABLE_SCOPE);
 }
 
 /* Adds routes before the table needs them, and deletes them afterwards. */
@@ -414,9 +387,10 @@ write_changes(const struct scope_list *old)
 {
 	const struct scope_list *new = &scope.list;
 	struct nft_batch batch;
+	struct reason ignored;
 	bool changed = false;
 
-	nft_begin(&batch, NFPROTO_INET, scope.table);
+	table_begin_change(&batch, TABLE_SCOPE);
 	for (size_t i = 0, j = 0; i < old->n || j < new->n;) {
 		const int order = merge_order(old, i, new, j);
 
@@ -438,7 +412,7 @@ write_changes(const struct scope_list *old)
 		}
 	}
 	if (changed)
-		scope.written = commit(&batch);
+		scope.written = nft_commit(&batch, &ignored);
 	else
 		nft_cancel(&batch);
 }
@@ -497,12 +471,10 @@ repair_tick(evutil_socket_t fd, short what, void *arg)
 	event_after(scope.timer, CHECK_MS);
 	if (scope.tap == 0 || scope.links_error.cause != CAUSE_NONE)
 		set_up_links();
-	if (scope.has_list && !scope.written)
-		write_all();
 	set_up_rules();
 	repair_routes();
 	trace_route();
-	scope_drops_check(scope.table, &scope.drops_error);
+	scope_drops_check(table_name(TABLE_SCOPE), &scope.drops_error);
 	if (proc_now() >= scope.refresh_at) {
 		scope.refresh_at = proc_now() + REFRESH_MS;
 		scope_ingress_refresh(links_netlink(), scope.bridge);
@@ -529,26 +501,18 @@ remove_all(void)
 	struct netlink *netlink = links_netlink();
 	bool found;
 	struct netlink_link tap;
-	struct nft_batch batch;
-	struct reason why;
 
 	scope.on = scope.written = false;
 	scope.tap = 0;
-	scope.links_error = scope.table_error = scope.rules_error =
-	    scope.trace_error = scope.drops_error = (struct reason){0};
+	scope.links_error = scope.rules_error = scope.trace_error =
+	    scope.drops_error = (struct reason){0};
 	event_del(scope.timer);
 	if (!scope.conf.set.kubernetes)
 		return;
 	found = has_table();
-	if (found) {
-		nft_begin(&batch, NFPROTO_INET, scope.table);
-		nft_remove_table(&batch);
-		/* Without its routes, a table that stays would drop packets. */
-		if (!nft_commit(&batch, &why)) {
-			log_warn("cannot remove table %s", scope.table);
-			return;
-		}
-	}
+	/* Without its routes, a table that stays would drop packets. */
+	if (!table_remove(TABLE_SCOPE))
+		return;
 	for (int i = 0; i < OWN_FAMILIES; i++)
 		found |= scope_rules_delete(netlink, i == OWN_IPV6);
 	if (!found)
@@ -558,18 +522,31 @@ remove_all(void)
 		scope_ingress_remove(netlink, tap.index);
 }
 
+static void
+write_kernel(void)
+{
+	if (scope.has_list)
+		write_all();
+	else
+		wait_for_list();
+}
+
+static void
+restore(void)
+{
+	write_kernel();
+	update_status(false);
+}
+
 /* Makes the kernel match the settings and the list. */
 static void
 apply(void)
 {
 	if (is_wanted()) {
 		scope.on = true;
-		scope.owned = nft_can_own();
+		table_keep(TABLE_SCOPE, restore);
 		event_after(scope.timer, CHECK_MS);
-		if (scope.has_list)
-			write_all();
-		else
-			wait_for_list();
+		write_kernel();
 	} else
 		remove_all();
 	scope.applied = true;
@@ -588,8 +565,6 @@ void
 scope_configure(const struct imsg_conf *conf)
 {
 	scope.conf = *conf;
-	snprintf(scope.table, sizeof(scope.table), "weaved-%s-encryption-scope",
-	    conf->set.bridge);
 	scope.configured = true;
 	apply();
 }
@@ -672,24 +647,6 @@ scope_links_changed(void)
 	if (!scope.on)
 		return;
 	set_up_links();
-	update_status(false);
-}
-
-const char *
-scope_table(void)
-{
-	return scope.table;
-}
-
-void
-scope_restore(void)
-{
-	if (!scope.on || (scope.owned && scope.written))
-		return;
-	if (scope.has_list)
-		write_all();
-	else
-		wait_for_list();
 	update_status(false);
 }
 

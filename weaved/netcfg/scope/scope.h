@@ -22,9 +22,6 @@ bool scope_take_nodes(const struct policy_nodes *part);
 /* Returns false, with the reason, while a new pod could send unencrypted. */
 bool scope_admits_pods(struct reason *why);
 void scope_links_changed(void);
-/* Returns the name of the nftables table, which scope_restore() rewrites. */
-const char *scope_table(void);
-void scope_restore(void);
 void scope_erase(void);
 
 #endif
