@@ -5,7 +5,7 @@
 #include "common/net/xfrm.h"
 #include "weaved/privsep/child.h"
 #include "weaved/netcfg/esp.h"
-#include "weaved/netcfg/vxlan_filter.h"
+#include "weaved/netcfg/firewall/vxlan_filter.h"
 
 static void remove_keys(const struct xfrm_peer *, const uint32_t *, size_t);
 

@@ -1,9 +1,9 @@
 /* What weaved's options ask of netcfg's code while no daemon starts. */
 #include <stdio.h>
 
+#include "weaved/netcfg/firewall/rules.h"
 #include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/netcfg/rules.h"
 #include "weaved/privsep/child.h"
 
 /* Leaves a daemon's table alone, which has these rules and more. */

@@ -8,8 +8,8 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/test.h"
+#include "weaved/netcfg/firewall/rules.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/netcfg/rules.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 

@@ -5,9 +5,9 @@
 #include <arpa/inet.h>
 
 #include "regress/lib/hosts/own_host.h"
+#include "weaved/netcfg/firewall/rules.h"
+#include "weaved/netcfg/firewall/vxlan_filter.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/netcfg/rules.h"
-#include "weaved/netcfg/vxlan_filter.h"
 #include "weaved/shared/fast.h"
 
 #define HOST 0xc0000201

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "weaved/netcfg/firewall/recent.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/netcfg/recent.h"
 
 #define RECENT_S 30 /* how long an address is remembered */
 #define RECENT_MAX 16 /* addresses in each family */

@@ -8,8 +8,8 @@
  * The rules are part of the bridge's table (rules.h), so that any later daemon
  * replaces those that a crash has left.
  */
-#ifndef NETCFG_VXLAN_FILTER_H
-#define NETCFG_VXLAN_FILTER_H
+#ifndef NETCFG_FIREWALL_VXLAN_FILTER_H
+#define NETCFG_FIREWALL_VXLAN_FILTER_H
 
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/weaved.h"

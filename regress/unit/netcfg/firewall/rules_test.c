@@ -1,7 +1,7 @@
 /* The checks of the names and addresses from which netcfg makes its rules. */
 
 #include "regress/lib/test.h"
-#include "weaved/netcfg/rules.h"
+#include "weaved/netcfg/firewall/rules.h"
 #include "weaved/shared/owned_ranges.h"
 
 /*

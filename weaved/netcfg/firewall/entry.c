@@ -1,9 +1,9 @@
 #include <sys/socket.h>
 
 #include "common/finding.h"
-#include "weaved/netcfg/entry.h"
+#include "weaved/netcfg/firewall/entry.h"
+#include "weaved/netcfg/firewall/recent.h"
 #include "weaved/netcfg/links/links.h"
-#include "weaved/netcfg/recent.h"
 
 /*
  * A host without an address is not in the mesh. But its bridge has a link-local

@@ -14,10 +14,10 @@
 
 #include "common/log.h"
 #include "common/sort.h"
-#include "weaved/netcfg/leaks.h"
+#include "weaved/netcfg/firewall/leaks.h"
+#include "weaved/netcfg/firewall/recent.h"
+#include "weaved/netcfg/firewall/vxlan_filter.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/netcfg/recent.h"
-#include "weaved/netcfg/vxlan_filter.h"
 #include "weaved/shared/lanes.h"
 
 /* An empty chain, by which the next daemon learns leaks.masqueraded. */

@@ -1,12 +1,12 @@
 /* The firewall rules of one bridge. Each bridge has its own table. */
-#ifndef NETCFG_RULES_H
-#define NETCFG_RULES_H
+#ifndef NETCFG_FIREWALL_RULES_H
+#define NETCFG_FIREWALL_RULES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "common/ctl.h"
-#include "weaved/netcfg/leaks.h"
+#include "weaved/netcfg/firewall/leaks.h"
 #include "weaved/weaved.h"
 
 struct rules {

@@ -2,11 +2,11 @@
  * Keeps the mesh and the other networks of a plain host apart. The password
  * admits a host, but not the machines around it.
  */
-#ifndef NETCFG_ENTRY_H
-#define NETCFG_ENTRY_H
+#ifndef NETCFG_FIREWALL_ENTRY_H
+#define NETCFG_FIREWALL_ENTRY_H
 
+#include "weaved/netcfg/firewall/rules.h"
 #include "weaved/netcfg/nft/nft.h"
-#include "weaved/netcfg/rules.h"
 
 /* Adds the chains to a table of the family inet. */
 void entry_write(

@@ -27,11 +27,11 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/netcfg/entry.h"
+#include "weaved/netcfg/firewall/entry.h"
+#include "weaved/netcfg/firewall/recent.h"
+#include "weaved/netcfg/firewall/rules.h"
+#include "weaved/netcfg/firewall/vxlan_filter.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/netcfg/recent.h"
-#include "weaved/netcfg/rules.h"
-#include "weaved/netcfg/vxlan_filter.h"
 
 #define PRIORITY_RAW (-300) /* before conntrack */
 #define PRIORITY_SOURCES (-90) /* after DNAT */

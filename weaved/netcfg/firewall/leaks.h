@@ -2,8 +2,8 @@
  * Keeps packets for the pods' range from leaving by another interface than the
  * bridge, where they would be unencrypted.
  */
-#ifndef NETCFG_LEAKS_H
-#define NETCFG_LEAKS_H
+#ifndef NETCFG_FIREWALL_LEAKS_H
+#define NETCFG_FIREWALL_LEAKS_H
 
 #include "common/finding.h"
 #include "common/net/netlink.h"

@@ -11,8 +11,8 @@
 
 #include "common/log.h"
 #include "common/net/xfrm.h"
+#include "weaved/netcfg/firewall/vxlan_filter.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/netcfg/vxlan_filter.h"
 #include "weaved/shared/fast.h"
 
 #define PRIORITY_FIRST (-1000) /* before other rules can classify the packet */

@@ -1,6 +1,6 @@
 /* A chain that drops packets, and remembers their addresses for the status. */
-#ifndef NETCFG_RECENT_H
-#define NETCFG_RECENT_H
+#ifndef NETCFG_FIREWALL_RECENT_H
+#define NETCFG_FIREWALL_RECENT_H
 
 #include "common/ipnet.h"
 #include "weaved/netcfg/nft/nft.h"
