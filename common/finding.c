@@ -42,7 +42,6 @@ struct entry {
 
 static TAILQ_HEAD(, entry) entries = TAILQ_HEAD_INITIALIZER(entries);
 static size_t count;
-static bool changed; /* an entry came or went since finding_clear_changed() */
 static bool muted; /* finding_mute() was called */
 
 void
@@ -65,7 +64,6 @@ finding_add(void *slot, const struct reason *why)
 		*entry =
 		    (struct entry){.slot = slot, .why = *why, .state = NEW};
 		count++;
-		changed = true;
 	} else
 		return;
 	TAILQ_INSERT_TAIL(&entries, entry, link);
@@ -133,7 +131,6 @@ finding_commit(struct finding_slot *slot)
 		TAILQ_REMOVE(&entries, entry, link);
 		free(entry);
 		count--;
-		changed = true;
 	}
 }
 
@@ -152,15 +149,6 @@ finding_each(finding_take *take, void *arg)
 	TAILQ_FOREACH(entry, &entries, link)
 		if (entry->state != NEW)
 			take(arg, &entry->why);
-}
-
-bool
-finding_clear_changed(void)
-{
-	bool was = changed;
-
-	changed = false;
-	return was;
 }
 
 void

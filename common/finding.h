@@ -32,8 +32,6 @@ void finding_commit(struct finding_slot *slot);
 
 /* Lists the findings of all slots. */
 void finding_each(finding_take *take, void *arg);
-/* Returns true if the list has changed since the last call. */
-bool finding_clear_changed(void);
 /* Stops logging, in a process whose findings the parent logs. */
 void finding_mute(void);
 

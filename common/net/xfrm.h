@@ -5,7 +5,7 @@
  * The guard consists of two policies that block the VXLAN port for all hosts.
  * For each peer, policies of higher priority let packets pass if ESP protects
  * them. So no packet passes unencrypted if a key is missing.
- * weaved/netcfg/firewall/vxlan_filter.h covers the cases in which the kernel does not
+ * netcfg's vxlan_filter.h covers the cases in which the kernel does not
  * apply these policies.
  *
  * Each function that returns int returns 0, or -1 with the kernel's errno.

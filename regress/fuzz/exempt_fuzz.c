@@ -52,8 +52,8 @@ __wrap_api_cancel(struct api *api, struct api_call *call)
 }
 
 /* Each name must be a whole, non-empty string, and be there once. */
-void
-__wrap_netcfgpipe_send(uint32_t type, const void *data, size_t len)
+bool
+__wrap_netcfgpipe_publish(uint32_t type, const void *data, size_t len)
 {
 	const struct policy_exempt *list = data;
 	const size_t capacity = sizeof(list->namespaces[0]);
@@ -68,6 +68,7 @@ __wrap_netcfgpipe_send(uint32_t type, const void *data, size_t len)
 			    0)
 				abort();
 	}
+	return true;
 }
 
 static void
@@ -123,6 +124,5 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		answer(data + at, len, 200);
 		at += len + 1;
 	}
-	exempt_repeat();
 	return 0;
 }

@@ -186,11 +186,12 @@ take_refusal(const struct step *step)
 static void
 take_scope_nodes(const struct step *step)
 {
-	struct policy_nodes part;
+	static struct policy_nodes list;
+	const size_t len = MIN(step->len, sizeof(list));
 
-	step_fill(step, &part, sizeof(part));
-	if (policy_valid(POLICY_NODES, &part, sizeof(part)))
-		scope_take_nodes(&part);
+	step_fill(step, &list, len);
+	if (policy_valid(POLICY_NODES, &list, len))
+		scope_take_nodes(&list);
 }
 
 static void

@@ -24,7 +24,6 @@ static const size_t sizes[POLICY_TYPE_MAX] = {
     [POLICY_SET] = sizeof(struct policy_set),
     [POLICY_ANSWER] = sizeof(struct policy_answer),
     [POLICY_EXEMPT] = sizeof(struct policy_exempt),
-    [POLICY_NODES] = sizeof(struct policy_nodes),
 };
 
 static struct played kube;

@@ -88,6 +88,7 @@ static const struct {
     {PROC_PARENT, IMSG_NETCFG_NO_RA, "an unknown link is ignored"},
     {PROC_PARENT, IMSG_HOST_ADDRESS, "any address is valid"},
     {PROC_PARENT, IMSG_UPLINKS, "any addresses are valid"},
+    {PROC_NETCFG, POLICY_CLIENTS, "any addresses are valid"},
     {PROC_NETCFG, IMSG_POD_CLOSE, "any address is valid"},
     {PROC_NETCFG, IMSG_ATTACHED, "the handler ends and escapes the text"},
     {PROC_NETCFG, IMSG_ENDPOINT, "a malformed endpoint gets an error"},
@@ -391,13 +392,14 @@ TEST(finding_must_be_valid_and_the_senders_own)
 {
 	prepare();
 	for (int i = 0; i < 3; i++) {
-		struct reason finding = {
-		    i == 1 ? CAUSE_PEERS_FULL : CAUSE_DOMAINS_FULL};
+		static struct imsg_netcfg_findings findings = {.n = 1};
+		struct reason *finding = &findings.list[0];
 
+		finding->cause = i == 1 ? CAUSE_PEERS_FULL : CAUSE_DOMAINS_FULL;
 		if (i == 2)
-			memset(finding.detail, 'x', sizeof(finding.detail));
+			memset(finding->detail, 'x', sizeof(finding->detail));
 		ATF_CHECK_EQ(i > 0,
-		    refuses(PROC_PARENT, PROC_NETCFG, IMSG_FINDING, &finding,
-			sizeof(finding)));
+		    refuses(PROC_PARENT, PROC_NETCFG, IMSG_NETCFG_FINDINGS,
+			&findings, IMSG_FINDINGS_LEN(1)));
 	}
 }

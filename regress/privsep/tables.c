@@ -4,6 +4,8 @@
  * messages without a payload, and lists only the first few types of each
  * handler. The learner always runs.
  */
+#include <sys/param.h>
+
 #include <stdio.h>
 
 #include "common/log.h"
@@ -42,7 +44,8 @@ __wrap_pipe_new(struct event_base *base, int fd,
 			earlier += table[j].handler == table[i].handler;
 		if (table[i].max > 0 && earlier < PER_HANDLER)
 			len += (size_t)snprintf(line + len, sizeof(line) - len,
-			    " %u:%zu", table[i].type, table[i].max);
+			    " %u:%zu", table[i].type,
+			    MIN(table[i].max, IMSG_DATA_MAX));
 	}
 	/* A child cannot log before it has its pipe to the parent. */
 	if (fd != PROC_PIPE_FD)

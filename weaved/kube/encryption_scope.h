@@ -15,8 +15,8 @@ void encryption_scope_nodes_changed(void);
 void encryption_scope_set_leaving(bool leaving);
 /* Sends netcfg the list of addresses if it has changed. */
 void encryption_scope_send(void);
-/* Sends the list to a new netcfg. */
-void encryption_scope_repeat(void);
+/* Call this for each new netcfg process, whose answer is then awaited. */
+void encryption_scope_netcfg_started(void);
 /* Handles netcfg's answer to the list: whether the kernel is set up. */
 void encryption_scope_set_ready(bool ready);
 /* Returns false while encryption_scope_to_publish() awaits netcfg's answer. */

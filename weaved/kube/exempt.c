@@ -1,7 +1,6 @@
 /*
  * The watcher keeps exempt.list up to date through the list_ functions. After
- * each event, exempt_reconcile() sends the list to netcfg if it is complete and
- * differs from the one that netcfg has.
+ * each event, exempt_reconcile() publishes the list if it is complete.
  */
 #include <string.h>
 
@@ -13,10 +12,8 @@
 
 static struct {
 	struct watcher *watcher; /* NULL until the guard is on */
-	struct policy_exempt list, last_sent;
+	struct policy_exempt list;
 	bool listing; /* "list" is being read again, and is incomplete */
-	/* the present netcfg process has received "last_sent" */
-	bool has_sent;
 } exempt;
 
 static void list_begin(void *);
@@ -111,15 +108,9 @@ list_remove(void *store, const json_t *object)
 static void
 exempt_reconcile(void)
 {
-	if (!watcher_synced(exempt.watcher) || exempt.listing)
-		return;
-	if (exempt.has_sent &&
-	    memcmp(&exempt.list, &exempt.last_sent, sizeof(exempt.list)) == 0)
-		return;
-	exempt.last_sent = exempt.list;
-	exempt.has_sent = true;
-	netcfgpipe_send(
-	    POLICY_EXEMPT, &exempt.last_sent, sizeof(exempt.last_sent));
+	if (watcher_synced(exempt.watcher) && !exempt.listing)
+		netcfgpipe_publish(
+		    POLICY_EXEMPT, &exempt.list, sizeof(exempt.list));
 }
 
 void
@@ -128,12 +119,4 @@ exempt_start(void)
 	if (exempt.watcher == NULL)
 		exempt.watcher =
 		    watch_loop_new(&kind, NULL, NULL, NULL, exempt_reconcile);
-}
-
-void
-exempt_repeat(void)
-{
-	exempt.has_sent = false;
-	if (exempt.watcher != NULL)
-		exempt_reconcile();
 }

@@ -7,7 +7,5 @@
 
 /* Starts the watch, unless it runs already. */
 void exempt_start(void);
-/* Call this when netcfg has connected. Reports the namespaces again. */
-void exempt_repeat(void);
 
 #endif

@@ -1,5 +1,3 @@
-#include <sys/param.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +11,7 @@
 #define ADDRESSES (NODE_ADDRS_MAX + 1) /* of one node */
 #define SAVE_PAUSE_MS 1000 /* between two saves */
 
-_Static_assert(
-    POLICY_TOTAL_NODES_MAX >= ADDRESSES * NODES_MAX, "room for all nodes");
+_Static_assert(POLICY_NODES_MAX >= ADDRESSES * NODES_MAX, "room for all nodes");
 
 struct addresses {
 	struct ipaddr *list;
@@ -23,7 +20,6 @@ struct addresses {
 
 static struct {
 	bool changed; /* the nodes have changed since "last" was made */
-	bool has_sent; /* the present netcfg process has received "last" */
 	bool is_loaded; /* the file has come from the parent */
 	bool is_saving; /* a save, or the pause after it, goes on */
 	bool needs_save; /* "last" differs from the file */
@@ -57,28 +53,10 @@ update_list(const struct nodes *nodes)
 	if (all.n != clients.last.n ||
 	    (all.n > 0 &&
 		memcmp(all.list, clients.last.list,
-		    all.n * sizeof(*all.list)) != 0)) {
-		clients.has_sent = false;
+		    all.n * sizeof(*all.list)) != 0))
 		clients.needs_save = true;
-	}
 	free(clients.last.list);
 	clients.last = all;
-}
-
-static void
-send_list(const struct addresses *all)
-{
-	size_t at = 0;
-
-	do {
-		struct policy_clients part = {.first = at == 0,
-		    .n = (uint32_t)MIN(all->n - at, POLICY_NODES_MAX)};
-
-		memcpy(part.addrs, all->list + at, part.n * sizeof(*all->list));
-		at += part.n;
-		part.last = at == all->n;
-		netcfgpipe_send(POLICY_CLIENTS, &part, sizeof(part));
-	} while (at < all->n);
 }
 
 static void
@@ -130,7 +108,7 @@ on_file_loaded(struct evbuffer *file)
 	while ((line = evbuffer_readln(file, NULL, EVBUFFER_EOL_LF)) != NULL) {
 		if (ipaddr_parse(line, &addr) &&
 		    (kept = ARRAY_APPEND(
-			 all->list, all->n, POLICY_TOTAL_NODES_MAX)) != NULL)
+			 all->list, all->n, POLICY_NODES_MAX)) != NULL)
 			*kept = addr;
 		free(line);
 	}
@@ -160,15 +138,7 @@ metrics_clients_send(const struct nodes *nodes)
 		clients.changed = false;
 		save_if_needed();
 	}
-	if (clients.has_sent || clients.last.list == NULL ||
-	    child_settings()->metrics.port == 0)
-		return;
-	send_list(&clients.last);
-	clients.has_sent = true;
-}
-
-void
-metrics_clients_repeat(void)
-{
-	clients.has_sent = false;
+	if (clients.last.list != NULL && child_settings()->metrics.port != 0)
+		netcfgpipe_publish(POLICY_CLIENTS, clients.last.list,
+		    clients.last.n * sizeof(*clients.last.list));
 }

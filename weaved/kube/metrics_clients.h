@@ -12,7 +12,5 @@ void metrics_clients_init(void);
 void metrics_clients_nodes_changed(void);
 /* Saves the addresses if they have changed. Sends them if metrics are on. */
 void metrics_clients_send(const struct nodes *nodes);
-/* Makes metrics_clients_send() send them to a new netcfg. */
-void metrics_clients_repeat(void);
 
 #endif

@@ -12,11 +12,11 @@
 
 static struct {
 	struct watcher *watcher;
-	struct policy_servers list, last_sent;
+	struct policy_servers list;
 	char names[POLICY_SERVERS_MAX]
 		  [SERVICE_NAME_SIZE]; /* for each address */
 	bool listing; /* "list" is being read again, and is incomplete */
-	bool has_sent; /* the present netcfg process has received "last_sent" */
+	bool exist; /* the last complete list had an address */
 } servers;
 
 static const char *
@@ -129,26 +129,14 @@ name_servers_are_known(void)
 bool
 name_servers_exist(void)
 {
-	return servers.last_sent.n > 0;
+	return servers.exist;
 }
 
 void
 name_servers_send(void)
 {
-	if (!servers.listing &&
-	    memcmp(&servers.list, &servers.last_sent, sizeof(servers.list)) !=
-		0) {
-		servers.last_sent = servers.list;
-		servers.has_sent = false;
-	}
-	if (!servers.has_sent)
-		netcfgpipe_send(POLICY_SERVERS, &servers.last_sent,
-		    sizeof(servers.last_sent));
-	servers.has_sent = true;
-}
-
-void
-name_servers_repeat(void)
-{
-	servers.has_sent = false;
+	if (servers.listing)
+		return;
+	servers.exist = servers.list.n > 0;
+	netcfgpipe_publish(POLICY_SERVERS, &servers.list, sizeof(servers.list));
 }

@@ -14,7 +14,5 @@ bool name_servers_are_known(void);
 bool name_servers_exist(void);
 /* Sends netcfg the addresses if they have changed. */
 void name_servers_send(void);
-/* Makes name_servers_send() send them to a new netcfg. */
-void name_servers_repeat(void);
 
 #endif

@@ -14,8 +14,6 @@ static struct {
 	struct finding_slot family, cidr, elsewhere, unchecked;
 	/* normal on a new node for some seconds */
 	struct finding_slot no_plugin, no_address;
-	bool has_sent; /* the present netcfg process knows "has_other_range" */
-	bool has_other_range;
 } node_health = {.no_plugin.expected = true, .no_address.expected = true};
 
 struct local_pods *
@@ -59,9 +57,10 @@ check_families(const struct node_info *own, struct reason *why)
  * --cluster-cidr. If the podCIDR is outside our range, the cluster's range
  * probably is, too. An IPv6 range is often larger than our prefix, so /48
  * counts as near. So does the cluster's range, if it is known to contain ours.
+ * Names both ranges in "why" if it returns true.
  */
-static void
-check_pod_cidr(const struct node_info *own, struct reason *why)
+static bool
+is_cidr_outside(const struct node_info *own, struct reason *why)
 {
 	const struct settings *set = child_settings();
 	const struct ipnet cluster =
@@ -71,7 +70,7 @@ check_pod_cidr(const struct node_info *own, struct reason *why)
 	size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
 	    set->ipalloc_range.len, ours);
 
-	for (size_t i = 0; i < n && why->cause == CAUSE_NONE; i++) {
+	for (size_t i = 0; i < n; i++) {
 		bool ipv6 = ours[i].family == AF_INET6;
 		const struct ipnet *range =
 		    ipv6 ? &set->ip6map.prefix : &ours[i];
@@ -84,29 +83,14 @@ check_pod_cidr(const struct node_info *own, struct reason *why)
 			near = cluster;
 		if (own->cidrs[ipv6].family != 0 &&
 		    !ipnet_contains(&near, &own->cidrs[ipv6]) &&
-		    !ipnet_contains(&own->cidrs[ipv6], range))
+		    !ipnet_contains(&own->cidrs[ipv6], range)) {
 			reason_set(why, CAUSE_POD_CIDR,
 			    ipnet_format(&own->cidrs[ipv6], theirs),
 			    ipnet_format(range, text));
+			return true;
+		}
 	}
-}
-
-/* Tells netcfg whether kube-proxy probably takes our pods for outsiders. */
-static void
-send_range(bool other)
-{
-	const struct policy_pod_range message = {other};
-
-	if (!node_health.has_sent || other != node_health.has_other_range)
-		netcfgpipe_send(POLICY_POD_RANGE, &message, sizeof(message));
-	node_health.has_sent = true;
-	node_health.has_other_range = other;
-}
-
-void
-node_health_repeat(void)
-{
-	node_health.has_sent = false;
+	return false;
 }
 
 void
@@ -115,9 +99,11 @@ node_health_update(const struct node_info *own, bool up)
 	struct reason family = {0}, cidr = {0}, pods = {0};
 
 	if (own != NULL && child_settings()->ipalloc_range.len != 0) {
+		const struct policy_pod_range range = {
+		    is_cidr_outside(own, &cidr)};
+
+		netcfgpipe_publish(POLICY_POD_RANGE, &range, sizeof(range));
 		check_families(own, &family);
-		check_pod_cidr(own, &cidr);
-		send_range(cidr.cause != CAUSE_NONE);
 	}
 	if (node_health.local_pods != NULL)
 		local_pods_warn(node_health.local_pods, &pods);

@@ -19,7 +19,5 @@ struct local_pods *node_health_start(const char *node, void (*reconcile)(void));
  * "up" says whether this host has its overlay address.
  */
 void node_health_update(const struct node_info *own, bool up);
-/* Call this when a new netcfg process has connected. */
-void node_health_repeat(void);
 
 #endif

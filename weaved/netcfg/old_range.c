@@ -110,9 +110,10 @@ match_old_ip6(void *arg, const struct ipnet *address)
 
 /*
  * Handles a previous IPv6 address for "ipv4". The saved state has only IPv4
- * addresses, so it must be searched for on the bridge.
+ * addresses, so it must be searched for on the bridge. Returns true if pods
+ * may still need that address.
  */
-static void
+static bool
 retire_ip6(
     struct in_use bridge, const struct ctl_expose *ipv4, struct reason *warning)
 {
@@ -124,20 +125,23 @@ retire_ip6(
 	netlink_list_addresses(bridge.netlink, NETLINK_NSID_NONE, bridge.bridge,
 	    match_old_ip6, &old);
 	if (old.found.family == 0)
-		return;
+		return false;
 	ipnet_format(&old.found, text);
 	old_range = ip6map_around(&old.found, ipv4->len);
 	bridge.ip6map = &old_range;
-	if (may_have_pods(bridge, (struct subnet){0, ipv4->len}))
+	if (may_have_pods(bridge, (struct subnet){0, ipv4->len})) {
 		reason_set(warning, CAUSE_OLD_RANGE, text);
-	else if (netlink_delete_address(
-		     bridge.netlink, bridge.bridge, &old.found) == 0)
+		return true;
+	}
+	if (netlink_delete_address(bridge.netlink, bridge.bridge, &old.found) ==
+	    0)
 		log_info("removed address %s of this host, because it is no "
 			 "longer in ipalloc-range",
 		    text);
+	return false;
 }
 
-void
+bool
 old_range_retire(struct reason *warning)
 {
 	char text[IPNET_STRLEN];
@@ -145,20 +149,24 @@ old_range_retire(struct reason *warning)
 	const bool set_up = links_describe(&bridge);
 	size_t n;
 	const struct ctl_expose *list = links_exposed(&n);
+	bool used = false;
 
 	memset(warning, 0, sizeof(*warning));
 	for (size_t i = 0; i < n; i++) {
 		struct ipnet net = ipnet_from_ipv4(list[i].addr, list[i].len);
 
 		if (set_up && list[i].origin != CTL_ORIGIN_OPERATOR)
-			retire_ip6(bridge, &list[i], warning);
+			used |= retire_ip6(bridge, &list[i], warning);
 		if (list[i].origin != CTL_ORIGIN_PREVIOUS)
 			continue;
 		ipnet_format(&net, text);
 		ipnet_clear_host_bits(&net);
 		if (!set_up ||
 		    may_have_pods(
-			bridge, (struct subnet){ipnet_ipv4(&net), net.len}))
+			bridge, (struct subnet){ipnet_ipv4(&net), net.len})) {
 			reason_set(warning, CAUSE_OLD_RANGE, text);
+			used = true;
+		}
 	}
+	return used;
 }

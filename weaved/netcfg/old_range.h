@@ -5,10 +5,10 @@
 #include "common/cause.h"
 
 /*
- * Sets a warning if the bridge has an address of a previous range, and pods of
- * that range may need it as their gateway. Otherwise clears the warning.
+ * Returns true, and sets a warning, if the bridge has an address of a previous
+ * range that pods may need as their gateway. Otherwise clears the warning.
  * Removes an IPv6 address that no pod needs; the parent removes the IPv4 one.
  */
-void old_range_retire(struct reason *warning);
+bool old_range_retire(struct reason *warning);
 
 #endif

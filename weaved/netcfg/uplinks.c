@@ -79,7 +79,6 @@ add_links(struct search *search)
 void
 uplinks_report(struct netlink *netlink)
 {
-	static struct imsg_uplinks last_sent;
 	const struct settings *set = child_settings();
 	struct search search = {netlink,
 	    set->listen.automatic ? set->encryption != CONF_ENCRYPTION_NONE
@@ -89,7 +88,5 @@ uplinks_report(struct netlink *netlink)
 		search.found.addrs[0] = set->listen.addr;
 	else
 		add_links(&search);
-	if (memcmp(&search.found, &last_sent, sizeof(last_sent)) != 0)
-		child_send(IMSG_UPLINKS, 0, &search.found, sizeof(last_sent));
-	last_sent = search.found;
+	child_publish(IMSG_UPLINKS, &search.found, sizeof(search.found));
 }

@@ -82,15 +82,6 @@ parent_handle_ipam_scan(void *arg, struct imsg *imsg)
 		send_scan();
 }
 
-/* Passes an empty message of netcfg on to the engine. */
-void
-parent_forward_to_engine(void *arg, struct imsg *imsg)
-{
-	if (parent.engine_started)
-		spawn_send(
-		    parent.procs[PROC_ENGINE], imsg->hdr.type, 0, -1, NULL, 0);
-}
-
 void
 in_use_netcfg_gone(void)
 {

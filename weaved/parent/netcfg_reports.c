@@ -63,15 +63,6 @@ parent_handle_host_address(void *arg, struct imsg *imsg)
 		    imsg->data, imsg->len);
 }
 
-void
-parent_handle_uplinks(void *arg, struct imsg *imsg)
-{
-	memcpy(&parent.uplinks, imsg->data, sizeof(parent.uplinks));
-	if (parent.engine_started)
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_UPLINKS, 0, -1,
-		    imsg->data, imsg->len);
-}
-
 static bool
 is_firewall_drop(enum cause cause)
 {
@@ -79,34 +70,41 @@ is_firewall_drop(enum cause cause)
 	    cause == CAUSE_IPTABLES_DROPS;
 }
 
-/*
- * Takes one of netcfg's findings, and stores it so that it survives a restart
- * of netcfg. The findings come as a list, which CAUSE_NONE ends. Until that
- * end, "found", "drop" and "old_range_used" collect what the list says.
- */
+static bool
+findings_are_valid(const struct imsg_netcfg_findings *findings, size_t len)
+{
+	if (findings->n > FINDINGS_MAX || len != IMSG_FINDINGS_LEN(findings->n))
+		return false;
+	for (size_t i = 0; i < findings->n; i++)
+		if (!reason_valid(&findings->list[i]) ||
+		    cause_finder(findings->list[i].cause) != BY_NETCFG)
+			return false;
+	return true;
+}
+
+/* Stores netcfg's findings, so that they survive a restart of netcfg. */
 void
-parent_handle_finding(void *arg, struct imsg *imsg)
+parent_handle_findings(void *arg, struct imsg *imsg)
 {
 	static struct finding_slot found, moved;
-	static struct reason drop;
-	static bool old_range_used;
-	const struct reason *why = imsg->data;
+	const struct imsg_netcfg_findings *findings = imsg->data;
+	struct reason drop = {0};
 
-	if (why->cause == CAUSE_NONE) {
-		finding_commit(&found);
-		parent_record_drop(&drop);
-		exposed_handle_old_range(old_range_used);
-		drop.cause = CAUSE_NONE;
-		old_range_used = false;
-	} else if (!reason_valid(why) || cause_finder(why->cause) != BY_NETCFG)
+	if (!findings_are_valid(findings, imsg->len)) {
 		spawn_protocol_error(arg);
-	else if (is_firewall_drop(why->cause))
-		drop = *why; /* sysctls.c decides whether it matters */
-	else if (why->cause == CAUSE_MOVED)
-		finding_set(&moved, why); /* a new netcfg cannot detect this */
-	else {
-		if (why->cause == CAUSE_OLD_RANGE)
-			old_range_used = true;
-		finding_add(&found, why);
+		return;
 	}
+	for (size_t i = 0; i < findings->n; i++) {
+		const struct reason *why = &findings->list[i];
+
+		if (is_firewall_drop(why->cause))
+			drop = *why; /* sysctls.c decides whether it matters */
+		else if (why->cause == CAUSE_MOVED)
+			finding_set(&moved, why); /* a new netcfg lacks it */
+		else
+			finding_add(&found, why);
+	}
+	finding_commit(&found);
+	parent_record_drop(&drop);
+	exposed_handle_old_range(findings->old_range_used != 0);
 }

@@ -75,8 +75,7 @@ parent_activate_engine(void)
 	passwords_announce();
 	pins_announce_evicted();
 	files_setup_engine(engine);
-	spawn_send(engine, IMSG_UPLINKS, 0, -1, &parent.uplinks,
-	    sizeof(parent.uplinks));
+	spawn_send_values(engine);
 	parent_send_lanes(engine);
 	fast_setup_engine(engine);
 	spawn_send(engine, IMSG_SOCKETS_TCP, 0, dup(parent.fds.tcp), NULL, 0);

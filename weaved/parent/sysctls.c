@@ -47,7 +47,6 @@ static struct {
 	 * whether packets between pods bypass the firewall rules, as last sent
 	 * to the netcfg process
 	 */
-	bool bypassed;
 	struct event *timer;
 } sysctls;
 
@@ -137,19 +136,8 @@ enable_bridge_nf(void)
 
 	finding_set(
 	    &bypass, bypassed ? REASON(POLICIES_BYPASSED) : REASON(NONE));
-	if (bypassed == sysctls.bypassed)
-		return;
-	sysctls.bypassed = bypassed;
-	parent_send_bypassed();
-}
-
-void
-parent_send_bypassed(void)
-{
-	const struct imsg_bypassed message = {sysctls.bypassed};
-
-	spawn_send(parent.procs[PROC_NETCFG], IMSG_NETCFG_BYPASSED, 0, -1,
-	    &message, sizeof(message));
+	spawn_publish(parent.procs[PROC_NETCFG], IMSG_NETCFG_BYPASSED,
+	    &(struct imsg_bypassed){bypassed}, sizeof(struct imsg_bypassed));
 }
 
 /*

@@ -12,6 +12,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "weaved/privsep/child.h"
+#include "weaved/privsep/values.h"
 #include "weaved/privsep/sandbox.h"
 
 /* queued messages above which child_is_congested() is true */
@@ -185,6 +186,16 @@ void
 child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 {
 	pipe_send(child.pipe, type, id, -1, data, len);
+}
+
+void
+child_publish(uint32_t type, const void *data, size_t len)
+{
+	static struct values values;
+
+	if (values.pipe != child.pipe)
+		values_connect(&values, child.pipe);
+	values_publish(&values, type, data, len);
 }
 
 void

@@ -86,6 +86,8 @@ bool child_is_congested(void);
 void child_send(uint32_t type, uint32_t id, const void *data, size_t len);
 /* Sends the parent an item of a list; see pipe_send_item(). */
 void child_send_item(uint32_t type, const void *item, size_t len);
+/* Sends a value to the parent if it has changed; see values.h. */
+void child_publish(uint32_t type, const void *data, size_t len);
 /*
  * Reports that another child sent an invalid message to this one, so that the
  * parent restarts that other child.

@@ -35,6 +35,7 @@ struct pipe {
 	bool freed; /* destroy the pipe when that callback returns */
 	bool overflow; /* a message was lost, so the pipe must end */
 	uint32_t lost_type; /* of the first such message */
+	struct imsg parts; /* those of a long message that have come so far */
 };
 
 /* What pipe_fault() describes. It is all zero outside a pipe's callbacks. */
@@ -85,6 +86,7 @@ pipe_destroy(struct pipe *pipe)
 	if (pipe->write != NULL)
 		event_free(pipe->write);
 	imsgbuf_free(pipe->buf);
+	free(pipe->parts.data);
 	free(pipe);
 }
 
@@ -175,6 +177,58 @@ pipe_end(struct pipe *pipe, enum pipe_end end)
 	pipe->ended(pipe->arg, end);
 }
 
+static void
+pipe_handle(struct pipe *pipe, struct imsg *imsg)
+{
+	const struct dispatch_entry *entry =
+	    dispatch_check(pipe->table, pipe->entries, imsg);
+
+	subject.imsg = imsg;
+	if (entry == NULL)
+		pipe_end(pipe, PIPE_BROKEN);
+	else if (entry->is_list)
+		pipe_handle_list(pipe, entry, imsg);
+	else
+		entry->handler(pipe->arg, imsg);
+	subject.imsg = NULL;
+}
+
+/* Returns false if the part does not belong to the message, or is too much. */
+static bool
+pipe_add_part(struct pipe *pipe, const struct imsg *part, size_t max)
+{
+	struct imsg *parts = &pipe->parts;
+	uint8_t *data;
+
+	if (part->fd != -1 || part->len == 0 || parts->len + part->len > max ||
+	    (parts->len > 0 && parts->hdr.type != part->hdr.type) ||
+	    (data = realloc(parts->data, parts->len + part->len)) == NULL)
+		return false;
+	memcpy(data + parts->len, part->data, part->len);
+	*parts = (struct imsg){part->hdr, data, parts->len + part->len, -1};
+	return true;
+}
+
+/* Handles a message, or a long one as soon as this is its last part. */
+static void
+pipe_take(struct pipe *pipe, struct imsg *imsg)
+{
+	const struct dispatch_entry *entry =
+	    dispatch_find(pipe->table, pipe->entries, imsg->hdr.type);
+	const bool has_more = imsg->hdr.id == PIPE_MORE_PARTS;
+
+	if (entry == NULL || entry->max <= IMSG_DATA_MAX ||
+	    (!has_more && pipe->parts.len == 0))
+		pipe_handle(pipe, imsg);
+	else if (!pipe_add_part(pipe, imsg, entry->max))
+		pipe_end(pipe, PIPE_BROKEN);
+	else if (!has_more) {
+		pipe_handle(pipe, &pipe->parts);
+		free(pipe->parts.data);
+		pipe->parts = (struct imsg){0};
+	}
+}
+
 /* Handles all messages received so far. Ends the pipe at an invalid one. */
 static void
 pipe_dispatch(struct pipe *pipe)
@@ -183,17 +237,7 @@ pipe_dispatch(struct pipe *pipe)
 	int got = 0;
 
 	while (!pipe->dead && (got = imsg_get(pipe->buf, &imsg)) == 1) {
-		const struct dispatch_entry *entry =
-		    dispatch_check(pipe->table, pipe->entries, &imsg);
-
-		subject.imsg = &imsg;
-		if (entry == NULL)
-			pipe_end(pipe, PIPE_BROKEN);
-		else if (entry->is_list)
-			pipe_handle_list(pipe, entry, &imsg);
-		else
-			entry->handler(pipe->arg, &imsg);
-		subject.imsg = NULL;
+		pipe_take(pipe, &imsg);
 		imsg_clear(&imsg);
 	}
 	if (got == -1)

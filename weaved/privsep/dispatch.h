@@ -17,7 +17,7 @@ typedef void dispatch_handler(void *arg, struct imsg *imsg);
 struct dispatch_entry {
 	uint32_t type;
 	size_t min; /* least length of the data, bytes */
-	size_t max;
+	size_t max; /* above IMSG_DATA_MAX, the message may come in parts */
 	/* true: the message must bring a descriptor; false: it must not */
 	bool with_fd;
 	dispatch_handler *handler;
@@ -36,6 +36,12 @@ struct dispatch_entry {
 #define DISPATCH_LIST(type, item, handler)                                  \
 	{(type), sizeof(item), IMSG_DATA_MAX / sizeof(item) * sizeof(item), \
 	    false, (handler), #type, true}
+
+/* For a value (values.h) of varying length. */
+#define DISPATCH_VARYING(type, min, max, handler) \
+	{(type), (min), (max), false, (handler), #type}
+
+#define PIPE_MORE_PARTS 1 /* the id of each part of a message but the last */
 
 enum pipe_end {
 	PIPE_EOF, /* the other process closed the pipe */

@@ -62,7 +62,7 @@ struct fast_links {
 	 * BPF programs do not pass to the bridge
 	 */
 	__u32 miss;
-	/* FAST_PRIORITY_FLAG if netcfg/firewall/vxlan_filter.c expects it, or 0 */
+	/* FAST_PRIORITY_FLAG if netcfg's vxlan_filter.c expects it, or 0 */
 	__u32 priority_flag;
 };
 

@@ -43,11 +43,12 @@ has_family_of_own(struct ipaddr addr, size_t index)
 }
 
 static bool
-nodes_valid(const struct policy_nodes *message)
+nodes_valid(const struct policy_nodes *message, size_t len)
 {
 	const struct ipaddr *own = message->own;
 
-	if (message->n > POLICY_NODES_MAX)
+	if (len < POLICY_NODES_LEN(0) || message->n > POLICY_NODES_MAX ||
+	    len != POLICY_NODES_LEN(message->n))
 		return false;
 	for (size_t i = 0; i < POLICY_OWN_MAX; i++)
 		if (ipaddr_is_set(own[i]) && !has_family_of_own(own[i], i))
@@ -59,6 +60,8 @@ nodes_valid(const struct policy_nodes *message)
 		    node->own >= POLICY_OWN_MAX ||
 		    !ipaddr_is_set(own[node->own]) ||
 		    !has_family_of_own(node->addr, node->own))
+			return false;
+		if (i > 0 && ipaddr_compare(node[-1].addr, node->addr) >= 0)
 			return false;
 	}
 	return true;
@@ -168,7 +171,6 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	const struct policy_pod *pod = data;
 	const struct policy_flow_log *flow_log = data;
 	const struct policy_servers *servers = data;
-	const struct policy_clients *clients = data;
 
 	switch (type) {
 	case POLICY_BEGIN:
@@ -198,13 +200,12 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		return len == sizeof(struct policy_exempt) &&
 		    exempt_valid(data);
 	case POLICY_NODES:
-		return len == sizeof(struct policy_nodes) && nodes_valid(data);
+		return nodes_valid(data, len);
 	case POLICY_SERVERS:
 		return len == sizeof(*servers) &&
 		    servers->n <= POLICY_SERVERS_MAX;
 	case POLICY_CLIENTS:
-		return len == sizeof(*clients) &&
-		    clients->n <= POLICY_NODES_MAX;
+		return len % sizeof(struct ipaddr) == 0;
 	case POLICY_POD_RANGE:
 		return len == sizeof(struct policy_pod_range);
 	case POLICY_RESULT:

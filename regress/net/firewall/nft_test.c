@@ -329,8 +329,7 @@ TEST(only_chosen_addresses_are_masqueraded)
 	    {.addr = 0x0a300101, .len = 24, .mode = CTL_EXPOSE_ROUTED},
 	    {.addr = 0x0a310101, .len = 32},
 	};
-	static const struct imsg_owned_ranges local = {.on = 1,
-	    .n = 2,
+	static const struct imsg_owned_ranges local = {.n = 2,
 	    .ranges = {{0x0a200001, 0x0a280000}, {0x0a280003, 0x0a280004}}};
 	static const struct leaks none;
 	struct rules rules = {.bridge = "weave",

@@ -275,9 +275,11 @@ TEST(new_engine_waits_for_the_last_scan)
 TEST(health_check_gets_only_addresses_of_pods)
 {
 	setup();
-	DELIVER(
-	    parent_handle_ipam_spare, 0, 0, &(struct imsg_spare){{ADDR(1), 0}});
-	DELIVER(parent_handle_ipam_spare, 0, 0,
+	spawn_send_values(parent.procs[PROC_NETCFG]);
+	handler_arg = parent.procs[PROC_ENGINE];
+	DELIVER(parent_relay, IMSG_IPAM_SPARE, 0,
+	    &(struct imsg_spare){{ADDR(1), 0}});
+	DELIVER(parent_relay, IMSG_IPAM_SPARE, 0,
 	    &(struct imsg_spare){{ADDR(2), OUTSIDE}});
 	ATF_CHECK_EQ(1, killed.count);
 	ATF_CHECK_EQ(ADDR(1), WORD(IMSG_IPAM_SPARE));
@@ -288,11 +290,13 @@ static void
 change_range(uint32_t old)
 {
 	const struct ctl_expose saved = {old, 16, .origin = CTL_ORIGIN_IPAM};
+	static struct imsg_netcfg_findings none;
 
 	setup();
 	ATF_REQUIRE_EQ(0, state_save_exposed(parent.state, &saved, 1));
 	exposed_load();
-	DELIVER(parent_handle_finding, 0, 0, &(struct reason){CAUSE_NONE});
+	parent_handle_findings(handler_arg,
+	    &(struct imsg){.data = &none, .len = IMSG_FINDINGS_LEN(0)});
 	DELIVER(parent_handle_ipam_host, 0, 0, ADDRESS(ADDR(1)));
 }
 

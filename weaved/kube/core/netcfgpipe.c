@@ -1,10 +1,12 @@
 #include "common/log.h"
 #include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/privsep/child.h"
+#include "weaved/privsep/values.h"
 
 static struct {
 	const struct netcfgpipe_ops *ops;
 	struct pipe *pipe; /* pipe to netcfg, or NULL if not connected */
+	struct values values;
 } netcfg;
 
 static void netcfgpipe_ended(void *, enum pipe_end);
@@ -40,11 +42,13 @@ netcfgpipe_connect(int fd)
 	if (netcfg.pipe == NULL)
 		fatal("cannot use the pipe to the netcfg process");
 	pipe_on_drain(netcfg.pipe, netcfgpipe_drained);
+	values_connect(&netcfg.values, netcfg.pipe);
 }
 
 static void
 netcfgpipe_ended(void *arg, enum pipe_end end)
 {
+	values_connect(&netcfg.values, NULL);
 	pipe_free(netcfg.pipe);
 	netcfg.pipe = NULL;
 	netcfg.ops->gone(end);
@@ -70,6 +74,12 @@ netcfgpipe_send(uint32_t type, const void *data, size_t len)
 {
 	if (netcfg.pipe != NULL)
 		pipe_send(netcfg.pipe, type, 0, -1, data, len);
+}
+
+bool
+netcfgpipe_publish(uint32_t type, const void *data, size_t len)
+{
+	return values_publish(&netcfg.values, type, data, len);
 }
 
 size_t

@@ -29,6 +29,8 @@ void netcfgpipe_init(const struct netcfgpipe_ops *ops);
 void netcfgpipe_connect(int fd);
 /* Sends a message. Does nothing if netcfg is not connected. */
 void netcfgpipe_send(uint32_t type, const void *data, size_t len);
+/* Keeps netcfg informed of a value, as values_publish() does. */
+bool netcfgpipe_publish(uint32_t type, const void *data, size_t len);
 /*
  * Returns how many messages wait to be sent. If more than IMSG_QUEUE_MAX would
  * have to wait, the pipe is closed.

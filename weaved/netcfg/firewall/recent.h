@@ -9,8 +9,8 @@
 void recent_write_drop(
     struct nft_batch *batch, const char *chain, const char *field);
 /*
- * Writes the lowest address of the packets that this chain of the main table has
- * dropped lately. Returns false if there is none.
+ * Writes the lowest address of the packets that this chain of the main table
+ * has dropped lately. Returns false if there is none.
  */
 bool recent_find(const char *chain, char text[IPNET_STRLEN]);
 

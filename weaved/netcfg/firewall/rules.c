@@ -305,9 +305,9 @@ write_masquerading(struct nft_batch *batch, const struct rules *rules)
 	nft_add_hook(
 	    batch, "postrouting", "nat", NF_INET_POST_ROUTING, PRIORITY_SRCNAT);
 	write_bridged(batch, rules->bridge);
-	if (rules->local->on && !ip6map->only)
+	if (rules->local != NULL && !ip6map->only)
 		write_local(batch, rules, false);
-	if (rules->local->on && ip6map->prefix.family != 0)
+	if (rules->local != NULL && ip6map->prefix.family != 0)
 		write_local(batch, rules, true);
 	for (size_t i = 0; i < n; i++)
 		masquerade_own(batch, &nets[i]);

@@ -16,6 +16,7 @@ struct rules {
 	bool esp_only; /* its packets need ESP; see vxlan_filter.h */
 	const struct ctl_expose *exposed;
 	size_t nexposed;
+	/* this host's ranges, if they are not masqueraded; else NULL */
 	const struct imsg_owned_ranges *local;
 	const struct ipnet *no_masq; /* subnets that are not masqueraded */
 	size_t nno_masq;

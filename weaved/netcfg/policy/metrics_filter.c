@@ -2,17 +2,15 @@
 
 #include <stdlib.h>
 
-#include "common/array.h"
+#include "common/log.h"
 #include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/metrics_filter.h"
 #include "weaved/privsep/child.h"
 
-struct addresses {
+static struct {
 	struct ipaddr *list;
 	size_t n;
-};
-
-static struct addresses nodes, incoming;
+} nodes;
 
 static void
 admit(struct nft_batch *batch, struct ipnet clients)
@@ -103,26 +101,13 @@ metrics_filter_apply(void)
 	write_table();
 }
 
-bool
-metrics_filter_take(const struct policy_clients *part)
+void
+metrics_filter_take(const struct ipaddr *addrs, size_t n)
 {
-	if (part->first) {
-		free(incoming.list);
-		incoming = (struct addresses){0};
-	}
-	for (size_t i = 0; i < part->n; i++) {
-		struct ipaddr *addr = ARRAY_APPEND(
-		    incoming.list, incoming.n, POLICY_TOTAL_NODES_MAX);
-
-		if (addr == NULL)
-			return false;
-		*addr = part->addrs[i];
-	}
-	if (part->last) {
-		free(nodes.list);
-		nodes = incoming;
-		incoming = (struct addresses){0};
-		metrics_filter_apply();
-	}
-	return true;
+	free(nodes.list);
+	if ((nodes.list = calloc(n + 1, sizeof(*addrs))) == NULL)
+		fatalx("no memory for the nodes' addresses");
+	for (nodes.n = 0; nodes.n < n; nodes.n++)
+		nodes.list[nodes.n] = addrs[nodes.n];
+	metrics_filter_apply();
 }

@@ -9,10 +9,7 @@
 
 /* Writes or removes the table, as the settings say. */
 void metrics_filter_apply(void);
-/*
- * Takes a message that policy_valid() has accepted. Returns false if the list
- * is too long.
- */
-bool metrics_filter_take(const struct policy_clients *part);
+/* Replaces the addresses of the nodes. */
+void metrics_filter_take(const struct ipaddr *addrs, size_t n);
 
 #endif

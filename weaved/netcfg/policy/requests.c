@@ -119,10 +119,12 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_COMMIT, struct policy_serial, handle_commit),
     DISPATCH_EMPTY(POLICY_DENIED_ASK, handle_denied_ask),
     DISPATCH(POLICY_EXEMPT, struct policy_exempt, handle_exempt),
-    DISPATCH(POLICY_NODES, struct policy_nodes, handle_nodes),
+    DISPATCH_VARYING(POLICY_NODES, POLICY_NODES_LEN(0),
+	sizeof(struct policy_nodes), handle_nodes),
     DISPATCH(POLICY_SERVERS, struct policy_servers, handle_servers),
     DISPATCH(POLICY_POD_RANGE, struct policy_pod_range, handle_range),
-    DISPATCH(POLICY_CLIENTS, struct policy_clients, handle_clients),
+    DISPATCH_VARYING(POLICY_CLIENTS, 0,
+	POLICY_NODES_MAX * sizeof(struct ipaddr), handle_clients),
     DISPATCH_EMPTY(POLICY_FLOW_LOG_REQUEST, handle_flow_log),
     DISPATCH_EMPTY(POLICY_FLOW_LOG_STOP, handle_flow_log),
 };
@@ -505,8 +507,8 @@ handle_exempt(void *arg, struct imsg *imsg)
 static void
 handle_nodes(void *arg, struct imsg *imsg)
 {
-	if (accept_or_close(true, imsg) && !scope_take_nodes(imsg->data))
-		close_kube_pipe(NULL, PIPE_BROKEN);
+	if (accept_or_close(true, imsg))
+		scope_take_nodes(imsg->data);
 }
 
 static void
@@ -528,8 +530,9 @@ handle_range(void *arg, struct imsg *imsg)
 static void
 handle_clients(void *arg, struct imsg *imsg)
 {
-	if (accept_or_close(true, imsg) && !metrics_filter_take(imsg->data))
-		close_kube_pipe(NULL, PIPE_BROKEN);
+	if (accept_or_close(true, imsg))
+		metrics_filter_take(
+		    imsg->data, imsg->len / sizeof(struct ipaddr));
 }
 
 void

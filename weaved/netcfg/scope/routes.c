@@ -224,7 +224,7 @@ find_stale(void *arg, const struct netlink_route *route)
 	    bsearch(&addr, list->nodes, list->n, sizeof(*list->nodes),
 		compare_with_node) != NULL)
 		return;
-	stale = ARRAY_APPEND(sweep->stale, sweep->n, POLICY_TOTAL_NODES_MAX);
+	stale = ARRAY_APPEND(sweep->stale, sweep->n, POLICY_NODES_MAX);
 	if (stale != NULL)
 		*stale = addr;
 }

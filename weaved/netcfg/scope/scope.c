@@ -40,7 +40,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/array.h"
 #include "common/log.h"
 #include "common/net/route_lookup.h"
 #include "weaved/netcfg/links/bridge.h"
@@ -70,7 +69,7 @@ static struct {
 	bool on; /* configured, and is_wanted() */
 	bool has_list; /* kube has sent a whole list */
 	bool written; /* the kernel's table has that list */
-	struct scope_list list, incoming;
+	struct scope_list list;
 	size_t next_route; /* index of the route to check next */
 	size_t next_trace; /* index of the node whose packets are traced next */
 	int bridge; /* interface index, or 0 */
@@ -97,7 +96,7 @@ set_failure(struct reason *why, const char *what, const char *error)
 	reason_set(why, CAUSE_SCOPE_FAILED, what, DETAIL("%.200s", error));
 }
 
-/* Returns the most serious error that keeps a written scope from being ready. */
+/* Returns the most serious error that keeps a written scope unready. */
 static struct reason
 blocking_error(void)
 {
@@ -569,46 +568,27 @@ scope_configure(const struct imsg_conf *conf)
 	apply();
 }
 
-/*
- * Returns false if the part belongs to another list, if its addresses do not
- * ascend, or if there is no room.
- */
-static bool
-append_part(struct scope_list *list, const struct policy_nodes *part)
+static struct scope_list
+copy_list(const struct policy_nodes *message)
 {
-	if (part->first) {
-		free(list->nodes);
-		*list = (struct scope_list){0};
-		memcpy(list->own, part->own, sizeof(part->own));
-		memcpy(list->further, part->further, sizeof(part->further));
-		list->unpublished = part->unpublished != 0;
-	}
-	if (memcmp(list->own, part->own, sizeof(part->own)) != 0)
-		return false;
-	for (size_t i = 0; i < part->n; i++) {
-		struct policy_node *node;
+	struct scope_list list = {.unpublished = message->unpublished != 0,
+	    .nodes = calloc(message->n + 1, sizeof(*list.nodes)),
+	    .n = message->n};
 
-		if (list->n > 0 &&
-		    ipaddr_compare(list->nodes[list->n - 1].addr,
-			part->nodes[i].addr) >= 0)
-			return false;
-		node =
-		    ARRAY_APPEND(list->nodes, list->n, POLICY_TOTAL_NODES_MAX);
-		if (node == NULL)
-			return false;
-		*node = part->nodes[i];
-	}
-	return true;
+	if (list.nodes == NULL)
+		fatalx("no memory for the nodes' addresses");
+	memcpy(list.own, message->own, sizeof(list.own));
+	memcpy(list.further, message->further, sizeof(list.further));
+	memcpy(list.nodes, message->nodes, list.n * sizeof(*list.nodes));
+	return list;
 }
 
-/* Replaces the list with the one that kube has just completed. */
-static void
-use_incoming_list(void)
+void
+scope_take_nodes(const struct policy_nodes *message)
 {
 	const struct scope_list old = scope.list;
 
-	scope.list = scope.incoming;
-	scope.incoming = (struct scope_list){0};
+	scope.list = copy_list(message);
 	scope.has_list = true;
 	reason_set(&scope.route_error, CAUSE_NONE);
 	if (scope.written &&
@@ -622,16 +602,6 @@ use_incoming_list(void)
 		update_status(true);
 	else if (scope.configured)
 		apply();
-}
-
-bool
-scope_take_nodes(const struct policy_nodes *part)
-{
-	if (!append_part(&scope.incoming, part))
-		return false;
-	if (part->last)
-		use_incoming_list();
-	return true;
 }
 
 bool

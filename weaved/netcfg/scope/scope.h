@@ -14,11 +14,8 @@
 void scope_init(void (*changed)(void), void (*report)(bool ready));
 /* Call this when the bridge is up. With pod-to-pod, it removes everything. */
 void scope_configure(const struct imsg_conf *conf);
-/*
- * Takes a message that policy_valid() has accepted. Returns false if the list
- * is out of order or too long.
- */
-bool scope_take_nodes(const struct policy_nodes *part);
+/* Takes a message that policy_valid() has accepted. */
+void scope_take_nodes(const struct policy_nodes *message);
 /* Returns false, with the reason, while a new pod could send unencrypted. */
 bool scope_admits_pods(struct reason *why);
 void scope_links_changed(void);

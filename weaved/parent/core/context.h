@@ -30,7 +30,6 @@ struct parent {
 	struct sessions *sessions; /* sessions of protocol version 3 */
 	struct state *state;
 	struct connector *connector;
-	struct imsg_uplinks uplinks; /* kept for the next engine */
 	struct descriptors fds;
 	struct targets targets;
 	struct endpoint neighbours[NEIGHBOURS_MAX];

@@ -19,6 +19,7 @@
 #include "common/vis.h"
 #include "common/log.h"
 #include "weaved/parent/core/spawn.h"
+#include "weaved/privsep/values.h"
 #include "weaved/privsep/child.h"
 
 /* A child that ran at least this long is restarted without delay. */
@@ -65,6 +66,7 @@ struct spawn {
 	struct spawn_conf conf;
 	const struct spawn_ops *ops;
 	struct pipe *pipe;
+	struct values values;
 	pid_t pid;
 	int errors; /* reads the instance's standard error, or -1 */
 	enum spawn_state state;
@@ -314,6 +316,14 @@ spawn_log_end(const struct spawn *spawn, int status)
 		    WEXITSTATUS(status), colon, words);
 }
 
+static void
+spawn_close_pipe(struct spawn *spawn)
+{
+	values_connect(&spawn->values, NULL);
+	pipe_free(spawn->pipe);
+	spawn->pipe = NULL;
+}
+
 /* A stopping child exits when its pipe ends, or the parent kills it. */
 static bool
 spawn_is_orderly(int status)
@@ -334,8 +344,7 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	spawn->state = SPAWN_DOWN;
 	spawn->silent = false;
 	event_del(spawn->ping);
-	pipe_free(spawn->pipe);
-	spawn->pipe = NULL;
+	spawn_close_pipe(spawn);
 	if (!(was_stopping || spawn->no_restart) || !spawn_is_orderly(status))
 		spawn_log_end(spawn, status);
 	close(spawn->errors);
@@ -397,8 +406,7 @@ spawn_stop(struct spawn *spawn)
 	if (spawn->state != SPAWN_DOWN)
 		spawn->state = SPAWN_STOPPING;
 	evtimer_del(spawn->restart);
-	pipe_free(spawn->pipe);
-	spawn->pipe = NULL;
+	spawn_close_pipe(spawn);
 }
 
 bool
@@ -441,6 +449,24 @@ spawn_send_item(
 {
 	if (spawn->state == SPAWN_READY)
 		pipe_send_item(spawn->pipe, type, item, len);
+}
+
+void
+spawn_publish(struct spawn *spawn, uint32_t type, const void *data, size_t len)
+{
+	values_publish(&spawn->values, type, data, len);
+}
+
+void
+spawn_send_values(struct spawn *spawn)
+{
+	values_connect(&spawn->values, spawn_pipe(spawn));
+}
+
+bool
+spawn_has_values(const struct spawn *spawn)
+{
+	return spawn->values.pipe != NULL;
 }
 
 void

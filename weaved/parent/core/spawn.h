@@ -97,6 +97,14 @@ void spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
 /* Sends an item of a list, if the child is ready; see pipe_send_item(). */
 void spawn_send_item(
     struct spawn *spawn, uint32_t type, const void *item, size_t len);
+/*
+ * Sets a value for the child; see values.h. Each instance gets values only from
+ * spawn_send_values() on, and spawn_has_values() is true from then on.
+ */
+void spawn_publish(
+    struct spawn *spawn, uint32_t type, const void *data, size_t len);
+void spawn_send_values(struct spawn *spawn);
+bool spawn_has_values(const struct spawn *spawn);
 /* Sends the data of a file as IMSG_FILE_PART. "data" may be NULL. */
 void spawn_send_parts(struct spawn *child, enum state_file which,
     const uint8_t *data, size_t len);

@@ -10,12 +10,9 @@
  */
 TEST(ranges_are_validated)
 {
-	struct imsg_owned_ranges local = {.on = 1};
+	struct imsg_owned_ranges local = {0};
 
 	ATF_CHECK(owned_ranges_ok(&local));
-	local.on = 2;
-	ATF_CHECK(!owned_ranges_ok(&local));
-	local.on = 0;
 	for (uint32_t i = 0; i < OWNED_RANGES_MAX; i++) {
 		local.ranges[i].start = 2 * i;
 		local.ranges[i].end = 2 * i + 1;
