@@ -205,9 +205,14 @@ output_policies_json(const struct report *report)
 	/* clang-format on */
 }
 
-/* An unknown verdict counts as a refusal. */
-static bool
-is_refusal(uint32_t verdict)
+const char *
+output_verdict_word(uint32_t verdict)
+{
+	return verdict < CTL_VERDICT_MAX ? verdicts[verdict].word : "refused";
+}
+
+bool
+output_verdict_refuses(uint32_t verdict)
 {
 	return verdict == CTL_VERDICT_REFUSED ||
 	    verdict == CTL_VERDICT_NO_ROOM || verdict == CTL_VERDICT_DENIED ||
@@ -221,7 +226,7 @@ is_allowed(const struct report *report)
 	const struct ctl_end_verdict *row;
 
 	REPORT_FOREACH(row, report, CTL_END_VERDICT)
-		if (is_refusal(row->verdict))
+		if (output_verdict_refuses(row->verdict))
 			return false;
 	return true;
 }
@@ -513,8 +518,7 @@ json_verdict(const struct report *report, const struct ctl_end_verdict *verdict)
 	    "{s:o, s:s, s:s, s:o, s:i, s:o, s:o*, s:o*, s:o*, s:o*, s:o*}",
 	    "Name", json_clean(verdict->object),
 	    "Address", strcmp(addr, NO_ADDRESS) == 0 ? "" : addr,
-	    "Verdict", verdict->verdict < CTL_VERDICT_MAX
-		? verdicts[verdict->verdict].word : "refused",
+	    "Verdict", output_verdict_word(verdict->verdict),
 	    "Policy", json_clean(verdict->policy),
 	    "Rule", (int)verdict->rule,
 	    "IsolatedBy", selecting,

@@ -26,6 +26,10 @@ const char *output_policies_state(const struct ctl_netpol *row);
 const char *output_policies_sentence(
     const struct ctl_netpol *row, char buf[OUTPUT_POLICIES_MAX]);
 
+/* These take an enum ctl_verdict. An unknown one counts as "refused". */
+const char *output_verdict_word(uint32_t verdict);
+bool output_verdict_refuses(uint32_t verdict);
+
 /*
  * Show the answer to CTL_EXPLAIN: whether policies allow a connection, and why.
  */

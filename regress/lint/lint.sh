@@ -74,6 +74,9 @@ if [ -n "$build" ]; then
 	regress/lint/cycles.py "$build" || failed=1
 	regress/manual/metrics_page.sh "$build" | diff docs/reference/metrics.md - ||
 	    wrong 'docs/reference/metrics.md is not current; run "make manual"'
+	regress/manual/findings_page.py "$build" | diff docs/reference/findings.md - ||
+	    wrong 'docs/reference/findings.md is not current; run "make manual"'
+	regress/manual/from_daemon.py --check "$build" || failed=1
 	exit $failed
 fi
 
@@ -81,8 +84,6 @@ regress/lint/includes.sh || failed=1
 regress/lint/words.sh || failed=1
 check_comments
 regress/lint/docs.sh || failed=1
-regress/manual/findings_page.py | diff docs/reference/findings.md - ||
-    wrong 'docs/reference/findings.md is not current; run "make manual"'
 regress/lint/plugin.sh || failed=1
 flake8 etc regress || failed=1
 ! gofmt -d regress 2>&1 | grep . || failed=1
@@ -99,8 +100,7 @@ flake8 etc regress || failed=1
 	    etc/completion/*.bash etc/no-services/* $(find etc regress -name '*.sh' \
 	    -not -name '*_test.sh' -not -path '*/kubectl-weave/*') \
 	    etc/kubernetes/kubectl-weave/build.sh \
-	    etc/kubernetes/kubectl-weave/numbered.sh \
-	    etc/kubernetes/kubectl-weave/tables.sh || failed=1
+	    etc/kubernetes/kubectl-weave/numbered.sh || failed=1
 	# Test programs have no #! line; ATF's shell runs them.
 	shellcheck --shell=sh --exclude=SC2034 \
 	    $(find regress -name '*_test.sh') /dev/null || failed=1

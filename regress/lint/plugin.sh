@@ -5,7 +5,7 @@ set -u
 
 cd "$(dirname "$0")/../../etc/kubernetes/kubectl-weave" || exit 2
 failed=0
-tables=$(./tables.sh)
+tables=$(cat generated/tables.jq)
 
 # Without input, jq compiles a program but does not run it. query() in common.sh
 # puts findings.jq before the program, and so does this. jq 1.7 wants an
@@ -25,10 +25,6 @@ if grep -rnE 'Number *(==|\| IN\() *[0-9]' jq; then
 	echo "write a finding's name, such as CAUSE_NO_PATH, and not its number"
 	failed=1
 fi
-../../helm/from_daemon.py | cmp -s - ../../helm/weaved/files/daemon.json || {
-	echo 'etc/helm/weaved/files/daemon.json is outdated; run "make generated"'
-	failed=1
-}
 ./build.sh | cmp -s - ../kubectl-weave.sh || {
 	echo 'etc/kubernetes/kubectl-weave.sh is outdated; run "make generated"'
 	failed=1

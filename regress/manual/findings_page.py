@@ -1,28 +1,25 @@
 #!/usr/bin/env python3
 """Prints docs/reference/findings.md, for "make manual".
 
-The rows come from common/cause_table.h, and the prose from findings_page.txt.
+    findings_page.py BUILD
+
+The rows come from daemon_tables.c, and the prose from findings_page.txt.
 After @ROWS@, that file has lines "NUMBER: when this finding shows and ends".
 """
 import itertools
+import json
 import pathlib
 import re
-
-NAMES = r"(?:/\*[\s*]*%s:((?:(?!\*/).)*)\*/\n)?"
-TEXT = r'((?:"(?:[^"\\]|\\.)*"\s*)+)'
-ROW = rf"^{NAMES}FINDING\((\d+),\s*\w+,\s*(\w+),\s*BY_(\w+),\s*\w+,\s*{TEXT},\s*{TEXT}\)"
-PLUGIN_ROW = rf"^{NAMES}PLUGIN\((\d+),\s*\w+,\s*(\w+),()\s*{TEXT},\s*{TEXT}\)"
+import subprocess
+import sys
 
 
-def plain(literals):
-    text = "".join(re.findall(r'"((?:[^"\\]|\\.)*)"', literals))
-    return text.replace('\\"', '"').replace("|", "\\|")
-
-
-def fill(number, cells, comment):
-    names = re.split(r" ?\| ?", re.sub(r"[\s*]+", " ", comment).strip()) if comment else []
-    assert len(names) == cells.count("%s"), f"finding {number} needs a name for each %s"
-    return re.sub("%s", lambda _: names.pop(0), cells)
+def cells(row):
+    """Returns what is wrong and the advice, with the placeholders filled in."""
+    text = f"{row['wrong']}\n{row['advice']}"
+    names = list(row["placeholders"])
+    assert len(names) == text.count("%s"), f"finding {row['number']} needs PLACEHOLDERS() with a name for each %s"
+    return re.sub("%s", lambda _: names.pop(0), text).replace("|", "\\|").split("\n")
 
 
 def spans(numbers):
@@ -34,25 +31,24 @@ def spans(numbers):
     return ", ".join(words)
 
 
-script = pathlib.Path(__file__).resolve()
-table = (script.parents[2] / "common/cause_table.h").read_text()
-plugin_rows = re.findall(PLUGIN_ROW, table, re.M | re.S)
-rows = sorted(re.findall(ROW, table, re.M | re.S) + plugin_rows, key=lambda row: int(row[1]))
-assert len(rows) == table.count("\nFINDING(") + table.count("\nPLUGIN("), "a row has an unknown form"
-prose, remarks = script.with_suffix(".txt").read_text().split("@ROWS@\n")
+causes = json.loads(subprocess.check_output(f"{sys.argv[1]}/regress/manual/daemon_tables"))["causes"]
+rows = sorted((cause for cause in causes if "finder" in cause), key=lambda row: row["number"])
+prose, remarks = pathlib.Path(__file__).with_suffix(".txt").read_text().split("@ROWS@\n")
 when = dict(line.split(": ", 1) for line in remarks.splitlines())
 
-prose = prose.replace("@PLUGIN@", spans(int(row[1]) for row in plugin_rows))
-print(prose.replace("@CLIENT@", spans(int(row[1]) for row in rows if row[3] == "CLIENT")), end="")
+for finder in "PLUGIN", "CLIENT":
+    prose = prose.replace(f"@{finder}@", spans(row["number"] for row in rows if row["finder"] == f"BY_{finder}"))
+print(prose, end="")
 first_with, details = {}, []
-for comment, number, severity, _, text, advice in rows:
-    says, advice = fill(number, f"{plain(text)}\n{plain(advice)}", comment).split("\n")
+for row in rows:
+    number = str(row["number"])
+    says, advice = cells(row)
     if len(advice.split()) > 5 and first_with.setdefault(advice, number) != number:
         advice = f"as for {first_with[advice]}"
     label = number
     if number in when:
         label = f"[{number}](#when-a-finding-shows-and-ends)"
         details.append(f"* **{number}**, *{says}*. {when.pop(number)}")
-    print(f"| {label}{' (note)' if severity == 'NOTE' else ''} | {says} | {advice} |")
+    print(f"| {label}{' (note)' if row['severity'] == 'NOTE' else ''} | {says} | {advice} |")
 assert not when, f"there are no findings {list(when)}"
 print("\n## When a finding shows and ends\n", *details, sep="\n")

@@ -2,15 +2,12 @@
 #include <string.h>
 
 #include "weaved/kube/flows/workload.h"
+#include "weaved/kube/policy/cluster.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/object.h"
 
-/*
- * Labels that change between pods or releases of one workload. The API server
- * copies the last two from a pod's node. etc/helm/from_daemon.py reads both
- * lists.
- */
-static const char *const volatile_labels[] = {"pod-template-hash",
+/* The API server copies the last two from a pod's node. */
+const char *const workload_volatile_labels[] = {"pod-template-hash",
     "pod-template-generation", "controller-revision-hash",
     "rollouts-pod-template-hash", "controller-uid", "job-name",
     "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name",
@@ -18,15 +15,14 @@ static const char *const volatile_labels[] = {"pod-template-hash",
     "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index",
     "app.kubernetes.io/version", "helm.sh/chart",
     "topology.kubernetes.io/region", "topology.kubernetes.io/zone", NULL};
-/* Labels that name a workload without an owner, the best first. */
-static const char *const name_labels[] = {
+const char *const workload_name_labels[] = {
     "app.kubernetes.io/name", "app", "k8s-app", "name", "run", NULL};
 
 static bool
 is_volatile(const char *key)
 {
-	for (size_t i = 0; volatile_labels[i] != NULL; i++)
-		if (strcmp(key, volatile_labels[i]) == 0)
+	for (size_t i = 0; workload_volatile_labels[i] != NULL; i++)
+		if (strcmp(key, workload_volatile_labels[i]) == 0)
 			return true;
 	return false;
 }
@@ -45,8 +41,8 @@ label_value(const struct pod *pod, uint32_t index)
 }
 
 /*
- * Names a workload that has no owner: by one of name_labels, else by its
- * alphabetically first stable label, else by its Job, else by "otherwise".
+ * Names a workload that has no owner: by one of workload_name_labels, else by
+ * its alphabetically first stable label, else by its Job, else by "otherwise".
  */
 static json_t *
 name_by_labels(const char *namespace, json_t *stable, const char *job,
@@ -57,8 +53,9 @@ name_by_labels(const char *namespace, json_t *stable, const char *job,
 	const char *key, *first = NULL;
 	json_t *value;
 
-	for (size_t i = 0; name_labels[i] != NULL; i++)
-		if ((value = json_object_get(stable, name_labels[i])) != NULL)
+	for (size_t i = 0; workload_name_labels[i] != NULL; i++)
+		if ((value = json_object_get(
+			 stable, workload_name_labels[i])) != NULL)
 			return json_sprintf("%s/%s%s%s", namespace,
 			    json_string_value(value),
 			    component != NULL ? "-" : "",

@@ -11,7 +11,15 @@
 #ifndef KUBE_FLOWS_WORKLOAD_H
 #define KUBE_FLOWS_WORKLOAD_H
 
-#include "weaved/kube/policy/cluster.h"
+#include <jansson.h>
+#include <stdbool.h>
+
+struct pod;
+
+/* Labels that change between pods or releases of one workload, then NULL. */
+extern const char *const workload_volatile_labels[];
+/* Labels that name a workload without an owner, the best first, then NULL. */
+extern const char *const workload_name_labels[];
 
 json_t *workload_describe(const struct pod *pod);
 /* Returns what policies need of the pod, in the form of a Pod. */
