@@ -254,6 +254,31 @@ package_installs_upgrades_and_purges_cleanup() {
 	end_namespaces
 }
 
+# Prints a function of a maintainer script.
+function_of() {		# script name
+	sed -n "/^$2() {/,/^}/p" "$WEAVED_SRCDIR/etc/debian/$1"
+}
+
+purge_and_manual_remove_all_tables_head() {
+	atf_set require.user root
+	atf_set require.progs "nft unshare"
+}
+purge_and_manual_remove_all_tables_body() {
+	page=$WEAVED_SRCDIR/docs/reference/install.md
+	# shellcheck disable=SC2016 # the backquotes are Markdown
+	sed -n 's/^| `\([a-z]* weaved-[^`]*\)` .*/add table \1/p' "$page" >tables
+	atf_check grep -q service-clients tables
+	echo 'add table inet weaved-weave2' >>tables
+	sed -n '/^### Remove the tables/,/^## /s/^    //p' "$page" >manual
+	function_of postrm remove_network | sed 's,/etc/weaved/,./,' >purge
+	echo 'remove_network || :' >>purge
+	# The second run finds none of the tables.
+	for script in manual purge; do
+		atf_check -o inline:'table inet weaved-weave2\n' unshare -n sh -ec \
+		    "nft -f tables; sh -e $script; nft list tables; sh -e $script"
+	done
+}
+
 lintian_finds_no_error_head() {
 	atf_set descr "lintian finds no error in the package"
 	atf_set require.progs lintian

@@ -7,12 +7,19 @@
 """
 import json
 import pathlib
+import re
 import subprocess
 import sys
 import textwrap
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 PLUGIN = "etc/kubernetes/kubectl-weave/generated"
+LIVES = {
+    "stays": "outlives the daemon",
+    "stays-protected": "outlives the daemon; protected from Linux 6.9 on",
+    "until-stop": "ends with the daemon, unless that crashes; protected from Linux 6.9 on",
+    "until-exit": "ends with the daemon; protected; exists from Linux 5.13 on",
+}
 
 
 def lines(items):
@@ -66,8 +73,39 @@ def plugin_tables(tables, _):
                   f"def daemon_tables: {chart_tables(tables, None).strip()};"])
 
 
+def nft_name(table, bridge):
+    return f"{table['family']} {table['prefix']}{bridge}{table['suffix']}"
+
+
+def package_purge(tables, old):
+    return between(old, "writes the rest of this function.\n", "} 2>/dev/null",
+                   lines(f'\tnft "delete table {nft_name(table, "$bridge")}"' for table in tables["nftables"]))
+
+
+def install_page(tables, old):
+    rows = lines(f"| `{nft_name(table, 'weave')}` | {table['purpose']} | {LIVES[table['life']]} |"
+                 for table in tables["nftables"])
+    names = " \\\n".join(f'        "{nft_name(table, "$bridge")}"' for table in tables["nftables"])
+    command = lines(["    for table in \\", names, "    do",
+                     '        if nft list tables | grep -qxF "table $table"; then nft "delete table $table"; fi',
+                     "    done"])
+    new = between(old, "| table | purpose | life |\n|---|---|---|\n", "\n#", rows)
+    return between(new, "    bridge=weave\n", "\n#", command)
+
+
+def unknown_deletions(tables):
+    """Yields a complaint for each table that a page deletes, and weaved does not make."""
+    known = [nft_name(table, "weave") for table in tables["nftables"]]
+    for page in sorted(SOURCE.glob("docs/*/*.md")):
+        for name in re.findall(r"nft delete table (\w+ weaved-[\w-]+)", page.read_text()):
+            if name not in known:
+                yield f"{page.relative_to(SOURCE)}: weaved has no table {name}"
+
+
 # Each function gets the tables and the file's present text, and returns its new text.
 FILES = {
+    "docs/reference/install.md": install_page,
+    "etc/debian/postrm": package_purge,
     "etc/helm/weaved/files/daemon.json": chart_tables,
     "etc/helm/weaved/values.schema.json": chart_schema,
     f"{PLUGIN}/causes": plugin_causes,
@@ -78,7 +116,7 @@ FILES = {
 
 def main():
     tables = json.loads(subprocess.check_output(f"{sys.argv[-1]}/regress/manual/daemon_tables"))
-    problems = []
+    problems = list(unknown_deletions(tables))
     for name, renew in FILES.items():
         old = (SOURCE / name).read_text()
         new = renew(tables, old)
