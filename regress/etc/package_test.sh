@@ -259,6 +259,34 @@ function_of() {		# script name
 	sed -n "/^$2() {/,/^}/p" "$WEAVED_SRCDIR/etc/debian/$1"
 }
 
+# postinst_says STATUS PATTERN COMMAND: runs start_service() on a host whose
+# /etc/weaved the command has filled. STATUS is 0 if a daemon runs there.
+postinst_says() {
+	{
+		echo "mount -t tmpfs none /etc; mkdir /etc/weaved /etc/init.d"
+		echo "cd /etc/weaved; umask 077; : >weaved.conf; $3"
+		echo "echo 'exit $1' >../init.d/weaved; chmod +x ../init.d/weaved"
+		echo 'restart_service() { echo restarted; }'
+		function_of postinst check_daemon
+		function_of postinst start_service
+		echo start_service
+	} >script
+	atf_check -o match:"$2" env PATH="$WEAVED_BUILDDIR:$PATH" unshare -mn sh -e script
+}
+
+only_a_missing_password_is_left_to_the_unit_head() {
+	atf_set require.user root
+	atf_set require.progs unshare
+}
+only_a_missing_password_is_left_to_the_unit_body() {
+	postinst_says 0 restarted :
+	postinst_says 0 'still runs' 'echo weave >password'
+	postinst_says 0 'still runs' 'echo "password-file: /etc/gone" >weaved.conf'
+	postinst_says 0 'still runs' 'echo "no password: yes" >weaved.conf'
+	postinst_says 3 'on the first host' :
+	postinst_says 3 'mtu' 'echo "mtu: few" >weaved.conf'
+}
+
 purge_and_manual_remove_all_tables_head() {
 	atf_set require.user root
 	atf_set require.progs "nft unshare"
