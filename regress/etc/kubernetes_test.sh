@@ -64,14 +64,34 @@ list(yaml.safe_load_all(open(sys.argv[1])))" \
 	    "$WEAVED_SRCDIR/etc/kubernetes/servicemonitor.yaml"
 }
 
+# Prints what weaved makes of two values of a variable.
+checked_with() {	# variable
+	for value in 0 1; do
+		for option in -n -nv; do
+			env -i "$1=$value" "$WEAVED_BUILDDIR/weaved" $option -f conf 2>&1
+		done
+	done
+}
+
 daemon_knows_variables_of_manifest_head() {
 	atf_set require.progs python3
 }
 daemon_knows_variables_of_manifest_body() {
-	environment | while IFS='=' read -r name _; do
-		grep -qa "$name" "$WEAVED_BUILDDIR/weaved" ||
-		    atf_fail "weaved does not know $name"
-	done
+	environment >variables || atf_fail "the manifest can not be read"
+	atf_check grep -q ^IPALLOC_RANGE= variables
+	echo "password-file: $PWD/missing" >conf
+	checked_with UNKNOWN >unchanged
+	while IFS='=' read -r name _; do
+		case $name in
+		# Only a running daemon reads these two.
+		WEAVE_NET_CONFIG) ;; # see fastdp_choice_of_weave_net_is_followed
+		WEAVED_HANDOVER) ;; # see net/mesh/handover_test
+		*)
+			checked_with "$name" >changed
+			! cmp -s unchanged changed || atf_fail "weaved ignores $name"
+			;;
+		esac
+	done <variables
 }
 
 # Starts the daemon with the manifest's options, environment and exactly its
