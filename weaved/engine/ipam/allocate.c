@@ -268,15 +268,16 @@ requests_retry(struct ipam *ipam, uint64_t now)
 }
 
 /*
- * Called when the peer "from" has reported that it has no free address in this
- * range, which is a single address or a whole subnet. If a waiting request
- * claims an address in this range, and "from" owns that address, the address is
- * in use at that peer, so the request fails. Other requests ask the next peer.
+ * Called when a peer has reported that it gives no address of a range, which is
+ * a single address or a whole subnet. If a waiting request claims an address in
+ * this range, and that peer owns the address, the request fails. Other requests
+ * ask the next peer.
  */
 void
-requests_denied(
-    struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now)
+requests_denied(struct ipam *ipam, const struct denial *denial, uint64_t now)
 {
+	const struct ip_range range = denial->range;
+	const uint64_t from = denial->peer;
 	struct request *request, *next;
 	char text[IPAM_PEER_TEXT];
 	struct reason why;
@@ -293,6 +294,6 @@ requests_denied(
 	if (range.end - range.start == 1 || ipam->ndenials == DENIALS_MAX ||
 	    ipam_has_denied(ipam, from, range))
 		return;
-	ipam->denials[ipam->ndenials++] = (struct denial){from, range};
+	ipam->denials[ipam->ndenials++] = *denial;
 	requests_try(ipam, now);
 }

@@ -316,7 +316,10 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 		break;
 	case IPAM_SPACE_DENIED:
 		ipam->counters.denials_received++;
-		requests_denied(ipam, source, unicast.range, now);
+		requests_denied(ipam,
+		    &(struct denial){
+			source, unicast.range, unicast.cannot_save},
+		    now);
 		conflict_denied(ipam, source, unicast.range);
 		break;
 	}

@@ -198,6 +198,7 @@ struct ipam {
 	struct denial {
 		uint64_t peer;
 		struct ip_range range;
+		bool cannot_save;
 	} denials[DENIALS_MAX];
 	size_t ndenials;
 	/* the last request that got no address; see requests_would_fail() */
@@ -396,8 +397,8 @@ bool ipam_subnet_is_full(const struct ipam *ipam);
 bool requests_would_fail(const struct ipam *ipam, uint64_t now);
 bool ipam_request_space(
     struct ipam *ipam, uint64_t peer, struct ip_range range);
-bool ipam_send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
-    struct ip_range range);
+bool ipam_send_unicast(
+    struct ipam *ipam, uint64_t peer, const struct ipam_unicast *unicast);
 struct ip_range ipam_subnet_range(struct subnet subnet);
 bool ipam_is_default_subnet(const struct ipam *ipam, struct subnet subnet);
 /* Returns how many addresses of the range can be free at the peer. */
@@ -486,7 +487,7 @@ void requests_try(struct ipam *ipam, uint64_t now);
  */
 uint64_t requests_retry(struct ipam *ipam, uint64_t now);
 void requests_denied(
-    struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now);
+    struct ipam *ipam, const struct denial *denial, uint64_t now);
 
 /* election.c */
 /*

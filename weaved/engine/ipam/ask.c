@@ -24,15 +24,14 @@ struct candidate {
 };
 
 bool
-ipam_send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
-    struct ip_range range)
+ipam_send_unicast(
+    struct ipam *ipam, uint64_t peer, const struct ipam_unicast *unicast)
 {
-	struct ipam_unicast unicast = {.kind = kind, .range = range};
 	struct gob_encoder enc;
 	bool sent = false;
 
 	gob_encode_init(&enc, MESSAGE_MAX);
-	ipam_unicast_encode(&enc, &unicast);
+	ipam_unicast_encode(&enc, unicast);
 	if (!enc.failed)
 		sent = ipam->ops->unicast(ipam->arg, peer, enc.data, enc.len);
 	gob_encode_free(&enc);
@@ -42,7 +41,9 @@ ipam_send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
 bool
 ipam_request_space(struct ipam *ipam, uint64_t peer, struct ip_range range)
 {
-	if (!ipam_send_range(ipam, peer, IPAM_SPACE_REQUEST, range))
+	const struct ipam_unicast request = {IPAM_SPACE_REQUEST, range};
+
+	if (!ipam_send_unicast(ipam, peer, &request))
 		return false;
 	ipam->counters.space_requests_sent++;
 	return true;
@@ -256,6 +257,23 @@ list_candidates(
 	return n;
 }
 
+/* Says why no peer is left to ask for this range of the subnet. */
+static void
+explain_denials(struct ipam *ipam, const char *subnet, struct ip_range range,
+    struct reason *reason)
+{
+	char peer[IPAM_PEER_TEXT];
+
+	reason_set(reason, CAUSE_IPAM_FULL, subnet);
+	for (const struct denial *denial = ipam->denials;
+	    denial < ipam->denials + ipam->ndenials; denial++)
+		if (denial->cannot_save && denial->range.start == range.start &&
+		    denial->range.end == range.end)
+			reason_set(reason, CAUSE_IPAM_PEER_DISK, subnet,
+			    ipam_peer_text(
+				ipam, denial->peer, peer, sizeof(peer)));
+}
+
 void
 ipam_ask_peers(struct ipam *ipam, struct subnet subnet, struct ip_range range,
     struct reason *reason)
@@ -277,7 +295,7 @@ ipam_ask_peers(struct ipam *ipam, struct subnet subnet, struct ip_range range,
 	}
 	n = list_candidates(ipam, range, list);
 	if (n == 0)
-		reason_set(reason, CAUSE_IPAM_FULL, text);
+		explain_denials(ipam, text, range, reason);
 	else
 		reason_set(reason, CAUSE_IPAM_UNREACHABLE, text,
 		    ipam_peer_text(ipam, list[0].peer, peer, sizeof(peer)));

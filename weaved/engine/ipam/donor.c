@@ -36,7 +36,10 @@ unsaved_for(const struct ipam *ipam, uint64_t peer)
 static void
 deny(struct ipam *ipam, uint64_t peer, struct ip_range range)
 {
-	ipam_send_range(ipam, peer, IPAM_SPACE_DENIED, range);
+	const struct ipam_unicast denial = {IPAM_SPACE_DENIED, range,
+	    .cannot_save = ipam->save_error[0] != '\0'};
+
+	ipam_send_unicast(ipam, peer, &denial);
 	ipam->counters.denials_sent++;
 }
 

@@ -106,11 +106,15 @@ static const struct gob_field state_fields[] = {
 static const struct gob_schema state_schema =
     SCHEMA_STRUCT("gossipState", state_fields);
 
+/* Weave Net's type has only the first two fields, and skips the third. */
 static const struct gob_field range_fields[] = {
-    {"Start", &gob_uint, U32(ip_range, start)},
-    {"End", &gob_uint, U32(ip_range, end)}};
+    {"Start", &gob_uint, U32(ipam_unicast, range.start)},
+    {"End", &gob_uint, U32(ipam_unicast, range.end)},
+    {"CannotSave", &gob_bool, GOB_AT(ipam_unicast, cannot_save)}};
 static const struct gob_schema range_schema =
     SCHEMA_STRUCT("Range", range_fields);
+static const struct gob_schema weave_range_schema = {
+    .kind = GOB_STRUCT, .name = "Range", .fields = range_fields, .nfields = 2};
 
 static bool
 read_name(struct gob_decoder *dec, uint64_t *peer_id)
@@ -332,7 +336,7 @@ ipam_unicast_decode(
 	default:
 		return "the type of the message is unknown";
 	}
-	error = read_top(&range_schema, &unicast->range, data + 1, len - 1);
+	error = read_top(&range_schema, unicast, data + 1, len - 1);
 	if (error == NULL && unicast->range.start >= unicast->range.end)
 		error = "the range of addresses is empty";
 	return error;
@@ -422,6 +426,8 @@ ipam_state_encode(struct gob_encoder *enc, const struct ipam_state *state)
 void
 ipam_unicast_encode(struct gob_encoder *enc, const struct ipam_unicast *unicast)
 {
+	const struct gob_schema *schema =
+	    unicast->cannot_save ? &range_schema : &weave_range_schema;
 	uint8_t kind = (uint8_t)unicast->kind;
 
 	gob_encode_raw(enc, &kind, sizeof(kind));
@@ -429,7 +435,7 @@ ipam_unicast_encode(struct gob_encoder *enc, const struct ipam_unicast *unicast)
 		ipam_state_encode(enc, &unicast->state);
 		return;
 	}
-	gob_encode_begin(enc, &range_schema);
-	gob_encode_object(enc, &range_schema, &unicast->range);
+	gob_encode_begin(enc, schema);
+	gob_encode_object(enc, schema, unicast);
 	gob_encode_end(enc);
 }

@@ -55,6 +55,7 @@ enum ipam_kind {
 struct ipam_unicast {
 	enum ipam_kind kind;
 	struct ip_range range; /* range that is requested or denied */
+	bool cannot_save; /* in a denial: the sender's disk fails */
 	struct ipam_state state; /* sender's state, if this is a ring update */
 };
 

@@ -164,6 +164,38 @@ TEST(donor_that_cannot_save_denies_at_once)
 	ipams_free(&net);
 }
 
+/* Host 1 has all addresses. Returns why host 2 gets none of them. */
+static enum cause
+refusal_by_peer(void)
+{
+	ipam_allocate(net.nodes[1].ipam, 1, IPAM_POD, "y", (struct subnet){0},
+	    net.now + 12345, net.now);
+	ATF_REQUIRE(!ipams_wait(&net, 1, 1));
+	return ipams_refusal(&net)->cause;
+}
+
+TEST(peer_with_a_full_disk_is_named_instead_of_a_full_range)
+{
+	char text[CAUSE_TEXT_MAX];
+
+	ipams_init(&net, 2, 1);
+	for (size_t i = 0; i < 2; i++) {
+		net.nodes[i].conf.init = IPAM_INIT_SEED;
+		net.nodes[i].conf.nseeds = 1;
+		net.nodes[i].conf.seeds[0] = net.nodes[0].conf.peer_id;
+	}
+	ipams_start_all(&net);
+	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
+	net.nodes[0].disk_full = true;
+	/* The first request finds the full disk, and the second knows of it. */
+	ATF_CHECK_EQ(CAUSE_IPAM_PEER_DISK, refusal_by_peer());
+	ATF_CHECK_EQ(CAUSE_IPAM_PEER_DISK, refusal_by_peer());
+	ATF_CHECK_MATCH("host1", reason_text(ipams_refusal(&net), text));
+	net.nodes[0].disk_full = false;
+	ATF_CHECK(ipams_allocate(&net, 1, "y") != 0);
+	ipams_free(&net);
+}
+
 TEST(refused_host_gives_no_address)
 {
 	roll_back();
