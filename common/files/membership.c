@@ -11,8 +11,8 @@
 #include "common/ctl_hosts.h"
 #include "common/files/replace.h"
 
-#define LEFT "left"
-#define LOST "lost its state\n" /* the text in that file, if it is not empty */
+#define LOST \
+	"lost its state\n" /* the text in MEMBERSHIP_LEFT, if it is not empty */
 
 static const char *
 path_of(const char *directory, const char *name, char path[PATH_MAX])
@@ -116,7 +116,7 @@ membership_has_left(const char *directory, const char *file)
 	struct stat mark, other;
 	char path[PATH_MAX];
 
-	return stat(path_of(directory, LEFT, path), &mark) == 0 &&
+	return stat(path_of(directory, MEMBERSHIP_LEFT, path), &mark) == 0 &&
 	    (file == NULL ||
 		(stat(file, &other) == 0 &&
 		    timespeccmp(&other.st_mtim, &mark.st_mtim, <=)));
@@ -127,7 +127,7 @@ membership_mark_left(const char *directory)
 {
 	char path[PATH_MAX];
 
-	return replace_path(path_of(directory, LEFT, path), "", 0);
+	return replace_path(path_of(directory, MEMBERSHIP_LEFT, path), "", 0);
 }
 
 bool
@@ -136,7 +136,7 @@ membership_is_lost(const char *directory)
 	char path[PATH_MAX];
 	struct stat mark;
 
-	return stat(path_of(directory, LEFT, path), &mark) == 0 &&
+	return stat(path_of(directory, MEMBERSHIP_LEFT, path), &mark) == 0 &&
 	    mark.st_size > 0;
 }
 
@@ -145,7 +145,8 @@ membership_mark_lost(const char *directory)
 {
 	char path[PATH_MAX];
 
-	return replace_path(path_of(directory, LEFT, path), LOST, strlen(LOST));
+	return replace_path(
+	    path_of(directory, MEMBERSHIP_LEFT, path), LOST, strlen(LOST));
 }
 
 void
@@ -153,5 +154,5 @@ membership_unmark_left(const char *directory)
 {
 	char path[PATH_MAX];
 
-	unlink(path_of(directory, LEFT, path));
+	unlink(path_of(directory, MEMBERSHIP_LEFT, path));
 }

@@ -13,6 +13,7 @@
 
 /* The file with struct membership_range: "RANGE SUBNET" in one line. */
 #define MEMBERSHIP_RANGE "ipalloc"
+#define MEMBERSHIP_LEFT "left"
 
 /*
  * The settings ipalloc-range and ipalloc-default-subnet with which a daemon has

@@ -94,7 +94,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	known_hosts_evict(PEER + 1 + randombytes_random(), true);
 	before = digest();
 	hosts_save();
-	if ((file = state_open_hosts(parent.state)) == NULL)
+	if ((file = state_fopen(parent.state, STATE_FILE_HOSTS)) == NULL)
 		abort();
 	hosts_file_read(file);
 	fclose(file);

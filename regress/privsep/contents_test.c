@@ -250,11 +250,8 @@ is_refused(
 }
 
 static bool
-is_tolerated(enum proc_id sender, enum proc_id receiver, uint32_t type)
+is_tolerated(enum proc_id receiver, uint32_t type)
 {
-	/* The message's ID is 0, which names a file of the engine. */
-	if (receiver == PROC_PARENT && type == IMSG_FILE_PART)
-		return sender == PROC_ENGINE;
 	for (size_t i = 0; i < sizeof(tolerated) / sizeof(tolerated[0]); i++)
 		if (tolerated[i].receiver == receiver &&
 		    tolerated[i].type == type)
@@ -278,7 +275,7 @@ try_next(enum proc_id sender, struct imsgbuf *pipe)
 	while (*at == ' ') {
 		const uint32_t type = (uint32_t)strtoul(at, &at, 10);
 		const size_t len = strtoul(at + 1, &at, 10);
-		const bool expected = !is_tolerated(sender, to.receiver, type);
+		const bool expected = !is_tolerated(to.receiver, type);
 
 		ATF_REQUIRE(type < sizeof(tried[0]));
 		if (tried[to.receiver][type])

@@ -1,5 +1,4 @@
 /* Gives a new engine its saved files, and keeps the marks of IPAM's state. */
-#include <errno.h>
 #include <string.h>
 
 #include "common/log.h"
@@ -65,14 +64,8 @@ files_setup_engine(struct spawn *engine)
 		in_use_send(engine);
 		if (!settings_have_ranges(set))
 			disk_add(&restored);
-		if (!files_load(engine, STATE_FILE_IPAM))
-			log_error("IPAM: cannot read the saved state: %s",
-			    strerror(errno));
 	}
-	if (set->dns.port != 0 && !files_load(engine, STATE_FILE_NAMES))
-		log_warn_errno("cannot read the saved names");
-	if (!set->kubernetes && !files_load(engine, STATE_FILE_ADDRBOOK))
-		log_warn_errno("cannot read the addresses of the other hosts");
+	files_load_all(engine, PROC_ENGINE);
 	if (settings_have_ranges(set))
 		host_ranges_send_again();
 }

@@ -155,7 +155,7 @@ parent_choose_peer_id(char error[CONF_ERROR_MAX])
 	if (copied)
 		log_warn("%s has changed, so this machine is a copy of %s",
 		    PRODUCT_UUID, peer_id_format(saved, text));
-	if (copied && state_quarantine(parent.state) == -1) {
+	if (copied && state_quarantine(parent.state, saved) == -1) {
 		snprintf(error, CONF_ERROR_MAX,
 		    "state-directory %s: cannot set another machine's files aside: %s",
 		    parent.conf->state_directory, strerror(errno));

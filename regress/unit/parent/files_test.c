@@ -3,6 +3,7 @@
 #include "regress/unit/parent/state/gate_fixture.h"
 #include "weaved/parent/core/files.h"
 #include "weaved/parent/core/host_ranges.h"
+#include "weaved/parent/state/file_list.h"
 
 static void
 notify(uint32_t type, enum state_file which, const char *data, size_t len)
@@ -34,7 +35,8 @@ setup(void)
 {
 	start_disk();
 	for (enum state_file i = 0; i < STATE_FILES; i++)
-		files_load(parent.procs[PROC_KUBE], i);
+		if (file_list[i].owner != PROC_PARENT)
+			files_load(parent.procs[PROC_KUBE], i);
 }
 
 TEST(only_the_files_of_kube_can_be_appended_to)
@@ -90,17 +92,14 @@ TEST(child_is_notified_of_a_save_that_fails_or_is_too_large)
 
 TEST(addresses_of_pods_wait_for_no_other_file)
 {
-	static const char *const paths[STATE_FILES] = {
-	    [STATE_FILE_NAMES] = "/dns-names.new",
-	    [STATE_FILE_FLOWS] = "/flows.new",
-	    [STATE_FILE_RANGES] = "/ranges.new",
-	    [STATE_FILE_ADDRBOOK] = "/address-book.new",
-	    [STATE_FILE_ANSWERS] = "/dns-answers.new",
-	    [STATE_FILE_REFUSALS] = "/refusals.new",
-	    [STATE_FILE_NODES] = "/node-addresses.new"};
+	static char paths[STATE_FILES][64];
 
 	setup();
-	for (enum state_file i = STATE_FILE_IPAM + 1; i < STATE_FILES; i++) {
+	for (enum state_file i = 0; i < STATE_FILES; i++) {
+		if (file_list[i].owner == PROC_PARENT || i == STATE_FILE_IPAM)
+			continue;
+		snprintf(
+		    paths[i], sizeof(paths[i]), "/%s.new", file_list[i].name);
 		held = paths[i];
 		save(i, "a");
 		RUN_UNTIL(held_writes == 1);

@@ -12,9 +12,11 @@
 #include <string.h>
 
 #include "common/array.h"
+#include "common/log.h"
 #include "weaved/parent/core/files.h"
 #include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/core/context.h"
+#include "weaved/parent/state/file_list.h"
 
 static struct file {
 	struct spawn *owner;
@@ -37,25 +39,9 @@ struct save {
 	bool append;
 };
 
-static bool begin_save(struct disk_job *);
-static bool begin_ranges(struct disk_job *);
-static int write_save(struct disk_job *);
-static void save_done(struct disk_job *, int);
+static struct save saves[STATE_FILES];
 
-#define SAVE(which, queue, begin) \
-	[which] = {{queue, begin, write_save, save_done}, which}
-static struct save saves[STATE_FILES] = {
-    SAVE(STATE_FILE_IPAM, DISK_IPAM, begin_save),
-    SAVE(STATE_FILE_NAMES, DISK_CHANGES, begin_save),
-    SAVE(STATE_FILE_FLOWS, DISK_RECORDS, begin_save),
-    SAVE(STATE_FILE_RANGES, DISK_CHANGES, begin_ranges),
-    SAVE(STATE_FILE_ADDRBOOK, DISK_RECORDS, begin_save),
-    SAVE(STATE_FILE_ANSWERS, DISK_RECORDS, begin_save),
-    SAVE(STATE_FILE_REFUSALS, DISK_RECORDS, begin_save),
-    SAVE(STATE_FILE_NODES, DISK_RECORDS, begin_save),
-};
-
-bool
+void
 files_load(struct spawn *child, enum state_file which)
 {
 	size_t len = 0;
@@ -75,8 +61,19 @@ files_load(struct spawn *child, enum state_file which)
 		spawn_send(child, IMSG_FILE_PART, which, -1, "", 1);
 	spawn_send(child, IMSG_FILE_END, which, -1, NULL, 0);
 	free(data);
-	errno = error;
-	return error == 0 || error == ENOENT;
+	if (error != 0 && error != ENOENT)
+		log_warn("cannot read the file %s of the state-directory: %s",
+		    file_list[which].name, strerror(error));
+}
+
+void
+files_load_all(struct spawn *child, enum proc_id proc)
+{
+	for (enum state_file i = 0; i < STATE_FILES; i++)
+		if (file_list[i].owner == proc &&
+		    (file_list[i].wanted == NULL ||
+			file_list[i].wanted(&parent.conf->set)))
+			files_load(child, i);
 }
 
 void
@@ -107,8 +104,8 @@ file_of_message(const struct spawn *child, const struct imsg *imsg)
 	if (which >= STATE_FILES || files[which].owner != child ||
 	    files[which].complete)
 		return NULL;
-	if (imsg->hdr.type == IMSG_FILE_APPEND && which != STATE_FILE_FLOWS &&
-	    which != STATE_FILE_ANSWERS && which != STATE_FILE_REFUSALS)
+	if (imsg->hdr.type == IMSG_FILE_APPEND &&
+	    !(file_list[which].flags & FILE_APPENDS))
 		return NULL;
 	return &files[which];
 }
@@ -198,15 +195,21 @@ save_done(struct disk_job *job, int error)
 static void
 queue_save(enum state_file which)
 {
+	struct disk_job *job = &saves[which].job;
 	uint8_t *data;
 	size_t len;
 
+	saves[which].which = which;
+	job->queue = file_list[which].queue;
+	job->begin = which == STATE_FILE_RANGES ? begin_ranges : begin_save;
+	job->write = write_save;
+	job->done = save_done;
 	if (which == STATE_FILE_RANGES) {
 		data = take_data(&files[which], &len);
 		host_ranges_set(data, len);
 	} else
 		files[which].complete = true;
-	disk_add(&saves[which].job);
+	disk_add(job);
 }
 
 /*

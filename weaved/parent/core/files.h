@@ -15,12 +15,14 @@
 
 /*
  * Sends a file to a new child, which becomes the only one that may save it. If
- * the file exists but cannot be read, returns false with errno and sends an
- * empty file. For IPAM it sends an invalid file instead, which is treated as
- * damaged. A write that the previous owner began is not awaited: as after a
- * crash, nobody has been told of its contents.
+ * the file exists but cannot be read, logs that and sends an empty file. For
+ * IPAM it sends an invalid file instead, which is treated as damaged. A write
+ * that the previous owner began is not awaited: as after a crash, nobody has
+ * been told of its contents.
  */
-bool files_load(struct spawn *child, enum state_file which);
+void files_load(struct spawn *child, enum state_file which);
+/* Does that with each file that file_list.h gives to this kind of process. */
+void files_load_all(struct spawn *child, enum proc_id proc);
 /* Drops the child's waiting saves, so that its successor gets no answer. */
 void files_child_gone(const struct spawn *child);
 /* Silently discards saves of this file until the next files_load(). */

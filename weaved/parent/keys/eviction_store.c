@@ -51,7 +51,7 @@ read_evictions(FILE *file)
 void
 eviction_store_load(void)
 {
-	FILE *file = state_open_evictions(parent.state);
+	FILE *file = state_fopen(parent.state, STATE_FILE_EVICTIONS);
 	size_t n = 0;
 
 	if (file != NULL) {
@@ -81,7 +81,8 @@ begin_save(struct disk_job *job)
 static int
 write_evictions(struct disk_job *job)
 {
-	return state_save_evictions(parent.state, saving, sizeof(saving));
+	return state_save_file(
+	    parent.state, STATE_FILE_EVICTIONS, saving, sizeof(saving));
 }
 
 static void

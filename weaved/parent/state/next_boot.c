@@ -42,7 +42,8 @@ next_boot_read(const char *directory, struct imsg_next_boot *saved)
 	FILE *stream;
 
 	memset(saved, 0, sizeof(*saved));
-	snprintf(path, sizeof(path), "%s/" STATE_NEXT_BOOT, directory);
+	snprintf(path, sizeof(path), "%s/%s", directory,
+	    file_list[STATE_FILE_NEXT_BOOT].name);
 	if ((stream = fopen(path, "re")) == NULL)
 		return;
 	while (fgets(line, sizeof(line), stream) != NULL)
@@ -81,16 +82,15 @@ format_file(struct disk_job *job)
 static int
 write_file(struct disk_job *job)
 {
-	return state_replace(
-	    file.state, STATE_NEXT_BOOT, file.text, strlen(file.text));
+	return state_save_file(
+	    file.state, STATE_FILE_NEXT_BOOT, file.text, strlen(file.text));
 }
 
 static void
 file_written(struct disk_job *job, int error)
 {
 	if (error != 0)
-		log_warn("cannot save the file " STATE_NEXT_BOOT ": %s",
-		    strerror(error));
+		log_warn("cannot save the file next-boot: %s", strerror(error));
 }
 
 static bool

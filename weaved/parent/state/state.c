@@ -13,13 +13,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/files/membership.h"
 #include "common/files/replace.h"
 #include "weaved/parent/state/state_internal.h"
 
-static const char *const child_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES,
-    STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK, STATE_ANSWERS, STATE_REFUSALS,
-    STATE_NODES};
+#define NAME_OF(which) (file_list[which].name)
+#define PATH_SIZE 64 /* below the state directory */
 
 /*
  * Makes the directory and, like mkdir -p, all missing ones above it. Of the new
@@ -70,11 +68,12 @@ static int
 state_open_lock(int dir)
 {
 	const int flags = O_CLOEXEC | O_NOFOLLOW;
-	int fd = openat(dir, STATE_LOCK, O_RDWR | O_CREAT | flags, 0600);
+	int fd = openat(
+	    dir, NAME_OF(STATE_FILE_LOCK), O_RDWR | O_CREAT | flags, 0600);
 
 	if (fd != -1 || (errno != EROFS && errno != ENOSPC && errno != EDQUOT))
 		return fd;
-	fd = openat(dir, STATE_LOCK, O_RDONLY | flags);
+	fd = openat(dir, NAME_OF(STATE_FILE_LOCK), O_RDONLY | flags);
 	return fd != -1 ? fd : openat(dir, ".", O_RDONLY | flags);
 }
 
@@ -146,17 +145,11 @@ state_open(const char *directory, char error[CONF_ERROR_MAX])
 	return NULL;
 }
 
-int
-state_replace(
-    const struct state *state, const char *name, const void *data, size_t len)
-{
-	return replace_file(state->dir, name, data, len);
-}
-
 FILE *
-state_fopen(const struct state *state, const char *name)
+state_fopen(const struct state *state, enum state_file which)
 {
-	int fd = openat(state->dir, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	int fd = openat(
+	    state->dir, NAME_OF(which), O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	FILE *file;
 
 	if (fd == -1)
@@ -166,10 +159,33 @@ state_fopen(const struct state *state, const char *name)
 	return file;
 }
 
+static bool
+exists(const struct state *state, const char *path)
+{
+	struct stat st;
+
+	return fstatat(state->dir, path, &st, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+bool
+state_has(const struct state *state, enum state_file which)
+{
+	return exists(state, NAME_OF(which));
+}
+
+static const char *
+path_in_quarantine(enum state_file which, char path[PATH_SIZE])
+{
+	snprintf(path, PATH_SIZE, STATE_ORIGINAL "/%s", NAME_OF(which));
+	return path;
+}
+
 bool
 state_has_quarantine(const struct state *state)
 {
-	return state_has(state, STATE_ORIGINAL "/" STATE_NAME);
+	char path[PATH_SIZE];
+
+	return exists(state, path_in_quarantine(STATE_FILE_NAME, path));
 }
 
 /*
@@ -177,35 +193,36 @@ state_has_quarantine(const struct state *state)
  * move.
  */
 int
-state_quarantine(const struct state *state)
+state_quarantine(const struct state *state, uint64_t peer_id)
 {
-	static const char *const names[] = {STATE_IPAM, STATE_IPAM_DAMAGED,
-	    STATE_LIST, STATE_NAMES, STATE_EXPOSED, STATE_SUBNETS_ONLY,
-	    STATE_HOST_KEY, STATE_NAME};
 	const int dir = state->dir;
-	char path[64];
+	char path[PATH_SIZE];
 
 	snprintf(path, sizeof(path), STATE_ORIGINAL ".%012llx",
-	    (unsigned long long)state_load_peer_id(state));
+	    (unsigned long long)peer_id);
 	/* Move an earlier quarantine out of the way first. */
 	if (state_has_quarantine(state) &&
 	    renameat(dir, STATE_ORIGINAL, dir, path) == -1)
 		return -1;
 	if (mkdirat(dir, STATE_ORIGINAL, 0700) == -1 && errno != EEXIST)
 		return -1;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		snprintf(path, sizeof(path), STATE_ORIGINAL "/%s", names[i]);
-		if (renameat(dir, names[i], dir, path) == -1 && errno != ENOENT)
+	for (enum state_file i = STATE_FILES; i-- > 0;) {
+		if (!(file_list[i].flags & FILE_IDENTITY))
+			continue;
+		path_in_quarantine(i, path);
+		if (renameat(dir, NAME_OF(i), dir, path) == -1 &&
+		    errno != ENOENT)
 			return -1;
 	}
-	return state_save_exposed(state, NULL, 0);
+	/* Without this file, the bridge's addresses would be adopted. */
+	return state_save_file(state, STATE_FILE_EXPOSED, "", 0);
 }
 
 uint8_t *
 state_load_file(
     const struct state *state, enum state_file which, size_t max, size_t *len)
 {
-	FILE *file = state_fopen(state, child_files[which]);
+	FILE *file = state_fopen(state, which);
 	uint8_t *data = NULL;
 	struct stat st;
 	int error = 0;
@@ -232,17 +249,9 @@ state_load_file(
 }
 
 bool
-state_has(const struct state *state, const char *name)
-{
-	struct stat st;
-
-	return fstatat(state->dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
-}
-
-bool
 state_has_ipam(const struct state *state)
 {
-	return state_has(state, STATE_IPAM);
+	return state_has(state, STATE_FILE_IPAM);
 }
 
 /*
@@ -276,17 +285,18 @@ void
 state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 {
 	struct statx st = {0};
-	bool exists = statx(state->dir, STATE_IPAM, AT_SYMLINK_NOFOLLOW,
-			  STATX_BASIC_STATS | STATX_BTIME, &st) == 0;
+	bool found =
+	    statx(state->dir, NAME_OF(STATE_FILE_IPAM), AT_SYMLINK_NOFOLLOW,
+		STATX_BASIC_STATS | STATX_BTIME, &st) == 0;
 
-	conf->rebooted = exists && file_predates_boot(&st);
-	conf->had_peers = state_has(state, STATE_HAD_PEERS);
-	if (exists)
+	conf->rebooted = found && file_predates_boot(&st);
+	conf->had_peers = state_has(state, STATE_FILE_HAD_PEERS);
+	if (found)
 		conf->copied =
-		    file_is_copy(&st) || state_has(state, STATE_RESTORED);
+		    file_is_copy(&st) || state_has(state, STATE_FILE_RESTORED);
 	else
 		conf->copied = conf->had_peers;
-	conf->damaged = state_has(state, STATE_IPAM_DAMAGED);
+	conf->damaged = state_has(state, STATE_FILE_IPAM_DAMAGED);
 }
 
 int
@@ -296,32 +306,38 @@ state_mark_restored(const struct state *state)
 
 	state_describe_ipam(state, &conf);
 	return conf.copied && conf.had_peers && state_has_ipam(state)
-	    ? state_replace(state, STATE_RESTORED, "", 0)
+	    ? state_save_file(state, STATE_FILE_RESTORED, "", 0)
 	    : 0;
 }
 
 int
 state_save_had_peers(const struct state *state)
 {
-	if (state_has(state, STATE_RESTORED))
-		unlinkat(state->dir, STATE_RESTORED, 0);
-	return state_has(state, STATE_HAD_PEERS)
+	state_remove_file(state, STATE_FILE_RESTORED);
+	return state_has(state, STATE_FILE_HAD_PEERS)
 	    ? 0
-	    : state_replace(state, STATE_HAD_PEERS, "", 0);
+	    : state_save_file(state, STATE_FILE_HAD_PEERS, "", 0);
 }
 
 int
 state_save_file(const struct state *state, enum state_file which,
-    const uint8_t *data, size_t len)
+    const void *data, size_t len)
 {
-	return state_replace(state, child_files[which], data, len);
+	return replace_file(state->dir, NAME_OF(which), data, len);
+}
+
+int
+state_remove_file(const struct state *state, enum state_file which)
+{
+	return state_has(state, which) ? unlinkat(state->dir, NAME_OF(which), 0)
+				       : 0;
 }
 
 int
 state_append_file(const struct state *state, enum state_file which,
     const uint8_t *data, size_t len)
 {
-	const int fd = openat(state->dir, child_files[which],
+	const int fd = openat(state->dir, NAME_OF(which),
 	    O_WRONLY | O_APPEND | O_CLOEXEC | O_NOFOLLOW);
 	struct stat st;
 	int error = 0;
@@ -343,7 +359,8 @@ state_quarantine_ipam(const struct state *state)
 {
 	const int dir = state->dir;
 
-	if (renameat(dir, STATE_IPAM, dir, STATE_IPAM_DAMAGED) == -1)
+	if (renameat(dir, NAME_OF(STATE_FILE_IPAM), dir,
+		NAME_OF(STATE_FILE_IPAM_DAMAGED)) == -1)
 		return -1;
 	return fsync(dir);
 }
@@ -351,26 +368,16 @@ state_quarantine_ipam(const struct state *state)
 int
 state_erase(const struct state *state, const char *directory)
 {
-	static const char *const names[] = {STATE_NAME, STATE_MACHINE,
-	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
-	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
-	    STATE_IPAM, STATE_IPAM_DAMAGED, STATE_HAD_PEERS, STATE_LIST,
-	    STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS,
-	    STATE_ADDRBOOK, STATE_ANSWERS, STATE_RESTORED, STATE_SECRET,
-	    STATE_SUBNETS_ONLY, STATE_REFUSALS, STATE_PASSWORD_DATES,
-	    STATE_NEXT_BOOT, STATE_NODES, MEMBERSHIP_RANGE, STATE_LOCK};
-	char temporary[64];
+	char path[PATH_SIZE];
 	int error = 0;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		snprintf(temporary, sizeof(temporary), "%s.new", names[i]);
-		unlinkat(state->dir, temporary, 0);
-		if (state_has(state, names[i]) &&
-		    unlinkat(state->dir, names[i], 0) == -1)
+	for (enum state_file i = 0; i < STATE_FILES; i++) {
+		snprintf(path, sizeof(path), "%s.new", NAME_OF(i));
+		unlinkat(state->dir, path, 0);
+		if (!(file_list[i].flags & FILE_STAYS) &&
+		    state_remove_file(state, i) == -1)
 			error = errno;
-		snprintf(temporary, sizeof(temporary), STATE_ORIGINAL "/%s",
-		    names[i]);
-		unlinkat(state->dir, temporary, 0);
+		unlinkat(state->dir, path_in_quarantine(i, path), 0);
 	}
 	unlinkat(state->dir, STATE_ORIGINAL, AT_REMOVEDIR);
 	if (fsync(state->dir) == -1)

@@ -1,7 +1,6 @@
 /*
- * The state directory. It has a lock and files that are replaced atomically:
- * the peer's ID, the targets that the operator added, the exposed
- * addresses, password rotations, keys, the last neighbours, and IPAM's state.
+ * The state directory. It has a lock and the files of file_list.h, which are
+ * replaced atomically.
  * The functions that write wait for the disk, so once the event loop runs, only
  * a job (disk.h) may call them.
  */
@@ -53,10 +52,10 @@ int state_save_machine(
     const struct state *state, const uint8_t machine[STATE_MACHINE_LEN]);
 /*
  * Quarantines the files with this host's identity and addresses: moves them
- * into the directory "original", after renaming an earlier such directory.
- * Returns 0, or -1 with errno.
+ * into the directory "original", after renaming an earlier such directory by
+ * the saved peer ID. Returns 0, or -1 with errno.
  */
-int state_quarantine(const struct state *state);
+int state_quarantine(const struct state *state, uint64_t peer_id);
 bool state_has_quarantine(const struct state *state);
 /*
  * Gets random bytes that stay the same until the state is erased. Returns -1
@@ -71,13 +70,6 @@ int state_secret(const struct state *state, uint8_t *secret, size_t size);
  */
 int state_host_seed(const struct state *state, uint64_t peer_id,
     uint8_t seed[KX3_KEY_LEN], bool *lost);
-/* Opens the file with the keys of the peers. Returns NULL with errno. */
-FILE *state_open_hosts(const struct state *state);
-int state_save_hosts(const struct state *state, const char *text, size_t len);
-/* The same for the file with the latest evictions (keys/eviction.c). */
-FILE *state_open_evictions(const struct state *state);
-int state_save_evictions(
-    const struct state *state, const void *data, size_t len);
 
 /*
  * Loads the saved targets, one from each line, except for those that
@@ -157,6 +149,8 @@ size_t state_load_members(
 int state_save_members(
     const struct state *state, const struct state_member *members, size_t n);
 
+/* Opens the file for reading. Returns NULL with errno. */
+FILE *state_fopen(const struct state *state, enum state_file which);
 /*
  * Loads the file that a child process has saved, unparsed. The caller must free
  * it. Returns NULL with errno, which is ENOENT if no state was saved and EFBIG
@@ -180,7 +174,9 @@ int state_save_had_peers(const struct state *state);
  * file is still there.
  */
 int state_save_file(const struct state *state, enum state_file which,
-    const uint8_t *data, size_t len);
+    const void *data, size_t len);
+/* Succeeds also if there is no file. Returns 0, or -1 with errno. */
+int state_remove_file(const struct state *state, enum state_file which);
 /* Appends to an existing file. A failure may leave a part of the data in it. */
 int state_append_file(const struct state *state, enum state_file which,
     const uint8_t *data, size_t len);

@@ -19,15 +19,15 @@
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/state/state_internal.h"
 
-/* not files, but words in the file STATE_EXPOSED */
+/* not files, but words in the file STATE_FILE_EXPOSED */
 #define WORD_NO_MASQUERADE "no-masquerade"
 #define WORD_GATEWAY "gateway"
 #define WORD_FROM_IPAM "ipam"
 
-/* a line of STATE_MEMBERS: peer ID, blank, 64-bit time and newline, bytes */
+/* a line of "members": peer ID, blank, 64-bit time and newline, bytes */
 #define MEMBER_LINE_MAX 40
 
-/* The file STATE_HOST_KEY. In format 4 it ends before "check". */
+/* The file STATE_FILE_HOST_KEY. In format 4 it ends before "check". */
 struct host_key_file {
 	uint8_t peer_id[PEER_ID_LEN];
 	uint8_t seed[KX3_KEY_LEN];
@@ -38,7 +38,7 @@ struct host_key_file {
 uint64_t
 state_load_peer_id(const struct state *state)
 {
-	FILE *file = state_fopen(state, STATE_NAME);
+	FILE *file = state_fopen(state, STATE_FILE_NAME);
 	uint64_t peer_id = PEER_ID_UNKNOWN;
 	char line[64];
 
@@ -61,14 +61,14 @@ state_save_peer_id(const struct state *state, uint64_t peer_id)
 
 	peer_id_format(peer_id, text);
 	strlcat(text, "\n", sizeof(text));
-	return state_replace(state, STATE_NAME, text, strlen(text));
+	return state_save_file(state, STATE_FILE_NAME, text, strlen(text));
 }
 
 bool
 state_load_machine(
     const struct state *state, uint8_t machine[STATE_MACHINE_LEN])
 {
-	FILE *file = state_fopen(state, STATE_MACHINE);
+	FILE *file = state_fopen(state, STATE_FILE_MACHINE);
 	size_t len;
 
 	if (file == NULL)
@@ -87,13 +87,14 @@ state_save_machine(
 	if (state_load_machine(state, saved) &&
 	    memcmp(saved, machine, sizeof(saved)) == 0)
 		return 0;
-	return state_replace(state, STATE_MACHINE, machine, STATE_MACHINE_LEN);
+	return state_save_file(
+	    state, STATE_FILE_MACHINE, machine, STATE_MACHINE_LEN);
 }
 
 int
 state_secret(const struct state *state, uint8_t *secret, size_t size)
 {
-	FILE *file = state_fopen(state, STATE_SECRET);
+	FILE *file = state_fopen(state, STATE_FILE_SECRET);
 	size_t len = 0;
 
 	if (file != NULL) {
@@ -103,7 +104,7 @@ state_secret(const struct state *state, uint8_t *secret, size_t size)
 	if (len == size)
 		return 0;
 	randombytes_buf(secret, size);
-	return state_replace(state, STATE_SECRET, secret, size);
+	return state_save_file(state, STATE_FILE_SECRET, secret, size);
 }
 
 /* Returns true if "file", of which "len" bytes were read, is undamaged. */
@@ -129,7 +130,7 @@ host_key_create(
 	peer_id_put(peer_id, file->peer_id);
 	crypto_generichash(file->check, sizeof(file->check),
 	    (const uint8_t *)file, HOST_KEY_CHECKED_LEN, NULL, 0);
-	return state_replace(state, STATE_HOST_KEY, file, sizeof(*file));
+	return state_save_file(state, STATE_FILE_HOST_KEY, file, sizeof(*file));
 }
 
 /*
@@ -139,7 +140,8 @@ host_key_create(
 static bool
 host_key_is_expected(const struct state *state)
 {
-	return state_has(state, STATE_HOSTS) && !state_has_quarantine(state);
+	return state_has(state, STATE_FILE_HOSTS) &&
+	    !state_has_quarantine(state);
 }
 
 int
@@ -147,8 +149,8 @@ state_host_seed(const struct state *state, uint64_t peer_id,
     uint8_t seed[KX3_KEY_LEN], bool *lost)
 {
 	struct host_key_file file = {0};
-	const int fd = openat(
-	    state->dir, STATE_HOST_KEY, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	const int fd = openat(state->dir, file_list[STATE_FILE_HOST_KEY].name,
+	    O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	const bool exists = fd != -1;
 	const ssize_t len = exists ? read(fd, &file, sizeof(file)) : -1;
 	const bool unreadable = len == -1 && errno != ENOENT;
@@ -169,34 +171,10 @@ state_host_seed(const struct state *state, uint64_t peer_id,
 	return result;
 }
 
-FILE *
-state_open_hosts(const struct state *state)
-{
-	return state_fopen(state, STATE_HOSTS);
-}
-
-int
-state_save_hosts(const struct state *state, const char *text, size_t len)
-{
-	return state_replace(state, STATE_HOSTS, text, len);
-}
-
-FILE *
-state_open_evictions(const struct state *state)
-{
-	return state_fopen(state, STATE_EVICTIONS);
-}
-
-int
-state_save_evictions(const struct state *state, const void *data, size_t len)
-{
-	return state_replace(state, STATE_EVICTIONS, data, len);
-}
-
 size_t
 state_load_targets(const struct state *state, char ***targets)
 {
-	FILE *file = state_fopen(state, STATE_TARGETS);
+	FILE *file = state_fopen(state, STATE_FILE_TARGETS);
 	char line[CTL_TEXT_MAX], error[CONF_ERROR_MAX];
 	size_t n = 0;
 
@@ -232,7 +210,7 @@ state_save_targets(
 		fprintf(out, "%s\n", targets[i]);
 	if (fclose(out) == EOF)
 		return -1;
-	result = state_replace(state, STATE_TARGETS, bytes, len);
+	result = state_save_file(state, STATE_FILE_TARGETS, bytes, len);
 	free(bytes);
 	return result;
 }
@@ -269,7 +247,7 @@ size_t
 state_load_neighbours(const struct state *state, const char *key,
     struct endpoint *list, size_t max)
 {
-	FILE *file = state_fopen(state, STATE_NEIGHBOURS);
+	FILE *file = state_fopen(state, STATE_FILE_NEIGHBOURS);
 	size_t n = 0;
 
 	if (file == NULL)
@@ -283,9 +261,7 @@ state_load_neighbours(const struct state *state, const char *key,
 int
 state_remove_neighbours(const struct state *state)
 {
-	if (!state_has(state, STATE_NEIGHBOURS))
-		return 0;
-	return unlinkat(state->dir, STATE_NEIGHBOURS, 0);
+	return state_remove_file(state, STATE_FILE_NEIGHBOURS);
 }
 
 int
@@ -304,7 +280,7 @@ state_save_neighbours(const struct state *state, const char *key,
 		len += strlen(text + len);
 		text[len++] = '\n';
 	}
-	result = state_replace(state, STATE_NEIGHBOURS, text, len);
+	result = state_save_file(state, STATE_FILE_NEIGHBOURS, text, len);
 	free(text);
 	return result;
 }
@@ -340,8 +316,8 @@ int
 state_load_exposed(const struct state *state,
     struct ctl_expose exposed[CTL_EXPOSE_MAX], size_t *n)
 {
-	FILE *file = state_fopen(state, STATE_EXPOSED);
-	const bool subnets_only = state_has(state, STATE_SUBNETS_ONLY);
+	FILE *file = state_fopen(state, STATE_FILE_EXPOSED);
+	const bool subnets_only = state_has(state, STATE_FILE_SUBNETS_ONLY);
 	char line[CTL_TEXT_MAX];
 
 	*n = 0;
@@ -357,10 +333,10 @@ state_load_exposed(const struct state *state,
 static int
 save_subnets_only(const struct state *state, bool wanted)
 {
-	if (wanted == state_has(state, STATE_SUBNETS_ONLY))
+	if (wanted == state_has(state, STATE_FILE_SUBNETS_ONLY))
 		return 0;
-	return wanted ? state_replace(state, STATE_SUBNETS_ONLY, "", 0)
-		      : unlinkat(state->dir, STATE_SUBNETS_ONLY, 0);
+	return wanted ? state_save_file(state, STATE_FILE_SUBNETS_ONLY, "", 0)
+		      : state_remove_file(state, STATE_FILE_SUBNETS_ONLY);
 }
 
 int
@@ -384,13 +360,13 @@ state_save_exposed(
 	}
 	if (n > 0 && save_subnets_only(state, exposed[0].subnet_only) == -1)
 		return -1;
-	return state_replace(state, STATE_EXPOSED, text, strlen(text));
+	return state_save_file(state, STATE_FILE_EXPOSED, text, strlen(text));
 }
 
-static const char *
+static enum state_file
 state_rotation_file(bool hardened)
 {
-	return hardened ? STATE_ROTATION_HARDENED : STATE_ROTATION;
+	return hardened ? STATE_FILE_ROTATION_HARDENED : STATE_FILE_ROTATION;
 }
 
 static bool
@@ -442,7 +418,7 @@ state_save_rotation(const struct state *state, bool hardened,
 	snprintf(text, sizeof(text), "%s %llu %s %llu %d\n", id,
 	    (unsigned long long)record->generation, finished,
 	    (unsigned long long)record->finished_generation, record->finishing);
-	return state_replace(
+	return state_save_file(
 	    state, state_rotation_file(hardened), text, strlen(text));
 }
 
@@ -450,7 +426,7 @@ bool
 state_load_password_dates(
     const struct state *state, struct state_password_dates *dates)
 {
-	FILE *file = state_fopen(state, STATE_PASSWORD_DATES);
+	FILE *file = state_fopen(state, STATE_FILE_PASSWORD_DATES);
 	const bool complete =
 	    file != NULL && fread(dates, sizeof(*dates), 1, file) == 1;
 
@@ -465,14 +441,14 @@ int
 state_save_password_dates(
     const struct state *state, const struct state_password_dates *dates)
 {
-	return state_replace(
-	    state, STATE_PASSWORD_DATES, dates, sizeof(*dates));
+	return state_save_file(
+	    state, STATE_FILE_PASSWORD_DATES, dates, sizeof(*dates));
 }
 
 size_t
 state_load_members(const struct state *state, struct state_member *members)
 {
-	FILE *file = state_fopen(state, STATE_MEMBERS);
+	FILE *file = state_fopen(state, STATE_FILE_MEMBERS);
 	char name[PEER_ID_STRLEN];
 	long long last_peer_time;
 	size_t n = 0;
@@ -498,13 +474,13 @@ state_save_members(
 		len += (size_t)snprintf(text + len, sizeof(text) - len,
 		    "%s %lld\n", peer_id_format(members[i].peer_id, name),
 		    (long long)members[i].last_peer_time);
-	return state_replace(state, STATE_MEMBERS, text, len);
+	return state_save_file(state, STATE_FILE_MEMBERS, text, len);
 }
 
 void
 state_load_list_uid(const struct state *state, char *uid, size_t size)
 {
-	FILE *file = state_fopen(state, STATE_LIST);
+	FILE *file = state_fopen(state, STATE_FILE_LIST);
 
 	uid[0] = '\0';
 	if (file == NULL)
@@ -521,5 +497,5 @@ state_save_list_uid(const struct state *state, const char *uid)
 	char text[CTL_TEXT_MAX];
 
 	snprintf(text, sizeof(text), "%s\n", uid);
-	return state_replace(state, STATE_LIST, text, strlen(text));
+	return state_save_file(state, STATE_FILE_LIST, text, strlen(text));
 }

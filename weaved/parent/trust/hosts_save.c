@@ -52,7 +52,8 @@ hosts_save_write(struct disk_job *job)
 	errno = ENOMEM;
 	return saving.text == NULL
 	    ? -1
-	    : state_save_hosts(parent.state, saving.text, saving.len);
+	    : state_save_file(
+		  parent.state, STATE_FILE_HOSTS, saving.text, saving.len);
 }
 
 void

@@ -12,7 +12,7 @@
 void
 known_hosts_start(void)
 {
-	FILE *file = state_open_hosts(parent.state);
+	FILE *file = state_fopen(parent.state, STATE_FILE_HOSTS);
 
 	if (file == NULL && errno != ENOENT)
 		log_warn_errno("cannot read the keys of the peers");

@@ -184,25 +184,24 @@ TEST(directory_writable_by_others_is_refused)
  */
 TEST(erase_removes_every_file)
 {
-	static const char *const targets[] = {"10.1.2.3"};
-	static const struct rotation_saved record;
-	static const struct ctl_expose address = {.addr = 1, .len = 8};
 	struct state *state = open_state();
 	struct stat st;
 
-	ATF_REQUIRE(state_save_peer_id(state, 1) == 0);
-	ATF_REQUIRE(state_save_targets(state, targets, 1) == 0);
-	ATF_REQUIRE(state_save_exposed(state, &address, 1) == 0);
-	ATF_REQUIRE(state_save_rotation(state, false, &record) == 0);
-	ATF_REQUIRE(state_save_rotation(state, true, &record) == 0);
-	ATF_REQUIRE(state_save_list_uid(state, "1") == 0);
-	ATF_REQUIRE(state_save_file(
-			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
-	ATF_REQUIRE(state_quarantine_ipam(state) == 0);
-	ATF_REQUIRE(state_save_file(
-			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
+	for (enum state_file i = 0; i < STATE_FILES; i++)
+		if (i != STATE_FILE_LEFT)
+			ATF_REQUIRE_EQ(0, state_save_file(state, i, "x", 1));
+	ATF_REQUIRE_EQ(0, state_quarantine(state, 1));
 	state_erase(state, "a/b");
 	ATF_CHECK(stat("a/b", &st) == -1);
+}
+
+TEST(erase_leaves_the_mark_of_departure)
+{
+	struct state *state = open_state();
+
+	write_file("a/b/left", "");
+	ATF_CHECK_EQ(0, state_erase(state, "a/b"));
+	ATF_CHECK_EQ(0, access("a/b/left", F_OK));
 }
 
 /*
@@ -330,16 +329,16 @@ TEST(host_key_in_quarantine_is_not_lost)
 	bool lost;
 
 	ATF_REQUIRE_EQ(0, state_save_peer_id(state, 2));
-	ATF_REQUIRE_EQ(0, state_save_hosts(state, "\n", 1));
+	ATF_REQUIRE_EQ(0, state_save_file(state, STATE_FILE_HOSTS, "\n", 1));
 	ATF_REQUIRE_EQ(0, state_host_seed(state, 1, seed, &lost));
 	ATF_CHECK(lost);
-	ATF_REQUIRE_EQ(0, state_quarantine(state));
-	ATF_REQUIRE_EQ(0, state_save_hosts(state, "\n", 1));
+	ATF_REQUIRE_EQ(0, state_quarantine(state, 2));
+	ATF_REQUIRE_EQ(0, state_save_file(state, STATE_FILE_HOSTS, "\n", 1));
 	ATF_REQUIRE_EQ(0, state_host_seed(state, 2, seed, &lost));
 	ATF_CHECK(!lost);
 	/* A second quarantine keeps the first one under another name. */
 	ATF_REQUIRE_EQ(0, state_save_peer_id(state, 4));
-	ATF_CHECK_EQ(0, state_quarantine(state));
+	ATF_CHECK_EQ(0, state_quarantine(state, 4));
 	ATF_CHECK_EQ(0, access("a/b/original.000000000004/name", F_OK));
 }
 

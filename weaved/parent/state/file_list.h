@@ -1,0 +1,23 @@
+/* All files of the state directory. */
+#ifndef PARENT_STATE_FILE_LIST_H
+#define PARENT_STATE_FILE_LIST_H
+
+#include "weaved/parent/state/disk.h"
+#include "weaved/weaved.h"
+
+#define FILE_IDENTITY 0x01 /* a copied machine sets the file aside */
+#define FILE_APPENDS 0x02 /* its owner may append to it */
+#define FILE_STAYS 0x04 /* "weavectl leave" does not erase it */
+
+struct file_entry {
+	const char *name;
+	enum proc_id owner; /* the process that makes its contents */
+	enum disk_queue queue;
+	unsigned flags;
+	/* Returns true if the child loads it. NULL stands for always. */
+	bool (*wanted)(const struct settings *set);
+};
+
+extern const struct file_entry file_list[STATE_FILES];
+
+#endif
