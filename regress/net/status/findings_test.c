@@ -757,6 +757,10 @@ static const struct fault faults[] = {
     {"password_undone", CAUSE_PASSWORD_PREVIOUS, PAIR,
 	.change = we_undo_password},
     {"disk_full", CAUSE_IPAM_UNSAVED, ALONE, RANGE, .change = disk_is_full},
+    {"file_unsaved", CAUSE_STATE_UNSAVED, ALONE, RANGE,
+	.shell = {"mkdir state/next-boot.new && "
+	    "ip route add 10.32.0.128/25 dev u0",
+	    "rmdir state/next-boot.new && ip route del 10.32.0.128/25"}},
     {"range_full", CAUSE_RANGE_FULL, ALONE, "ipalloc-range=10.32.0.0/30",
 	.shell = {"ctl ip allocate x && ctl ip allocate y", "ctl ip release y"}},
     {"pods_wait", CAUSE_PODS_WAIT, ALONE, RANGE " ipalloc-init=consensus=2",

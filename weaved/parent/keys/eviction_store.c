@@ -7,15 +7,13 @@
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_message.h"
 #include "weaved/parent/keys/eviction_store.h"
+#include "weaved/parent/state/keep.h"
 
 /* The texts of EVICT, the latest first. Their file has the same form. */
 static struct kept {
 	uint8_t len[2]; /* big-endian; 0 if the entry is free */
 	uint8_t text[SESSION_PAYLOAD_MAX];
 } kept[EVICTIONS_KEPT];
-
-/* What the running save writes. */
-static struct kept saving[EVICTIONS_KEPT];
 
 static struct session_body
 stored_eviction(size_t index)
@@ -71,40 +69,15 @@ eviction_store_has(const struct session_body *body)
 	return false;
 }
 
-static bool
-begin_save(struct disk_job *job)
-{
-	memcpy(saving, kept, sizeof(saving));
-	return true;
-}
-
-static int
-write_evictions(struct disk_job *job)
-{
-	return state_save_file(
-	    parent.state, STATE_FILE_EVICTIONS, saving, sizeof(saving));
-}
-
-static void
-save_done(struct disk_job *job, int error)
-{
-	if (error != 0)
-		log_warn("cannot save the eviction for hosts that return: %s",
-		    strerror(error));
-}
-
 void
 eviction_store_add(const struct session_body *body)
 {
-	static struct disk_job job = {
-	    DISK_KEYS, begin_save, write_evictions, save_done};
-
 	if (eviction_store_has(body))
 		return;
 	memmove(kept + 1, kept, (EVICTIONS_KEPT - 1) * sizeof(*kept));
 	be16enc(kept->len, body->len);
 	memcpy(kept->text, body->payload, sizeof(kept->text));
-	disk_add(&job);
+	state_keep(parent.state, STATE_FILE_EVICTIONS, kept, sizeof(kept));
 }
 
 void

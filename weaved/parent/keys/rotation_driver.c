@@ -64,12 +64,6 @@ static struct {
 	bool step_finishes; /* change_here() has saved the intent to finish */
 } driver;
 
-/* The save of each rotation's record. */
-static struct record_save {
-	struct disk_job job;
-	struct rotation_saved latest, saving;
-} records[PASSWORD_KINDS];
-
 static void op_send(void *, uint64_t, const struct session_body *);
 static enum ctl_rotation_step op_step(void *);
 static const uint8_t *op_password(void *, size_t, size_t *);
@@ -197,39 +191,12 @@ op_may_finish(void *arg)
 	return keyring_may_finish(passwords_keyring(KIND(arg)));
 }
 
-static bool
-begin_record(struct disk_job *job)
-{
-	struct record_save *save = (struct record_save *)job;
-
-	save->saving = save->latest;
-	return true;
-}
-
-static int
-write_record(struct disk_job *job)
-{
-	const struct record_save *save = (struct record_save *)job;
-
-	return state_save_rotation(
-	    parent.state, save == &records[PASSWORD_HARDENED], &save->saving);
-}
-
-static void
-record_written(struct disk_job *job, int error)
-{
-	if (error != 0)
-		log_warn("cannot save the state of the mesh's password "
-			 "rotation: %s",
-		    strerror(error));
-}
-
 /* The record is on disk before the next step, which uses the same queue. */
 static void
 op_keep(void *arg, const struct rotation_saved *record)
 {
-	records[KIND(arg)].latest = *record;
-	disk_add(&records[KIND(arg)].job);
+	state_keep_rotation(
+	    parent.state, KIND(arg) == PASSWORD_HARDENED, record);
 }
 
 static void
@@ -277,8 +244,6 @@ rotation_driver_start(void)
 	struct rotation_saved record;
 
 	for (uintptr_t i = 0; i < PASSWORD_KINDS; i++) {
-		records[i].job = (struct disk_job){
-		    DISK_KEYS, begin_record, write_record, record_written};
 		state_load_rotation(
 		    parent.state, i == PASSWORD_HARDENED, &record);
 		driver.rotation[i] =

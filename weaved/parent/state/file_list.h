@@ -1,7 +1,8 @@
-/* All files of the state directory. */
+/* All files of the state directory. keep.h keeps them up to date. */
 #ifndef PARENT_STATE_FILE_LIST_H
 #define PARENT_STATE_FILE_LIST_H
 
+#include "common/cause.h"
 #include "weaved/parent/state/disk.h"
 #include "weaved/weaved.h"
 
@@ -16,6 +17,8 @@ struct file_entry {
 	unsigned flags;
 	/* Returns true if the child loads it. NULL stands for always. */
 	bool (*wanted)(const struct settings *set);
+	/* The finding while it is unsaved, if not CAUSE_STATE_UNSAVED. */
+	enum cause unsaved;
 };
 
 extern const struct file_entry file_list[STATE_FILES];

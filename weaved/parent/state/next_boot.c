@@ -5,18 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/log.h"
-#include "weaved/parent/state/disk.h"
+#include "weaved/parent/state/file_list.h"
+#include "weaved/parent/state/keep.h"
 #include "weaved/parent/state/next_boot.h"
-#include "weaved/parent/state/state_internal.h"
 
 #define LINE_SIZE (sizeof("route \n") + IPNET_STRLEN)
 
 static struct {
 	const struct state *state;
 	struct imsg_next_boot latest;
-	/* what is being saved */
-	char text[(1 + NEXT_BOOT_ROUTES_MAX) * LINE_SIZE];
 } file;
 
 static void
@@ -64,33 +61,19 @@ next_boot_guest_mtu(void)
 	return file.latest.guest_mtu;
 }
 
-static bool
-format_file(struct disk_job *job)
+static void
+keep_latest(void)
 {
+	char text[(1 + NEXT_BOOT_ROUTES_MAX) * LINE_SIZE];
 	char line[LINE_SIZE], subnet[IPNET_STRLEN];
 
-	snprintf(
-	    file.text, sizeof(file.text), "mtu %u\n", file.latest.guest_mtu);
+	snprintf(text, sizeof(text), "mtu %u\n", file.latest.guest_mtu);
 	for (size_t i = 0; i < file.latest.nroutes; i++) {
 		snprintf(line, sizeof(line), "route %s\n",
 		    ipnet_format(&file.latest.routes[i], subnet));
-		strlcat(file.text, line, sizeof(file.text));
+		strlcat(text, line, sizeof(text));
 	}
-	return true;
-}
-
-static int
-write_file(struct disk_job *job)
-{
-	return state_save_file(
-	    file.state, STATE_FILE_NEXT_BOOT, file.text, strlen(file.text));
-}
-
-static void
-file_written(struct disk_job *job, int error)
-{
-	if (error != 0)
-		log_warn("cannot save the file next-boot: %s", strerror(error));
+	state_keep(file.state, STATE_FILE_NEXT_BOOT, text, strlen(text));
 }
 
 static bool
@@ -109,14 +92,11 @@ is_valid(const struct imsg_next_boot *report)
 bool
 next_boot_update(const struct imsg_next_boot *report)
 {
-	static struct disk_job job = {
-	    DISK_RECORDS, format_file, write_file, file_written};
-
 	if (!is_valid(report))
 		return false;
 	if (memcmp(report, &file.latest, sizeof(*report)) != 0) {
 		file.latest = *report;
-		disk_add(&job);
+		keep_latest();
 	}
 	return true;
 }

@@ -1,8 +1,10 @@
 /*
  * The state directory. It has a lock and the files of file_list.h, which are
  * replaced atomically.
- * The functions that write wait for the disk, so once the event loop runs, only
- * a job (disk.h) may call them.
+ *
+ * The functions state_keep_*() return immediately (keep.h). The others that
+ * write wait for the disk, so once the event loop runs, only a job (disk.h) may
+ * call them.
  */
 #ifndef PARENT_STATE_STATE_H
 #define PARENT_STATE_STATE_H
@@ -112,7 +114,7 @@ int state_save_exposed(
  */
 void state_load_rotation(
     const struct state *state, bool hardened, struct rotation_saved *record);
-int state_save_rotation(const struct state *state, bool hardened,
+void state_keep_rotation(const struct state *state, bool hardened,
     const struct rotation_saved *record);
 
 /* When this host first used its last passwords (password_dates.c). */
@@ -129,7 +131,7 @@ struct state_password_dates {
 /* Returns false, and zeros, if there is no complete file. */
 bool state_load_password_dates(
     const struct state *state, struct state_password_dates *dates);
-int state_save_password_dates(
+void state_keep_password_dates(
     const struct state *state, const struct state_password_dates *dates);
 
 /*
@@ -146,7 +148,7 @@ struct state_member {
  */
 size_t state_load_members(
     const struct state *state, struct state_member *members);
-int state_save_members(
+void state_keep_members(
     const struct state *state, const struct state_member *members, size_t n);
 
 /* Opens the file for reading. Returns NULL with errno. */

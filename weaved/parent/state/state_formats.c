@@ -17,6 +17,7 @@
 #include "common/ctl.h"
 #include "common/ipnet.h"
 #include "weaved/parent/rotation/rotation.h"
+#include "weaved/parent/state/keep.h"
 #include "weaved/parent/state/state_internal.h"
 
 /* not files, but words in the file STATE_FILE_EXPOSED */
@@ -405,8 +406,8 @@ state_load_rotation(
 	fclose(file);
 }
 
-int
-state_save_rotation(const struct state *state, bool hardened,
+void
+state_keep_rotation(const struct state *state, bool hardened,
     const struct rotation_saved *record)
 {
 	char id[2 * SESSION_ROTATION_LEN + 1];
@@ -418,8 +419,7 @@ state_save_rotation(const struct state *state, bool hardened,
 	snprintf(text, sizeof(text), "%s %llu %s %llu %d\n", id,
 	    (unsigned long long)record->generation, finished,
 	    (unsigned long long)record->finished_generation, record->finishing);
-	return state_save_file(
-	    state, state_rotation_file(hardened), text, strlen(text));
+	state_keep(state, state_rotation_file(hardened), text, strlen(text));
 }
 
 bool
@@ -437,12 +437,11 @@ state_load_password_dates(
 	return complete;
 }
 
-int
-state_save_password_dates(
+void
+state_keep_password_dates(
     const struct state *state, const struct state_password_dates *dates)
 {
-	return state_save_file(
-	    state, STATE_FILE_PASSWORD_DATES, dates, sizeof(*dates));
+	state_keep(state, STATE_FILE_PASSWORD_DATES, dates, sizeof(*dates));
 }
 
 size_t
@@ -463,8 +462,8 @@ state_load_members(const struct state *state, struct state_member *members)
 	return n;
 }
 
-int
-state_save_members(
+void
+state_keep_members(
     const struct state *state, const struct state_member *members, size_t n)
 {
 	char text[ROTATION_PEERS_MAX * MEMBER_LINE_MAX], name[PEER_ID_STRLEN];
@@ -474,7 +473,7 @@ state_save_members(
 		len += (size_t)snprintf(text + len, sizeof(text) - len,
 		    "%s %lld\n", peer_id_format(members[i].peer_id, name),
 		    (long long)members[i].last_peer_time);
-	return state_save_file(state, STATE_FILE_MEMBERS, text, len);
+	state_keep(state, STATE_FILE_MEMBERS, text, len);
 }
 
 void

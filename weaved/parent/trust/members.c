@@ -87,12 +87,6 @@ static struct {
 	bool save_is_soon;
 } members;
 
-/* What the running save writes. */
-static struct {
-	struct state_member list[ROTATION_PEERS_MAX];
-	size_t n;
-} saving;
-
 static struct known *known_find_or_add(uint64_t);
 static void on_save_timer(evutil_socket_t, short, void *);
 
@@ -160,56 +154,28 @@ is_remembered(const struct known *known, time_t now)
 	    now - known->last_peer_time < REMEMBER_SECONDS;
 }
 
-/* Lists which peers were connected recently, and when each of them last was. */
-static bool
-begin_save(struct disk_job *job)
-{
-	const time_t now = time(NULL);
-
-	saving.n = 0;
-	for (size_t i = 0; i < members.nknown; i++) {
-		const struct known *known = &members.known[i];
-
-		if (is_remembered(known, now) && !known->left_until_return)
-			saving.list[saving.n++] = (struct state_member){
-			    known->peer_id, known->last_peer_time};
-	}
-	return true;
-}
-
-static int
-write_members(struct disk_job *job)
-{
-	return state_save_members(parent.state, saving.list, saving.n);
-}
-
-static void
-save_done(struct disk_job *job, int error)
-{
-	if (error != 0)
-		log_warn("cannot save the list of the mesh's peers: %s",
-		    strerror(error));
-}
-
 /*
- * Updates the peers' times, and saves them. If "trust_clock" is true, we trust
- * this host's clock. Then a time that lies in the future must be wrong, and the
- * present time replaces it.
+ * Updates the peers' times, and saves those of the peers that were connected
+ * recently. If "trust_clock" is true, we trust this host's clock. Then a time
+ * that lies in the future must be wrong, and the present time replaces it.
  */
 static void
 save_known(bool trust_clock)
 {
-	static struct disk_job job = {
-	    DISK_RECORDS, begin_save, write_members, save_done};
+	struct state_member list[ROTATION_PEERS_MAX];
 	const time_t now = time(NULL);
+	size_t n = 0;
 
 	for (size_t i = 0; i < members.nknown; i++) {
 		struct known *known = &members.known[i];
 
 		if (known->up || (trust_clock && known->last_peer_time > now))
 			known->last_peer_time = now;
+		if (is_remembered(known, now) && !known->left_until_return)
+			list[n++] = (struct state_member){
+			    known->peer_id, known->last_peer_time};
 	}
-	disk_add(&job);
+	state_keep_members(parent.state, list, n);
 }
 
 /* Trusts the clock only in the hourly save, not in one soon after a change. */

@@ -326,7 +326,7 @@ TEST(peers_from_before_restart_are_awaited)
 	    .peer_id = PEER + 1, .last_peer_time = time(NULL)};
 
 	setup();
-	ATF_REQUIRE_EQ(0, state_save_members(parent.state, &member, 1));
+	state_keep_members(parent.state, &member, 1);
 	rotation_driver_free();
 	rotation_driver_start();
 	notify(parent_handle_session_up, session);

@@ -139,8 +139,7 @@ TEST(members_are_kept)
 	for (size_t i = 0; i < ROTATION_PEERS_MAX; i++)
 		members[i] = (struct state_member){
 		    UINT64_C(0xfffffffff000) + i, 4000000000 + (time_t)i};
-	ATF_REQUIRE_EQ(
-	    0, state_save_members(state, members, ROTATION_PEERS_MAX));
+	state_keep_members(state, members, ROTATION_PEERS_MAX);
 	ATF_CHECK_EQ(ROTATION_PEERS_MAX, state_load_members(state, got));
 	ATF_CHECK(memcmp(members, got, sizeof(got)) == 0);
 	write_file("a/b/members",

@@ -94,7 +94,7 @@ TEST(absent_host_is_awaited_for_one_day)
 	    {NAME(2), time(NULL) - 86400}, {NAME(3), time(NULL) - 86000}};
 
 	setup();
-	ATF_REQUIRE_EQ(0, state_save_members(parent.state, saved, 2));
+	state_keep_members(parent.state, saved, 2);
 	members_free();
 	members_start();
 	ATF_CHECK(!members_has(NAME(2)) && members_has(NAME(3)));
@@ -109,8 +109,7 @@ TEST(hosts_that_are_long_gone_make_room_for_missing_ones)
 	for (uint64_t i = 0; i < ROTATION_PEERS_MAX; i++)
 		saved[i] =
 		    (struct state_member){NAME(100 + i), time(NULL) - 86400};
-	ATF_REQUIRE_EQ(
-	    0, state_save_members(parent.state, saved, ROTATION_PEERS_MAX));
+	state_keep_members(parent.state, saved, ROTATION_PEERS_MAX);
 	members_free();
 	members_start();
 	peer = join(2, 2);
