@@ -40,22 +40,6 @@ membership_load_range(const char *directory, struct membership_range *saved)
 	return true;
 }
 
-int
-membership_save_range(
-    const char *directory, const struct membership_range *used)
-{
-	char path[PATH_MAX], line[sizeof(*used) + 1];
-	struct membership_range saved;
-
-	membership_load_range(directory, &saved);
-	if (strcmp(saved.range, used->range) == 0 &&
-	    strcmp(saved.subnet, used->subnet) == 0)
-		return 0;
-	snprintf(line, sizeof(line), "%s %s\n", used->range, used->subnet);
-	return replace_path(
-	    path_of(directory, MEMBERSHIP_RANGE, path), line, strlen(line));
-}
-
 bool
 membership_has_ipam(const char *directory)
 {

@@ -27,9 +27,6 @@ struct membership_range {
 /* Returns false, with empty strings, if no range was saved. */
 bool membership_load_range(
     const char *directory, struct membership_range *saved);
-/* Writes the file only if it differs. Returns -1 with errno on failure. */
-int membership_save_range(
-    const char *directory, const struct membership_range *used);
 /* Returns true if IPAM has saved its state in the directory. */
 bool membership_has_ipam(const char *directory);
 /* Returns true if a daemon has saved its peer ID in the directory. */

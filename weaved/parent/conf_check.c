@@ -12,6 +12,7 @@
 #include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/state/keep.h"
 #include "weaved/parent/state/next_boot.h"
 
 bool
@@ -73,10 +74,12 @@ void
 parent_save_range(const struct conf *conf)
 {
 	const struct membership_range used = parent_range_of(&conf->set);
+	char line[sizeof(used) + 1];
 
-	if (conf->set.ipalloc_range.len != 0 &&
-	    membership_save_range(conf->state_directory, &used) == -1)
-		log_warn_errno("cannot save the range of addresses");
+	if (conf->set.ipalloc_range.len == 0)
+		return;
+	snprintf(line, sizeof(line), "%s %s\n", used.range, used.subnet);
+	state_keep(parent.state, STATE_FILE_IPALLOC, line, strlen(line));
 }
 
 /* Returns true if pods may get this address, in either family. */

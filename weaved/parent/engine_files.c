@@ -9,29 +9,6 @@
 static bool ipam_damage_reported; /* by the current engine */
 
 static int
-mark_restored(struct disk_job *job)
-{
-	return state_mark_restored(parent.state);
-}
-
-static int
-mark_had_peers(struct disk_job *job)
-{
-	return state_save_had_peers(parent.state);
-}
-
-static void
-mark_done(struct disk_job *job, int error)
-{
-	static struct log_problem problem;
-
-	if (error != 0)
-		log_problem(&problem, "cannot note that this host %s: %s",
-		    job->write == mark_restored ? "is restored" : "has peers",
-		    strerror(error));
-}
-
-static int
 quarantine_ipam(struct disk_job *job)
 {
 	return state_quarantine_ipam(parent.state);
@@ -55,15 +32,13 @@ quarantine_done(struct disk_job *job, int error)
 void
 files_setup_engine(struct spawn *engine)
 {
-	static struct disk_job restored = {
-	    DISK_IPAM, .write = mark_restored, .done = mark_done};
 	const struct settings *set = &parent.conf->set;
 
 	ipam_damage_reported = false;
 	if (set->ipalloc_range.len != 0) {
 		in_use_send(engine);
 		if (!settings_have_ranges(set))
-			disk_add(&restored);
+			state_keep_restored(parent.state);
 	}
 	files_load_all(engine, PROC_ENGINE);
 	if (settings_have_ranges(set))
@@ -73,10 +48,7 @@ files_setup_engine(struct spawn *engine)
 void
 files_handle_had_peers(void *engine, struct imsg *imsg)
 {
-	static struct disk_job job = {
-	    DISK_IPAM, .write = mark_had_peers, .done = mark_done};
-
-	disk_add(&job);
+	state_keep_had_peers(parent.state);
 }
 
 void

@@ -27,6 +27,7 @@
 #include "common/log.h"
 #include "common/net/netcheck.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/state/keep.h"
 
 struct list {
 	struct ctl_expose exposed[CTL_EXPOSE_MAX];
@@ -191,25 +192,25 @@ write_list(struct disk_job *job)
 }
 
 static void
-list_written(struct disk_job *job, int error)
+list_written(int error)
 {
-	if (error != 0) {
-		log_warn("cannot save the addresses of this host: %s",
-		    strerror(error));
+	if (error != 0)
 		return;
-	}
 	host.saved = host.saving;
 	host.has_file = true;
 }
 
-/* Saves the list if it has changed. */
-static void
-save_current(void)
-{
-	static struct disk_job job = {
-	    DISK_EXPOSED, begin_current, write_list, list_written};
+static void current_written(struct disk_job *, int);
 
-	disk_add(&job);
+/* Saves the list if it has changed. */
+static struct disk_job save_current = {
+    DISK_EXPOSED, begin_current, write_list, current_written};
+
+static void
+current_written(struct disk_job *job, int error)
+{
+	list_written(error);
+	keep_report(STATE_FILE_EXPOSED, error, &save_current);
 }
 
 static void
@@ -226,7 +227,7 @@ requested_written(struct disk_job *job, int error)
 {
 	const struct client_save *save = (struct client_save *)job;
 
-	list_written(job, error);
+	list_written(error);
 	if (error != 0)
 		refuse_unsaved(&save->request, error);
 	else if (!parent_forward_netcfg(&save->request))
@@ -255,7 +256,7 @@ answered_written(struct disk_job *job, int error)
 	const struct client_save *save = (struct client_save *)job;
 	const bool is_lost = error != 0 && save->answer.cause == CAUSE_NONE;
 
-	list_written(job, error);
+	current_written(job, error);
 	parent_answer_id(
 	    save->request.id, is_lost ? REASON(NOT_SAVED) : &save->answer);
 }
@@ -269,7 +270,7 @@ save_and_answer(const struct netcfg_request *request, const struct reason *why)
 	struct client_save *save = disk_job_new(&job, sizeof(*save));
 
 	if (save == NULL) {
-		save_current();
+		disk_add(&save_current);
 		parent_answer_id(request->id,
 		    why->cause == CAUSE_NONE ? REASON(NOT_SAVED) : why);
 		return;
@@ -450,7 +451,7 @@ void
 exposed_configured(void)
 {
 	host.adopt = false;
-	save_current();
+	disk_add(&save_current);
 	parent_watch_host(host.current.n > 0);
 	hide_lost();
 	expose_assigned();
@@ -505,7 +506,7 @@ exposed_answered(const struct netcfg_request *request, const struct reason *why)
 	if (request->id != 0)
 		save_and_answer(request, why);
 	else {
-		save_current();
+		disk_add(&save_current);
 		log_own_request(request, why);
 	}
 	if (done)

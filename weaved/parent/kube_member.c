@@ -17,10 +17,7 @@
 static struct {
 	bool member; /* this host is in the cluster's list of peers */
 	uint32_t nodes; /* see kubernetes_node_count() */
-	/* UID of the cluster's list of peers: reported, being saved, on disk */
-	char list_uid[KUBE_LIST_UID_MAX + 1];
-	char saving_uid[KUBE_LIST_UID_MAX + 1];
-	char saved_uid[KUBE_LIST_UID_MAX + 1];
+	char list_uid[KUBE_LIST_UID_MAX + 1]; /* as kube last reported it */
 } kube_state;
 
 bool
@@ -92,42 +89,11 @@ quarantine_done(struct disk_job *job, int error)
 	send_cleared();
 }
 
-static bool
-begin_uid(struct disk_job *job)
-{
-	strlcpy(kube_state.saving_uid, kube_state.list_uid,
-	    sizeof(kube_state.saving_uid));
-	return strcmp(kube_state.saving_uid, kube_state.saved_uid) != 0;
-}
-
-static int
-write_uid(struct disk_job *job)
-{
-	return state_save_list_uid(parent.state, kube_state.saving_uid);
-}
-
-static void
-uid_written(struct disk_job *job, int error)
-{
-	static struct log_limit limit;
-	uint32_t suppressed;
-
-	if (error == 0)
-		strlcpy(kube_state.saved_uid, kube_state.saving_uid,
-		    sizeof(kube_state.saved_uid));
-	else if (log_limit_pass(&limit, proc_now(), &suppressed))
-		log_warn(
-		    "cannot save the UID of the cluster's list of peers: %s",
-		    strerror(error));
-}
-
 void
 kubernetes_handle_member(struct imsg_kube_member *message)
 {
 	static struct disk_job quarantine = {
 	    DISK_IPAM, .write = quarantine_ipam, .done = quarantine_done};
-	static struct disk_job uid = {
-	    DISK_IPAM, begin_uid, write_uid, uid_written};
 
 	message->list[sizeof(message->list) - 1] = '\0';
 	if (strspn(message->list, "0123456789abcdefABCDEF-") !=
@@ -142,9 +108,10 @@ kubernetes_handle_member(struct imsg_kube_member *message)
 	}
 	kube_state.nodes = message->nodes;
 	kube_state.member = true;
+	if (strcmp(kube_state.list_uid, message->list) != 0)
+		state_keep_list_uid(parent.state, message->list);
 	strlcpy(
 	    kube_state.list_uid, message->list, sizeof(kube_state.list_uid));
-	disk_add(&uid);
 }
 
 /*

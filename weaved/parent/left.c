@@ -8,12 +8,11 @@
 #include "common/log.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/state/keep.h"
 
 static struct finding_slot slot;
 /* the mark existed at the start, and the next neighbour is to remove it */
 static bool marked;
-/* a copy for remove_mark(), because a reload frees the configuration */
-static char directory[PATH_MAX];
 
 /*
  * Returns true if this host was set up by "init" or "join", as the password's
@@ -35,7 +34,8 @@ has_lost_state(const struct passwords_read *read)
 void
 left_start(const struct passwords_read *read)
 {
-	strlcpy(directory, parent.conf->state_directory, sizeof(directory));
+	const char *directory = parent.conf->state_directory;
+
 	if (has_lost_state(read) && membership_mark_lost(directory) == -1)
 		log_warn_errno(
 		    "cannot record that this host has lost its state");
@@ -56,21 +56,12 @@ left_needs_mark(void)
 		membership_has_saved_hosts(parent.conf->state_directory));
 }
 
-static int
-remove_mark(struct disk_job *job)
-{
-	membership_unmark_left(directory);
-	return 0;
-}
-
 void
 left_clear_mark(void)
 {
-	static struct disk_job job = {DISK_RECORDS, .write = remove_mark};
-
 	if (!marked)
 		return;
 	marked = false;
-	disk_add(&job);
+	state_keep_absent(parent.state, STATE_FILE_LEFT);
 	finding_set(&slot, REASON(NONE));
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/state/keep.h"
 
 const char *
 parent_peers_hash(char key[STATE_KEY_STRLEN])
@@ -33,17 +34,9 @@ parent_redial(const struct endpoint *list, size_t n)
 	}
 }
 
-static int
-remove_neighbours(struct disk_job *job)
-{
-	return state_remove_neighbours(parent.state);
-}
-
 void
 parent_send_peers(void)
 {
-	static struct disk_job removal = {
-	    DISK_RECORDS, .write = remove_neighbours};
 	struct endpoint previous[NEIGHBOURS_MAX];
 	char peers_hash[STATE_KEY_STRLEN];
 	struct target *target;
@@ -52,7 +45,7 @@ parent_send_peers(void)
 	parent_redial(parent.neighbours, parent.nneighbours);
 	nprevious = state_load_neighbours(parent.state,
 	    parent_peers_hash(peers_hash), previous, NEIGHBOURS_MAX);
-	disk_add(&removal);
+	state_keep_absent(parent.state, STATE_FILE_NEIGHBOURS);
 	if (nprevious > 0)
 		parent.nprevious = nprevious;
 	parent_redial(previous, nprevious);
@@ -60,39 +53,11 @@ parent_send_peers(void)
 		parent_send_target(target);
 }
 
-struct neighbours_save {
-	struct disk_job job;
-	char peers_hash[STATE_KEY_STRLEN];
-	struct endpoint list[NEIGHBOURS_MAX];
-	size_t n;
-};
-
-static int
-write_neighbours(struct disk_job *job)
-{
-	const struct neighbours_save *save = (struct neighbours_save *)job;
-
-	return state_save_neighbours(
-	    parent.state, save->peers_hash, save->list, save->n);
-}
-
-static void
-neighbours_written(struct disk_job *job, int error)
-{
-	if (error != 0)
-		log_warn("cannot save the addresses of the connected peers: %s",
-		    strerror(error));
-}
-
 void
 parent_save_neighbours(void)
 {
-	static struct neighbours_save save;
+	char peers_hash[STATE_KEY_STRLEN];
 
-	save.job = (struct disk_job){DISK_RECORDS, .write = write_neighbours,
-	    .done = neighbours_written};
-	parent_peers_hash(save.peers_hash);
-	save.n = parent.nneighbours;
-	memcpy(save.list, parent.neighbours, save.n * sizeof(save.list[0]));
-	disk_add(&save.job);
+	state_keep_neighbours(parent.state, parent_peers_hash(peers_hash),
+	    parent.neighbours, parent.nneighbours);
 }

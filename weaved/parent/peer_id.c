@@ -11,6 +11,7 @@
 
 #include "common/log.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/state/keep.h"
 
 /* Identifies the hardware or the virtual machine. Only root can read it. */
 #define PRODUCT_UUID "/sys/class/dmi/id/product_uuid"
@@ -18,9 +19,6 @@
 /* bits in the first byte of a MAC address */
 #define MAC_MULTICAST 0x01
 #define MAC_LOCAL 0x02
-
-static bool name_is_saved;
-static int machine_error; /* of write_name(), for the second of its files */
 
 /*
  * Hashes the machine's UUID, in lower case: older kernels print it in upper
@@ -83,44 +81,15 @@ parent_warn_quarantine(void)
 	finding_set(&slot, &why);
 }
 
-static int
-write_name(struct disk_job *job)
+static void
+keep_identity(void)
 {
 	uint8_t machine[STATE_MACHINE_LEN];
 
-	if (parent.peer_id != state_load_peer_id(parent.state) &&
-	    state_save_peer_id(parent.state, parent.peer_id) == -1)
-		return -1;
-	if (hash_machine_uuid(machine) &&
-	    state_save_machine(parent.state, machine) == -1)
-		machine_error = errno;
-	return 0;
-}
-
-static void
-name_written(struct disk_job *job, int error)
-{
-	static struct log_problem problem;
-
-	name_is_saved = error == 0;
-	if (error != 0)
-		log_problem(
-		    &problem, "cannot save the peer name: %s", strerror(error));
-	else if (machine_error != 0)
-		log_problem(&problem,
-		    "cannot save a hash of %s, by which weaved recognises "
-		    "copies of this machine: %s",
-		    PRODUCT_UUID, strerror(machine_error));
-}
-
-void
-parent_save_peer_id(void)
-{
-	static struct disk_job job = {
-	    DISK_RECORDS, .write = write_name, .done = name_written};
-
-	if (!name_is_saved)
-		disk_add(&job);
+	state_keep_peer_id(parent.state, parent.peer_id);
+	if (hash_machine_uuid(machine))
+		state_keep(
+		    parent.state, STATE_FILE_MACHINE, machine, sizeof(machine));
 }
 
 /*
@@ -162,7 +131,7 @@ parent_choose_peer_id(char error[CONF_ERROR_MAX])
 		return false;
 	}
 	parent_warn_quarantine();
-	parent_save_peer_id();
+	keep_identity();
 	log_info("Our name is %s(%s)", peer_id_format(parent.peer_id, text),
 	    parent.conf->set.nickname);
 	return true;

@@ -17,7 +17,6 @@
 
 #include "common/log.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/trust/own_key.h"
 
 #define PROC_SYS "/proc/sys/"
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"
@@ -230,9 +229,6 @@ poll_host(evutil_socket_t fd, short what, void *arg)
 	detect_legacy();
 	if (parent.engine_started)
 		parent_warn_stale(false);
-	/* The disk may have been full at the first start. */
-	parent_save_peer_id();
-	own_key_retry();
 	warn_if_read_only();
 	warn_if_not_forwarding();
 	warn_of_firewall();

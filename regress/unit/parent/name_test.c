@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include "regress/unit/parent/state/gate_fixture.h"
+#include "weaved/parent/state/keep.h"
 
 #define SAVED 0x020000000001
 #define BRIDGE 0x020000000002
@@ -66,17 +67,16 @@ TEST(copied_machine_never_uses_the_saved_id)
 	ATF_CHECK(found(CAUSE_STATE_QUARANTINED));
 }
 
-TEST(failed_save_is_logged_once_and_repeated)
+TEST(failed_save_is_a_finding_and_is_repeated)
 {
 	open_state();
 	sync_error = EIO;
 	choose(BRIDGE);
-	ATF_CHECK(logged("cannot save the peer name"));
-	parent_save_peer_id();
+	ATF_CHECK(found(CAUSE_STATE_UNSAVED));
 	sync_error = 0;
-	parent_save_peer_id();
+	keep_retry();
 	ATF_CHECK_EQ(BRIDGE, state_load_peer_id(parent.state));
-	ATF_CHECK(!logged("cannot save"));
+	ATF_CHECK(!found(CAUSE_STATE_UNSAVED));
 }
 
 TEST(copied_machine_does_not_start_beside_the_files_of_the_original)

@@ -14,11 +14,6 @@
 #include "weaved/parent/state/disk.h"
 #include "weaved/parent/state/state.h"
 
-/*
- * maximum number of neighbours that are remembered for the next engine process
- */
-#define NEIGHBOURS_MAX 1024
-
 struct parent {
 	const struct parent_options *options;
 	struct event_base *base;

@@ -300,26 +300,6 @@ state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 }
 
 int
-state_mark_restored(const struct state *state)
-{
-	struct imsg_conf conf;
-
-	state_describe_ipam(state, &conf);
-	return conf.copied && conf.had_peers && state_has_ipam(state)
-	    ? state_save_file(state, STATE_FILE_RESTORED, "", 0)
-	    : 0;
-}
-
-int
-state_save_had_peers(const struct state *state)
-{
-	state_remove_file(state, STATE_FILE_RESTORED);
-	return state_has(state, STATE_FILE_HAD_PEERS)
-	    ? 0
-	    : state_save_file(state, STATE_FILE_HAD_PEERS, "", 0);
-}
-
-int
 state_save_file(const struct state *state, enum state_file which,
     const void *data, size_t len)
 {

@@ -21,6 +21,7 @@
 #include "weaved/weaved.h"
 
 #define STATE_MACHINE_LEN 32
+#define NEIGHBOURS_MAX 1024 /* remembered for the next engine or daemon */
 
 struct state;
 struct rotation_saved;
@@ -42,16 +43,14 @@ void state_unlock(const struct state *state);
 bool state_is_read_only(const struct state *state);
 /* Returns PEER_ID_UNKNOWN if no name was saved. */
 uint64_t state_load_peer_id(const struct state *state);
-int state_save_peer_id(const struct state *state, uint64_t peer_id);
+void state_keep_peer_id(const struct state *state, uint64_t peer_id);
 /*
- * Load and save a hash that identifies the machine to which the saved peer name
- * belongs. state_load_machine() returns false if there is no hash, as in
- * format 1, or on a machine without a UUID.
+ * Loads a hash that identifies the machine to which the saved peer name
+ * belongs. Returns false if there is no hash, as in format 1, or on a machine
+ * without a UUID.
  */
 bool state_load_machine(
     const struct state *state, uint8_t machine[STATE_MACHINE_LEN]);
-int state_save_machine(
-    const struct state *state, const uint8_t machine[STATE_MACHINE_LEN]);
 /*
  * Quarantines the files with this host's identity and addresses: moves them
  * into the directory "original", after renaming an earlier such directory by
@@ -94,9 +93,9 @@ int state_save_targets(
 #define STATE_KEY_STRLEN 33 /* 32 letters or digits, and NUL */
 size_t state_load_neighbours(const struct state *state, const char *key,
     struct endpoint *list, size_t max);
-int state_save_neighbours(const struct state *state, const char *key,
+/* Takes at most NEIGHBOURS_MAX. */
+void state_keep_neighbours(const struct state *state, const char *key,
     const struct endpoint *list, size_t n);
-int state_remove_neighbours(const struct state *state);
 
 /*
  * Loads the exposed addresses of the host, at most CTL_EXPOSE_MAX, and sets *n
@@ -165,12 +164,11 @@ bool state_has_ipam(const struct state *state);
 void state_describe_ipam(const struct state *state, struct imsg_conf *conf);
 /*
  * If IPAM's file was restored from a backup, creates a marker file, because the
- * next save erases the evidence. state_save_had_peers() removes the marker.
- * Returns 0, or -1 with errno.
+ * next save erases the evidence. state_keep_had_peers() removes the marker.
  */
-int state_mark_restored(const struct state *state);
-/* Records that this host has had peers. Returns 0, or -1 with errno. */
-int state_save_had_peers(const struct state *state);
+void state_keep_restored(const struct state *state);
+/* Records that this host has had peers. */
+void state_keep_had_peers(const struct state *state);
 /*
  * Returns 0 when the state is on disk, or -1 with errno; in that case, the old
  * file is still there.
@@ -185,10 +183,9 @@ int state_append_file(const struct state *state, enum state_file which,
 /*
  * Load and save the UID of the Kubernetes peer list in which this host was last
  * seen. The UID is empty if this host has never been in such a list.
- * state_save_list_uid() returns 0, or -1 with errno.
  */
 void state_load_list_uid(const struct state *state, char *uid, size_t size);
-int state_save_list_uid(const struct state *state, const char *uid);
+void state_keep_list_uid(const struct state *state, const char *uid);
 /* Renames the file with IPAM's state to ipam.damaged. */
 int state_quarantine_ipam(const struct state *state);
 

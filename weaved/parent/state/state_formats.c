@@ -55,14 +55,14 @@ state_load_peer_id(const struct state *state)
 	return peer_id;
 }
 
-int
-state_save_peer_id(const struct state *state, uint64_t peer_id)
+void
+state_keep_peer_id(const struct state *state, uint64_t peer_id)
 {
 	char text[PEER_ID_STRLEN + 1];
 
 	peer_id_format(peer_id, text);
 	strlcat(text, "\n", sizeof(text));
-	return state_save_file(state, STATE_FILE_NAME, text, strlen(text));
+	state_keep(state, STATE_FILE_NAME, text, strlen(text));
 }
 
 bool
@@ -77,19 +77,6 @@ state_load_machine(
 	len = fread(machine, 1, STATE_MACHINE_LEN, file);
 	fclose(file);
 	return len == STATE_MACHINE_LEN;
-}
-
-int
-state_save_machine(
-    const struct state *state, const uint8_t machine[STATE_MACHINE_LEN])
-{
-	uint8_t saved[STATE_MACHINE_LEN];
-
-	if (state_load_machine(state, saved) &&
-	    memcmp(saved, machine, sizeof(saved)) == 0)
-		return 0;
-	return state_save_file(
-	    state, STATE_FILE_MACHINE, machine, STATE_MACHINE_LEN);
 }
 
 int
@@ -259,31 +246,19 @@ state_load_neighbours(const struct state *state, const char *key,
 	return n;
 }
 
-int
-state_remove_neighbours(const struct state *state)
-{
-	return state_remove_file(state, STATE_FILE_NEIGHBOURS);
-}
-
-int
-state_save_neighbours(const struct state *state, const char *key,
+void
+state_keep_neighbours(const struct state *state, const char *key,
     const struct endpoint *list, size_t n)
 {
-	size_t size = STATE_KEY_STRLEN + n * ENDPOINT_STRLEN + 1, len;
-	char *text = malloc(size);
-	int result;
+	char text[STATE_KEY_STRLEN + NEIGHBOURS_MAX * ENDPOINT_STRLEN + 1];
+	size_t len = (size_t)snprintf(text, sizeof(text), "%s\n", key);
 
-	if (text == NULL)
-		return -1;
-	len = (size_t)snprintf(text, size, "%s\n", key);
 	for (size_t i = 0; i < n; i++) {
 		endpoint_format(list[i], text + len);
 		len += strlen(text + len);
 		text[len++] = '\n';
 	}
-	result = state_save_file(state, STATE_FILE_NEIGHBOURS, text, len);
-	free(text);
-	return result;
+	state_keep(state, STATE_FILE_NEIGHBOURS, text, len);
 }
 
 /*
@@ -490,11 +465,28 @@ state_load_list_uid(const struct state *state, char *uid, size_t size)
 	fclose(file);
 }
 
-int
-state_save_list_uid(const struct state *state, const char *uid)
+void
+state_keep_list_uid(const struct state *state, const char *uid)
 {
 	char text[CTL_TEXT_MAX];
 
 	snprintf(text, sizeof(text), "%s\n", uid);
-	return state_save_file(state, STATE_FILE_LIST, text, strlen(text));
+	state_keep(state, STATE_FILE_LIST, text, strlen(text));
+}
+
+void
+state_keep_restored(const struct state *state)
+{
+	struct imsg_conf conf;
+
+	state_describe_ipam(state, &conf);
+	if (conf.copied && conf.had_peers && state_has_ipam(state))
+		state_keep(state, STATE_FILE_RESTORED, "", 0);
+}
+
+void
+state_keep_had_peers(const struct state *state)
+{
+	state_keep_absent(state, STATE_FILE_RESTORED);
+	state_keep(state, STATE_FILE_HAD_PEERS, "", 0);
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/log.h"
+#include "weaved/parent/state/keep.h"
 #include "weaved/parent/trust/hosts_file.h"
 #include "weaved/parent/trust/hosts_save.h"
 #include "weaved/parent/trust/hosts_table.h"
@@ -21,6 +21,12 @@ static struct {
 	char *text;
 	size_t len;
 } saving;
+
+static bool begin_save(struct disk_job *);
+
+/* A job of its own, because a snapshot could bring back a forgotten key. */
+static struct disk_job save_job = {
+    DISK_KEYS, begin_save, hosts_save_write, hosts_save_done};
 
 void
 hosts_save_prepare(const struct ctl_host *leaving)
@@ -59,14 +65,10 @@ hosts_save_write(struct disk_job *job)
 void
 hosts_save_done(struct disk_job *job, int error)
 {
-	static struct log_problem problem;
-
-	if (error != 0) {
+	if (error != 0)
 		known_hosts.changed = true;
-		log_problem(&problem, "cannot save the keys of the peers: %s",
-		    strerror(error));
-	} else if (saving.text != NULL)
-		log_solved(&problem);
+	if (error != 0 || saving.text != NULL)
+		keep_report(STATE_FILE_HOSTS, error, &save_job);
 	free(saving.text);
 	saving.text = NULL;
 }
@@ -74,11 +76,8 @@ hosts_save_done(struct disk_job *job, int error)
 void
 hosts_save(void)
 {
-	static struct disk_job job = {
-	    DISK_KEYS, begin_save, hosts_save_write, hosts_save_done};
-
 	hosts_table_follow_clock();
-	disk_add(&job);
+	disk_add(&save_job);
 }
 
 static void

@@ -19,7 +19,6 @@
 #include <time.h>
 
 #include "common/vis.h"
-#include "common/log.h"
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/trust/hosts_table.h"
 #include "weaved/parent/trust/members.h"

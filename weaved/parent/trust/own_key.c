@@ -5,6 +5,7 @@
 #include "common/finding.h"
 #include "common/log.h"
 #include "weaved/parent/core/context.h"
+#include "weaved/parent/state/keep.h"
 #include "weaved/parent/trust/own_key.h"
 
 /* What write_own_key() finds or makes; state_host_seed() explains "lost". */
@@ -34,6 +35,7 @@ use_own_key(struct disk_job *job, int error)
 	static struct log_problem problem;
 	char text[CTL_HOST_KEY_STRLEN];
 
+	keep_report(STATE_FILE_HOST_KEY, error, job);
 	if (error != 0)
 		log_problem(&problem,
 		    "this host has no key, because it cannot keep one: %s",
@@ -50,24 +52,17 @@ use_own_key(struct disk_job *job, int error)
 }
 
 void
-own_key_retry(void)
+own_key_start(void)
 {
 	static struct disk_job job = {
 	    DISK_KEYS, lacks_own_key, write_own_key, use_own_key};
-
-	disk_add(&job);
-}
-
-void
-own_key_start(void)
-{
 	static struct finding_slot new_key;
 	char text[PEER_ID_STRLEN];
 	struct reason warning = {0};
 
 	/* No thread runs yet, so the key is there when this call returns. */
 	own_key.in_use = false;
-	own_key_retry();
+	disk_add(&job);
 	if (own_key.lost)
 		reason_set(&warning, CAUSE_OWN_KEY_LOST,
 		    peer_id_format(parent.peer_id, text));

@@ -2,9 +2,7 @@
 #ifndef PARENT_TRUST_OWN_KEY_H
 #define PARENT_TRUST_OWN_KEY_H
 
-/* Loads or makes the key. No thread may run yet. */
+/* Loads the key, or makes one once that can be saved. No thread may run yet. */
 void own_key_start(void);
-/* Makes our key, if a full disk has prevented that so far. */
-void own_key_retry(void);
 
 #endif

@@ -231,7 +231,7 @@ TEST(repeated_removal_keeps_new_state)
 	struct imsg imsg = {.hdr.id = STATE_FILE_IPAM};
 
 	parent.conf->set.ipalloc_range.len = 12;
-	ATF_REQUIRE_EQ(0, state_save_list_uid(parent.state, "abc"));
+	state_keep_list_uid(parent.state, "abc");
 	kubernetes_handle_member(&message);
 	ATF_CHECK(access("state/ipam.damaged", F_OK) == 0);
 	files_setup_engine(spawn);
@@ -274,7 +274,7 @@ TEST(repeated_removal_is_bounded)
 	struct spawn *spawn = engine();
 
 	parent.conf->set.ipalloc_range.len = 12;
-	ATF_REQUIRE_EQ(0, state_save_list_uid(parent.state, "abc"));
+	state_keep_list_uid(parent.state, "abc");
 	for (int i = 0; i < FLOOD; i++)
 		kubernetes_handle_member(&message);
 	ATF_CHECK_EQ(1, lines);

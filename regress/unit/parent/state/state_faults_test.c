@@ -62,26 +62,12 @@ TEST(failed_save_leaves_the_old_file_or_none)
 	ATF_CHECK(!atf_utils_file_exists("state/flows.new"));
 }
 
-TEST(hash_of_the_machine_is_written_only_if_it_has_changed)
-{
-	uint8_t machine[STATE_MACHINE_LEN] = {1}, saved[STATE_MACHINE_LEN];
-
-	setup();
-	ATF_CHECK(!state_load_machine(state, saved));
-	ATF_CHECK_EQ(0, state_save_machine(state, machine));
-	machine[0] = 2;
-	ATF_CHECK_EQ(0, state_save_machine(state, machine));
-	ATF_CHECK(state_load_machine(state, saved) && saved[0] == 2);
-	sync_countdown = 1;
-	ATF_CHECK_EQ(0, state_save_machine(state, machine));
-}
-
 TEST(erasure_counts_only_when_it_is_on_disk)
 {
 	char uid[KUBE_LIST_UID_MAX] = "x";
 
 	setup();
-	ATF_REQUIRE_EQ(0, state_save_list_uid(state, "abc"));
+	state_keep_list_uid(state, "abc");
 	sync_countdown = 1;
 	ATF_CHECK_ERRNO(EIO, state_erase(state, "state") == -1);
 	state_load_list_uid(state, uid, sizeof(uid));

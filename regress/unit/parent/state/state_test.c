@@ -10,7 +10,7 @@
 
 #include "regress/lib/test.h"
 #include "weaved/parent/rotation/rotation.h"
-#include "weaved/parent/state/state.h"
+#include "weaved/parent/state/keep.h"
 
 static struct state *opened; /* stays open until the process ends */
 
@@ -40,9 +40,9 @@ TEST(peer_name_is_saved_privately)
 	struct stat st;
 
 	ATF_CHECK_EQ(state_load_peer_id(state), PEER_ID_UNKNOWN);
-	ATF_REQUIRE(state_save_peer_id(state, 0x020304050607) == 0);
+	state_keep_peer_id(state, 0x020304050607);
 	ATF_CHECK_EQ(state_load_peer_id(state), 0x020304050607);
-	ATF_REQUIRE(state_save_peer_id(state, 0x020304050608) == 0);
+	state_keep_peer_id(state, 0x020304050608);
 	ATF_CHECK_EQ(state_load_peer_id(state), 0x020304050608);
 	ATF_REQUIRE(stat("a/b", &st) == 0);
 	ATF_CHECK_EQ(st.st_mode & 07777, 0700);
@@ -93,18 +93,18 @@ TEST(saved_neighbours_are_read_until_removed_or_old)
 	struct state *state = open_state();
 
 	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", list, 3));
-	ATF_REQUIRE(state_save_neighbours(state, "key", list, 2) == 0);
+	state_keep_neighbours(state, "key", list, 2);
 	memset(list, 0, sizeof(list));
 	ATF_REQUIRE_EQ(2, state_load_neighbours(state, "key", list, 3));
 	ATF_CHECK(endpoint_equal(
 	    list[0], (struct endpoint){IPADDR4(0x0a000001), 6783}));
 	ATF_CHECK(endpoint_equal(
 	    list[1], (struct endpoint){IPADDR4(0xffffffff), 65535}));
-	ATF_CHECK_EQ(0, state_remove_neighbours(state));
+	state_keep_absent(state, STATE_FILE_NEIGHBOURS);
 	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", list, 3));
-	ATF_REQUIRE(state_save_neighbours(state, "other", list, 2) == 0);
+	state_keep_neighbours(state, "other", list, 2);
 	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", list, 3));
-	ATF_REQUIRE(state_save_neighbours(state, "key", list, 2) == 0);
+	state_keep_neighbours(state, "key", list, 2);
 	ATF_REQUIRE(utimensat(AT_FDCWD, "a/b/neighbours", old, 0) == 0);
 	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", list, 3));
 	write_file(
@@ -212,7 +212,7 @@ TEST(erase_leaves_the_files_of_others)
 	struct state *state = open_state();
 
 	write_file("a/b/other", "");
-	ATF_REQUIRE(state_save_peer_id(state, 1) == 0);
+	state_keep_peer_id(state, 1);
 	ATF_CHECK_EQ(0, state_erase(state, "a/b"));
 	ATF_CHECK_EQ(PEER_ID_UNKNOWN, state_load_peer_id(state));
 	ATF_REQUIRE(unlink("a/b/other") == 0);
@@ -254,7 +254,8 @@ TEST(only_an_older_mtime_shows_a_restore)
 	struct imsg_conf conf;
 	struct statx st;
 
-	ATF_REQUIRE(state != NULL && state_save_had_peers(state) == 0);
+	ATF_REQUIRE(state != NULL);
+	state_keep_had_peers(state);
 	write_file("s/ipam", "ring");
 	ATF_REQUIRE(statx(AT_FDCWD, "s/ipam", 0, STATX_BTIME, &st) == 0);
 	while (
@@ -266,12 +267,12 @@ TEST(only_an_older_mtime_shows_a_restore)
 
 	/* The mark outlives a save, until a peer has answered. */
 	ATF_REQUIRE(system("touch -d '-1 hour' s/ipam") == 0);
-	ATF_REQUIRE(state_mark_restored(state) == 0);
+	state_keep_restored(state);
 	ATF_REQUIRE(state_save_file(
 			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
 	state_describe_ipam(state, &conf);
 	ATF_CHECK(conf.copied);
-	ATF_REQUIRE(state_save_had_peers(state) == 0);
+	state_keep_had_peers(state);
 	state_describe_ipam(state, &conf);
 	ATF_CHECK(!conf.copied);
 }
@@ -316,7 +317,7 @@ TEST(neighbours_from_the_future_are_ignored)
 	struct endpoint neighbour = {IPADDR4(0x0a000001), 6783};
 	struct state *state = open_state();
 
-	ATF_REQUIRE(state_save_neighbours(state, "key", &neighbour, 1) == 0);
+	state_keep_neighbours(state, "key", &neighbour, 1);
 	ATF_REQUIRE(utimensat(AT_FDCWD, "a/b/neighbours", later, 0) == 0);
 	ATF_CHECK_EQ(0, state_load_neighbours(state, "key", &neighbour, 1));
 }
@@ -327,7 +328,7 @@ TEST(host_key_in_quarantine_is_not_lost)
 	uint8_t seed[KX3_KEY_LEN];
 	bool lost;
 
-	ATF_REQUIRE_EQ(0, state_save_peer_id(state, 2));
+	state_keep_peer_id(state, 2);
 	ATF_REQUIRE_EQ(0, state_save_file(state, STATE_FILE_HOSTS, "\n", 1));
 	ATF_REQUIRE_EQ(0, state_host_seed(state, 1, seed, &lost));
 	ATF_CHECK(lost);
@@ -336,7 +337,7 @@ TEST(host_key_in_quarantine_is_not_lost)
 	ATF_REQUIRE_EQ(0, state_host_seed(state, 2, seed, &lost));
 	ATF_CHECK(!lost);
 	/* A second quarantine keeps the first one under another name. */
-	ATF_REQUIRE_EQ(0, state_save_peer_id(state, 4));
+	state_keep_peer_id(state, 4);
 	ATF_CHECK_EQ(0, state_quarantine(state, 4));
 	ATF_CHECK_EQ(0, access("a/b/original.000000000004/name", F_OK));
 }
