@@ -1,8 +1,7 @@
 /*
  * host_ranges_update() starts the timer, which runs save_if_changed(). That
  * does not wait for the previous save, because the table takes effect as soon
- * as the parent has it. If a save fails, on_file_saved() has it repeated after
- * RETRY_MS.
+ * as the parent has it. The parent repeats a failed write itself.
  */
 #include <sodium.h>
 #include <stdio.h>
@@ -15,8 +14,6 @@
 #include "weaved/privsep/child.h"
 #include "weaved/shared/policy.h"
 
-#define RETRY_MS 5000
-
 static struct {
 	const struct nodes *nodes; /* NULL without the setting */
 	void (*reconcile)(void);
@@ -24,9 +21,7 @@ static struct {
 	/* "PEER-ID HOST-KEY", for our annotation */
 	char identity[NODE_HOST_SIZE];
 	uint64_t peer_id; /* our peer ID */
-	char *text; /* table last sent to the parent, unless saving it failed */
-	bool parent_answered; /* at least one save has succeeded or failed */
-	struct reason unsaved; /* why the last save failed, or CAUSE_NONE */
+	char *text; /* table last sent to the parent, or NULL */
 } table;
 
 static void save_if_changed(evutil_socket_t, short, void *);
@@ -35,21 +30,6 @@ static void save_if_changed(evutil_socket_t, short, void *);
 static void
 on_file_loaded(struct evbuffer *file)
 {
-}
-
-static void
-on_file_saved(const char *error)
-{
-	table.parent_answered = true;
-	reason_set(&table.unsaved, CAUSE_NONE);
-	if (error != NULL) {
-		reason_set(&table.unsaved, CAUSE_RANGES_UNSAVED, error);
-		free(table.text);
-		table.text = NULL;
-		if (!evtimer_pending(table.timer, NULL))
-			event_after(table.timer, RETRY_MS);
-	}
-	table.reconcile();
 }
 
 void
@@ -66,7 +46,7 @@ host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
 	    peer_id_format(conf->peer_id, name),
 	    sodium_bin2base64(key, sizeof(key), conf->host_key,
 		CTL_HOST_KEY_LEN, sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
-	child_on_file(STATE_FILE_RANGES, on_file_loaded, on_file_saved);
+	child_on_file(STATE_FILE_RANGES, on_file_loaded, NULL);
 }
 
 const char *
@@ -139,6 +119,7 @@ write_node(const struct node_info *node, const char *detail, void *out)
 static void
 save_if_changed(evutil_socket_t fd, short what, void *arg)
 {
+	const bool is_first = table.text == NULL;
 	char *text = NULL;
 	size_t len;
 	FILE *out;
@@ -149,10 +130,12 @@ save_if_changed(evutil_socket_t fd, short what, void *arg)
 		nodes_each(table.nodes, write_node, out);
 	if (out == NULL || fclose(out) == EOF)
 		fatalx("no memory for host-ranges");
-	if (table.text == NULL || strcmp(table.text, text) != 0)
+	if (is_first || strcmp(table.text, text) != 0)
 		child_save(STATE_FILE_RANGES, (const uint8_t *)text, len);
 	free(table.text);
 	table.text = text;
+	if (is_first)
+		table.reconcile();
 }
 
 /* The timer coalesces the changes of one iteration of the event loop. */
@@ -166,11 +149,5 @@ host_ranges_update(void)
 bool
 host_ranges_pending(void)
 {
-	return table.nodes != NULL && !table.parent_answered;
-}
-
-void
-host_ranges_warn(struct reason *why)
-{
-	*why = table.unsaved;
+	return table.nodes != NULL && table.text == NULL;
 }

@@ -10,7 +10,7 @@
 #include "weaved/kube/core/nodes.h"
 #include "weaved/weaved.h"
 
-/* reconcile() is called after each answer of the parent. */
+/* reconcile() is called when host_ranges_pending() has become false. */
 void host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
     void (*reconcile)(void));
 /* Returns the value for our annotation, which is empty without that setting. */
@@ -18,10 +18,9 @@ const char *host_ranges_identity(void);
 /* Call this when the nodes have changed. */
 void host_ranges_update(void);
 /*
- * Returns true until the engine has received the first table from this process.
+ * Returns true until the first table is sent. The parent passes it to the
+ * engine before it handles any later message.
  */
 bool host_ranges_pending(void);
-/* Sets *why if the table could not be saved. */
-void host_ranges_warn(struct reason *why);
 
 #endif

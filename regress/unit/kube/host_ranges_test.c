@@ -22,6 +22,12 @@ FAKE(void, child_save, enum state_file which, const uint8_t *data, size_t len)
 	snprintf(saved, sizeof(saved), "%.*s", (int)len, (const char *)data);
 }
 
+static void
+reconcile(void)
+{
+	ATF_CHECK(saved[0] != '\0' && !host_ranges_pending());
+}
+
 TEST(invalid_annotation_leaves_range_without_owner)
 {
 	static const char *const annotations[] = {"00:00:00:00:00:02 " KEY,
@@ -41,7 +47,8 @@ TEST(invalid_annotation_leaves_range_without_owner)
 		nodes_put(nodes, &info);
 	}
 	nodes_end(nodes);
-	host_ranges_start(&conf, nodes, NULL);
+	host_ranges_start(&conf, nodes, reconcile);
+	ATF_CHECK(host_ranges_pending());
 	host_ranges_update();
 	event_base_loop(base, EVLOOP_ONCE);
 	ATF_CHECK_STREQ(

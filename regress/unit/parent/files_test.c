@@ -4,6 +4,7 @@
 #include "weaved/parent/core/files.h"
 #include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/state/file_list.h"
+#include "weaved/parent/state/keep.h"
 
 static void
 notify(uint32_t type, enum state_file which, const char *data, size_t len)
@@ -81,13 +82,57 @@ TEST(child_is_notified_of_a_save_that_fails_or_is_too_large)
 	sync_error = EIO;
 	save(STATE_FILE_NAMES, "a");
 	ATF_CHECK_EQ(EIO, answer(STATE_FILE_NAMES));
-	save(STATE_FILE_RANGES, "a");
-	ATF_CHECK_EQ(EIO, answer(STATE_FILE_RANGES));
 	for (size_t i = 0; i < STATE_FILE_MAX / IMSG_DATA_MAX; i++)
 		notify(IMSG_FILE_PART, STATE_FILE_NAMES, part, sizeof(part));
 	ATF_CHECK_EQ(0, take(&killed));
 	notify(IMSG_FILE_PART, STATE_FILE_NAMES, part, sizeof(part));
 	ATF_CHECK_EQ(1, take(&killed));
+}
+
+/* The client derives the finding about IPAM's file from the engine's status. */
+TEST(each_file_is_named_while_unsaved_and_then_written)
+{
+	setup();
+	for (enum state_file i = 0; i < STATE_FILES; i++) {
+		const struct file_entry *entry = &file_list[i];
+
+		if (entry->owner == PROC_PARENT)
+			continue;
+		sync_error = ENOSPC;
+		save(i, entry->name);
+		ATF_REQUIRE(disk_finish());
+		ATF_CHECK_EQ(i != STATE_FILE_IPAM, findings());
+		if (entry->unsaved == CAUSE_NONE)
+			CHECK_HAS(
+			    finding_detail(CAUSE_STATE_UNSAVED), entry->name);
+		else
+			ATF_CHECK(
+			    i == STATE_FILE_IPAM || found(entry->unsaved));
+		sync_error = 0;
+		if (i == STATE_FILE_RANGES)
+			keep_retry();
+		else {
+			ATF_CHECK_EQ(ENOSPC, answer(i));
+			save(i, entry->name);
+			ATF_CHECK_EQ(0, answer(i));
+		}
+		ATF_REQUIRE(disk_finish());
+		ATF_CHECK_EQ(0, findings());
+		ATF_CHECK(atf_utils_compare_file(
+		    DETAIL("state/%s", entry->name), entry->name));
+	}
+}
+
+TEST(finding_ends_with_the_child_that_had_the_contents)
+{
+	setup();
+	sync_error = ENOSPC;
+	save(STATE_FILE_FLOWS, "a");
+	save(STATE_FILE_RANGES, "a");
+	ATF_REQUIRE(disk_finish());
+	ATF_CHECK_EQ(2, findings());
+	files_child_gone(parent.procs[PROC_KUBE]);
+	ATF_CHECK(found(CAUSE_RANGES_UNSAVED) && findings() == 1);
 }
 
 TEST(addresses_of_pods_wait_for_no_other_file)
@@ -106,7 +151,8 @@ TEST(addresses_of_pods_wait_for_no_other_file)
 		save(STATE_FILE_IPAM, "b");
 		ATF_CHECK_EQ(0, answer(STATE_FILE_IPAM));
 		held = NULL;
-		ATF_CHECK_EQ(0, answer(i));
+		ATF_REQUIRE(disk_finish());
+		take(&sent[IMSG_FILE_SAVED]);
 	}
 }
 

@@ -6,6 +6,9 @@
  *    files_handle()   collects the parts; IMSG_FILE_END sets "complete"
  *    begin_save()     when the file's turn has come (disk.h), takes the data
  *    save_done()      sends the owner IMSG_FILE_SAVED
+ *
+ * After a failure the owner repeats the save. The host ranges get no answer,
+ * because they stay with the parent; see host_ranges.c.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -17,6 +20,7 @@
 #include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/core/context.h"
 #include "weaved/parent/state/file_list.h"
+#include "weaved/parent/state/keep.h"
 
 static struct file {
 	struct spawn *owner;
@@ -86,6 +90,8 @@ files_child_gone(const struct spawn *child)
 		files[i] = (struct file){0};
 		saves[i].owner = NULL;
 		disk_cancel(&saves[i].job);
+		if (i != STATE_FILE_RANGES)
+			keep_report(i, 0, NULL);
 	}
 }
 
@@ -148,28 +154,11 @@ begin_save(struct disk_job *job)
 	return !file->discard;
 }
 
-/* Saves a copy, because the next ranges may replace those in force. */
-static bool
-begin_ranges(struct disk_job *job)
-{
-	struct save *save = (struct save *)job;
-	const uint8_t *text = host_ranges_text(&save->len);
-
-	save->owner = files[STATE_FILE_RANGES].owner;
-	if (save->len > 0 && (save->data = malloc(save->len)) != NULL)
-		memcpy(save->data, text, save->len);
-	return true;
-}
-
 static int
 write_save(struct disk_job *job)
 {
 	const struct save *save = (struct save *)job;
 
-	if (save->data == NULL && save->len > 0) {
-		errno = ENOMEM;
-		return -1;
-	}
 	if (save->append)
 		return state_append_file(
 		    parent.state, save->which, save->data, save->len);
@@ -187,6 +176,7 @@ save_done(struct disk_job *job, int error)
 	save->data = NULL;
 	if (save->owner == NULL)
 		return;
+	keep_report(save->which, error, NULL);
 	files[save->which].complete = false;
 	spawn_send(save->owner, IMSG_FILE_SAVED, save->which, -1, &message,
 	    sizeof(message));
@@ -196,20 +186,24 @@ static void
 queue_save(enum state_file which)
 {
 	struct disk_job *job = &saves[which].job;
-	uint8_t *data;
-	size_t len;
 
 	saves[which].which = which;
 	job->queue = file_list[which].queue;
-	job->begin = which == STATE_FILE_RANGES ? begin_ranges : begin_save;
+	job->begin = begin_save;
 	job->write = write_save;
 	job->done = save_done;
-	if (which == STATE_FILE_RANGES) {
-		data = take_data(&files[which], &len);
-		host_ranges_set(data, len);
-	} else
-		files[which].complete = true;
+	files[which].complete = true;
 	disk_add(job);
+}
+
+static void
+take_ranges(struct file *file)
+{
+	size_t len;
+	uint8_t *data = take_data(file, &len);
+
+	host_ranges_set(data, len);
+	state_keep(parent.state, STATE_FILE_RANGES, data, len);
 }
 
 /*
@@ -227,6 +221,8 @@ files_handle(void *child, struct imsg *imsg)
 		file->append = true;
 	else if (imsg->hdr.type == IMSG_FILE_PART)
 		add_part(file, imsg);
+	else if (imsg->hdr.id == STATE_FILE_RANGES)
+		take_ranges(file);
 	else
 		queue_save(imsg->hdr.id);
 }

@@ -23,7 +23,10 @@
 void files_load(struct spawn *child, enum state_file which);
 /* Does that with each file that file_list.h gives to this kind of process. */
 void files_load_all(struct spawn *child, enum proc_id proc);
-/* Drops the child's waiting saves, so that its successor gets no answer. */
+/*
+ * Drops the child's waiting saves, so that its successor gets no answer, and
+ * the findings about those that it can no longer repeat.
+ */
 void files_child_gone(const struct spawn *child);
 /* Silently discards saves of this file until the next files_load(). */
 void files_discard(enum state_file which);

@@ -3,8 +3,7 @@
  * (host_ranges_set()). That text comes from the file that host-ranges names,
  * which is read at the start and at each reload, or from kube, which saves it
  * as STATE_FILE_RANGES. Traffic depends on that text, so it takes effect before
- * it is saved, and kube may send the next one at any time. One answer can then
- * stand for several texts.
+ * it is saved, and kube may send the next one at any time.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -141,13 +140,6 @@ host_ranges_differ(void)
 	    (len > 0 && memcmp(text, ranges.data, len) != 0);
 	free(text);
 	return differs;
-}
-
-const uint8_t *
-host_ranges_text(size_t *len)
-{
-	*len = ranges.len;
-	return ranges.data;
 }
 
 void

@@ -7,7 +7,6 @@
 /* Takes over the data, and sends it to the engine. */
 void host_ranges_set(uint8_t *data, size_t len);
 void host_ranges_send_again(void);
-const uint8_t *host_ranges_text(size_t *len);
 /*
  * Reads the host-ranges file at startup. Unlike in a reload, a bad line then
  * affects only the host that it names.
