@@ -11,7 +11,7 @@
 #include "common/log.h"
 #include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/host_ranges.h"
-#include "weaved/privsep/child.h"
+#include "weaved/privsep/child_files.h"
 #include "weaved/shared/policy.h"
 
 static struct {

@@ -6,7 +6,7 @@
 #include "common/log.h"
 #include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/metrics_clients.h"
-#include "weaved/privsep/child.h"
+#include "weaved/privsep/child_files.h"
 
 #define ADDRESSES (NODE_ADDRS_MAX + 1) /* of one node */
 #define SAVE_PAUSE_MS 1000 /* between two saves */

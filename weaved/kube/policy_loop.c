@@ -34,8 +34,7 @@
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/refusals.h"
 #include "weaved/kube/policy_loop.h"
-#include "weaved/kube/saved/saved_answers.h"
-#include "weaved/kube/saved/saved_refusals.h"
+#include "weaved/kube/saved/saved.h"
 #include "weaved/kube/tier_definition.h"
 #include "weaved/privsep/child.h"
 
@@ -156,8 +155,7 @@ policies_init(void (*warn)(struct reason *, struct reason *))
 	policies.timer = timer_new(child_base(), policies_timer, NULL);
 	netcfgpipe_init(&netcfgpipe_ops);
 	recorder_init(&policies.service, policies_reconcile);
-	saved_answers_init();
-	saved_refusals_init();
+	saved_init();
 }
 
 void

@@ -1,4 +1,3 @@
-#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/uio.h>
 
@@ -30,15 +29,6 @@ static struct {
 	char last_error[LOG_LINE_MAX];
 	struct imsg_conf conf;
 	void (*at_conf)(const struct imsg_conf *);
-	struct child_file {
-		/*
-		 * collects the file while it is loaded; then NULL, unless
-		 * "saved" is NULL, because such a file may come again
-		 */
-		struct evbuffer *parts;
-		void (*loaded)(struct evbuffer *);
-		void (*saved)(const char *);
-	} files[STATE_FILES];
 } child;
 
 static const char *const names[PROC_MAX] = {
@@ -202,51 +192,6 @@ void
 child_send_item(uint32_t type, const void *item, size_t len)
 {
 	pipe_send_item(child.pipe, type, item, len);
-}
-
-void
-child_on_file(enum state_file which, void (*loaded)(struct evbuffer *),
-    void (*saved)(const char *))
-{
-	child.files[which] = (struct child_file){evbuffer_new(), loaded, saved};
-	if (child.files[which].parts == NULL)
-		fatalx("out of memory");
-}
-
-/*
- * Handles IMSG_FILE_PART and IMSG_FILE_END while a file is loaded, and
- * IMSG_FILE_SAVED afterwards.
- */
-void
-child_handle_file(void *arg, struct imsg *imsg)
-{
-	const struct imsg_file_saved *answer = imsg->data;
-	struct child_file *file = &child.files[imsg->hdr.id % STATE_FILES];
-	const bool is_save_result = imsg->hdr.type == IMSG_FILE_SAVED;
-	const bool is_loaded = file->parts == NULL;
-
-	/* IMSG_FILE_SAVED must come after loading, and the others before. */
-	if (file->loaded == NULL || is_save_result != is_loaded)
-		fatal_bug("the parent process sent an unexpected file");
-	if (is_save_result)
-		file->saved(
-		    answer->error == 0 ? NULL : strerror((int)answer->error));
-	else if (imsg->hdr.type == IMSG_FILE_END) {
-		file->loaded(file->parts);
-		evbuffer_free(file->parts);
-		/* A file that this child never saves may be sent again. */
-		file->parts = file->saved == NULL ? evbuffer_new() : NULL;
-	} else if (evbuffer_add(file->parts, imsg->data, imsg->len) == -1)
-		fatalx("out of memory");
-}
-
-void
-child_save(enum state_file which, const uint8_t *data, size_t len)
-{
-	for (size_t at = 0; at < len; at += IMSG_DATA_MAX)
-		child_send(IMSG_FILE_PART, which, data + at,
-		    MIN(len - at, IMSG_DATA_MAX));
-	child_send(IMSG_FILE_END, which, NULL, 0);
 }
 
 void

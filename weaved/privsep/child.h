@@ -19,13 +19,6 @@
 	    DISPATCH_EMPTY(IMSG_PING, child_handle_ping),           \
 	    DISPATCH(IMSG_LOG_LEVEL, struct imsg_log_level, child_log_level)
 
-/* The entries of a child for which the parent keeps files. */
-#define CHILD_FILES_DISPATCH                                          \
-	{IMSG_FILE_PART, 1, IMSG_DATA_MAX, false, child_handle_file}, \
-	    DISPATCH_EMPTY(IMSG_FILE_END, child_handle_file),         \
-	    DISPATCH(                                                 \
-		IMSG_FILE_SAVED, struct imsg_file_saved, child_handle_file)
-
 /*
  * Initialises libraries, event base, logging and the pipe to the parent. The
  * array "table" lists the messages that the parent may send; "arg" is passed to
@@ -94,18 +87,8 @@ void child_publish(uint32_t type, const void *data, size_t len);
  */
 void child_protocol_error(enum proc_id proc);
 
-/*
- * Sets the functions for one of this child's files. loaded() is called once,
- * with an empty buffer if there is no file. saved() gets NULL, or the reason
- * why child_save() has failed.
- */
-void child_on_file(enum state_file which, void (*loaded)(struct evbuffer *file),
-    void (*saved)(const char *error));
-/* Asks the parent to save a file. Wait for saved() before you save it again. */
-void child_save(enum state_file which, const uint8_t *data, size_t len);
-
 dispatch_handler child_start, child_configure, child_handle_ping,
-    child_log_level, child_handle_file;
+    child_log_level;
 
 const char *proc_name(enum proc_id proc);
 /* Returns the time of CLOCK_MONOTONIC, ms. */

@@ -5,6 +5,7 @@
 
 #include "regress/unit/child_fixture.h"
 #include "weaved/kube/host_ranges.h"
+#include "weaved/privsep/child_files.h"
 
 #define KEY "EAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 #define ZERO "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"

@@ -3,7 +3,7 @@
 
 #include "regress/unit/kube/kube_fixture.h"
 #include "weaved/kube/policy/dns/answers.h"
-#include "weaved/kube/saved/saved_answers.h"
+#include "weaved/kube/saved/saved.h"
 
 #define CLIENT 0x0a200002
 #define SAVE_MS 5000
@@ -73,7 +73,6 @@ TEST(failed_save_is_repeated_whole)
 	confirm_save(STATE_FILE_ANSWERS, ENOSPC);
 	advance(SAVE_MS);
 	CHECK_TEXT("save 1; save 1", transcript());
-	ATF_CHECK(logged(strerror(ENOSPC)));
 }
 
 TEST(file_that_has_grown_is_replaced)

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "regress/unit/process_fixture.h"
+#include "weaved/privsep/child_files.h"
 
 static bool is_loaded;
 static const char *save_error = "";

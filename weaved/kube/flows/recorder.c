@@ -31,7 +31,7 @@
 #include "weaved/kube/flows/replicas.h"
 #include "weaved/kube/flows/trail.h"
 #include "weaved/kube/policy/pod_watch.h"
-#include "weaved/privsep/child.h"
+#include "weaved/privsep/child_files.h"
 
 #define READ_MS 10000 /* interval for reading the kernel's table */
 #define STARTUP_MS 200 /* replaces READ_MS until the pods are known */
