@@ -9,7 +9,6 @@
 #include "weaved/privsep/child_files.h"
 
 #define ADDRESSES (NODE_ADDRS_MAX + 1) /* of one node */
-#define SAVE_PAUSE_MS 1000 /* between two saves */
 
 _Static_assert(POLICY_NODES_MAX >= ADDRESSES * NODES_MAX, "room for all nodes");
 
@@ -21,10 +20,7 @@ struct addresses {
 static struct {
 	bool changed; /* the nodes have changed since "last" was made */
 	bool is_loaded; /* the file has come from the parent */
-	bool is_saving; /* a save, or the pause after it, goes on */
-	bool needs_save; /* "last" differs from the file */
 	struct addresses last; /* "list" is NULL while no node is known */
-	struct event *pause;
 } clients;
 
 static void
@@ -54,52 +50,24 @@ update_list(const struct nodes *nodes)
 	    (all.n > 0 &&
 		memcmp(all.list, clients.last.list,
 		    all.n * sizeof(*all.list)) != 0))
-		clients.needs_save = true;
+		child_file_changed(STATE_FILE_NODES);
 	free(clients.last.list);
 	clients.last = all;
 }
 
-static void
-save_if_needed(void)
+static bool
+print_file(FILE *out, uint64_t since)
 {
-	char *text = NULL, addr[IPADDR_STRLEN];
-	size_t len;
-	FILE *out;
+	char addr[IPADDR_STRLEN];
 
-	if (!clients.needs_save || clients.is_saving)
-		return;
-	out = open_memstream(&text, &len);
-	for (size_t i = 0; out != NULL && i < clients.last.n; i++)
+	for (size_t i = 0; i < clients.last.n; i++)
 		fprintf(out, "%s\n", ipaddr_format(clients.last.list[i], addr));
-	if (out == NULL || fclose(out) == EOF)
-		fatalx("no memory for the nodes' addresses");
-	child_save(STATE_FILE_NODES, (const uint8_t *)text, len);
-	free(text);
-	clients.needs_save = false;
-	clients.is_saving = true;
-}
-
-static void
-save_next(evutil_socket_t fd, short what, void *arg)
-{
-	clients.is_saving = false;
-	save_if_needed();
-}
-
-static void
-on_file_saved(const char *error)
-{
-	if (error != NULL) {
-		log_rarely(LOGLEVEL_WARNING,
-		    "cannot save the nodes' addresses: %s", error);
-		clients.needs_save = true;
-	}
-	event_after(clients.pause, SAVE_PAUSE_MS);
+	return true;
 }
 
 /* Skips malformed lines. */
 static void
-on_file_loaded(struct evbuffer *file)
+parse_file(struct evbuffer *file)
 {
 	struct addresses *all = &clients.last;
 	struct ipaddr addr, *kept;
@@ -118,8 +86,10 @@ on_file_loaded(struct evbuffer *file)
 void
 metrics_clients_init(void)
 {
-	clients.pause = timer_new(child_base(), save_next, NULL);
-	child_on_file(STATE_FILE_NODES, on_file_loaded, on_file_saved);
+	static const struct file_format format = {
+	    parse_file, print_file, .interval = 1000};
+
+	child_keep_file(STATE_FILE_NODES, &format);
 }
 
 void
@@ -136,7 +106,6 @@ metrics_clients_send(const struct nodes *nodes)
 	if (clients.changed && nodes_listed(nodes)) {
 		update_list(nodes);
 		clients.changed = false;
-		save_if_needed();
 	}
 	if (clients.last.list != NULL && child_settings()->metrics.port != 0)
 		netcfgpipe_publish(POLICY_CLIENTS, clients.last.list,

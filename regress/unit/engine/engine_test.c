@@ -248,9 +248,8 @@ TEST(address_book_is_saved_one_at_a_time_and_again_after_a_failure)
 	confirm_save(STATE_FILE_ADDRBOOK, 0);
 	ATF_CHECK_EQ(1, saves_after(2000));
 	confirm_save(STATE_FILE_ADDRBOOK, ENOSPC);
-	ATF_CHECK(logged(strerror(ENOSPC)));
-	ATF_CHECK_EQ(0, saves_after(5000));
-	ATF_CHECK_EQ(1, saves_after(6000));
+	ATF_CHECK_EQ(0, saves_after(STATE_RETRY_MS - 1000));
+	ATF_CHECK_EQ(1, saves_after(2000));
 	confirm_save(STATE_FILE_ADDRBOOK, 0);
 	ATF_CHECK_EQ(0, saves_after(60000));
 }
