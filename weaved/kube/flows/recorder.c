@@ -1,7 +1,7 @@
 /*
  * Nothing runs until the enforcer exists and the parent has sent the saved
- * file. From then on, tick() applies the setting, polls netcfg, and saves when
- * due.
+ * file. From then on, tick() applies the setting, polls netcfg, and schedules a
+ * save.
  *
  * A poll: poll_netcfg() sets "polling", take_log() records each batch of
  * connections, and take_log_end() clears "polling" and answers the queries.
@@ -10,10 +10,6 @@
  * it as "polled", and the end of that poll answers it, so that the answer has
  * the latest connections. The file of a dry run first arrives in parts, which
  * take_part() collects in "upload"; the last part turns it into a query.
- *
- * A save: save() sets "saving", and on_save_done() clears it. A save appends
- * to the file while "may_append" is set. A new record or a failed save clears
- * that flag, so that the next save replaces the file.
  */
 #include <sys/param.h>
 
@@ -39,7 +35,7 @@
  * Interval for saving the record. A restart of weaved loses nothing, because
  * the kernel remembers each connection for a minute.
  */
-#define SAVE_SECONDS 30
+#define SAVE_MS 30000
 #define STEP_SECONDS 10 /* smaller changes of the wall clock are ignored */
 #define QUERIES_MAX 4
 /* Backlog of the pipe to control above which we send no bulk data. */
@@ -67,11 +63,7 @@ static struct {
 	bool connected; /* netcfg is connected */
 	bool polling; /* netcfg's answer is pending */
 	bool stop_sent; /* this netcfg has been sent POLICY_FLOW_LOG_STOP */
-	bool saving; /* the parent has not confirmed the last write yet */
-	int64_t saved_at;
 	int64_t booted; /* time of the boot by the wall clock */
-	bool may_append; /* the file has all that we have sent */
-	struct log_problem unsaved;
 	struct query queries[QUERIES_MAX];
 	size_t nqueries;
 	/* the dry run's file that a client is sending in parts */
@@ -82,7 +74,7 @@ static struct {
 } recorder;
 
 static void on_file_loaded(struct evbuffer *);
-static void on_save_done(const char *);
+static bool print_file(FILE *, uint64_t);
 static replicas_send send_to_node;
 static void tick(evutil_socket_t, short, void *);
 static void answer(struct query *, const char *);
@@ -92,10 +84,14 @@ static void answer_polled(void);
 void
 recorder_init(struct pipe *const *control, void (*reconcile)(void))
 {
+	/* replicas_save() decides when the file is replaced. */
+	static const struct file_format format = {on_file_loaded, print_file,
+	    .interval = SAVE_MS, .appended_max = SIZE_MAX};
+
 	recorder.reconcile = reconcile;
 	recorder.control = control;
 	recorder.timer = timer_new(child_base(), tick, NULL);
-	child_on_file(STATE_FILE_FLOWS, on_file_loaded, on_save_done);
+	child_keep_file(STATE_FILE_FLOWS, &format);
 }
 
 void
@@ -133,41 +129,12 @@ on_file_loaded(struct evbuffer *file)
 	event_after(recorder.timer, 0);
 }
 
-static void
-on_save_done(const char *error)
+/* Leaves the file empty if there is no record. */
+static bool
+print_file(FILE *out, uint64_t since)
 {
-	recorder.saving = false;
-	if (error == NULL) {
-		log_solved(&recorder.unsaved);
-		return;
-	}
-	log_problem(
-	    &recorder.unsaved, "cannot save the record of flows: %s", error);
-	recorder.may_append = false;
-}
-
-/* Has the parent save what is new, or an empty file if there is no record. */
-static void
-save(int64_t now)
-{
-	char *text = NULL;
-	size_t len = 0;
-	FILE *file = open_memstream(&text, &len);
-	bool rewrite;
-
-	if (file == NULL)
-		return;
-	rewrite = recorder.flows == NULL ||
-	    replicas_save(recorder.replicas, !recorder.may_append, now, file);
-	recorder.may_append = fclose(file) == 0;
-	if (recorder.may_append && (rewrite || len > 0)) {
-		if (!rewrite)
-			child_send(IMSG_FILE_APPEND, STATE_FILE_FLOWS, NULL, 0);
-		child_save(STATE_FILE_FLOWS, (const uint8_t *)text, len);
-		recorder.saving = true;
-		recorder.saved_at = now;
-	}
-	free(text);
+	return recorder.flows == NULL ||
+	    replicas_save(recorder.replicas, since == 0, record_time(), out);
 }
 
 static void
@@ -231,8 +198,8 @@ start_record(struct cluster *cluster)
 		fatalx("no memory for the record of flows");
 	if (flows->id == 0)
 		flows->id = 1 + randombytes_uniform(UINT32_MAX);
-	recorder.may_append = false;
 	replicas_load(recorder.replicas, text, len);
+	child_file_replace(STATE_FILE_FLOWS);
 }
 
 _Static_assert(TRAIL_SEND_MAX <= IMSG_DATA_MAX, "a message fits");
@@ -267,12 +234,12 @@ apply_setting(void)
 	const size_t len = evbuffer_get_length(recorder.loaded);
 	const bool on = child_settings()->flows;
 
-	if (!on && !recorder.saving && (recorder.flows != NULL || len > 0)) {
+	if (!on && (recorder.flows != NULL || len > 0)) {
 		replicas_free(recorder.replicas);
 		flows_free(recorder.flows);
 		recorder.replicas = NULL;
 		recorder.flows = NULL;
-		save(record_time());
+		child_file_replace(STATE_FILE_FLOWS);
 	}
 	if (on && recorder.flows == NULL)
 		start_record(cluster);
@@ -337,9 +304,8 @@ tick(evutil_socket_t fd, short what, void *arg)
 		recorder.upload = (struct query){0};
 	}
 	recorder.upload_idle = true;
-	if (recorder.flows != NULL && !recorder.saving &&
-	    llabs(now - recorder.saved_at) >= SAVE_SECONDS)
-		save(now);
+	if (recorder.flows != NULL)
+		child_file_changed(STATE_FILE_FLOWS);
 }
 
 void

@@ -85,7 +85,6 @@ TEST(file_is_replaced_after_a_failed_save)
 	begin();
 	ATF_CHECK_EQ(0, saves_after(SAVE_MS));
 	confirm_save(STATE_FILE_FLOWS, ENOSPC);
-	ATF_CHECK(logged("cannot save the record of flows"));
 	ATF_CHECK_EQ(1, saves_after(SAVE_MS));
 	ATF_CHECK_EQ(0, parent.got[IMSG_FILE_APPEND].count);
 }
