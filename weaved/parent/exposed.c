@@ -11,7 +11,7 @@
  *    expose_assigned()           exposes the address from IPAM
  *    hide_old()                  hides those from an earlier ipalloc-range
  *                                (CTL_ORIGIN_PREVIOUS), once no pod needs them
- *    hide_lost()                 hides those in IPAM's range, after other peers
+ *    exposed_lost()              hides those in IPAM's range, after other peers
  *                                have taken over this host's share of it
  *    parent_handle_ipam_hide()   hides one that a peer uses, too
  *
@@ -51,11 +51,8 @@ static struct {
 	 * Set by exposed_load(), and cleared by exposed_configured().
 	 */
 	bool adopt;
-	/*
-	 * Set when other peers have taken over our share of the range.
-	 * hide_lost() clears it once netcfg can take the requests.
-	 */
-	bool must_hide_lost;
+	/* our own removals that no netcfg has answered yet */
+	struct list hiding;
 	/* address from IPAM for this host; its addr is 0 if there is none */
 	struct ctl_expose assigned;
 	/*
@@ -299,6 +296,15 @@ expose_assigned(void)
 		parent_request_netcfg(IMSG_EXPOSE, &host.assigned);
 }
 
+/* If netcfg is down or ends before it answers, its successor is asked. */
+static void
+hide(struct ctl_expose address)
+{
+	list_put(&host.hiding, &address);
+	if (spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
+		parent_request_netcfg(IMSG_HIDE, &address);
+}
+
 /*
  * Removes the addresses of a previous range. Waits until the host has its new
  * address, because that may be the same one.
@@ -309,14 +315,12 @@ hide_old(void)
 	const struct ctl_expose *assigned = list_find(host.assigned.addr);
 
 	if (!host.old_unused || assigned == NULL ||
-	    assigned->origin == CTL_ORIGIN_PREVIOUS ||
-	    spawn_pipe(parent.procs[PROC_NETCFG]) == NULL)
+	    assigned->origin == CTL_ORIGIN_PREVIOUS)
 		return;
 	host.old_unused = false;
 	for (size_t i = 0; i < host.current.n; i++)
 		if (host.current.exposed[i].origin == CTL_ORIGIN_PREVIOUS)
-			parent_request_netcfg(
-			    IMSG_HIDE, &host.current.exposed[i]);
+			hide(host.current.exposed[i]);
 }
 
 void
@@ -330,28 +334,16 @@ exposed_handle_old_range(bool used)
  * Removes this host's addresses in IPAM's range if other peers own them now,
  * but keeps the address that the operator configured.
  */
-static void
-hide_lost(void)
+void
+exposed_lost(void)
 {
 	const struct conf *conf = parent.conf;
 
-	if (!host.must_hide_lost ||
-	    spawn_pipe(parent.procs[PROC_NETCFG]) == NULL)
-		return;
-	host.must_hide_lost = false;
 	for (size_t i = 0; i < host.current.n; i++)
 		if (subnet_contains(conf->set.ipalloc_range,
 			host.current.exposed[i].addr) &&
 		    host.current.exposed[i].addr != conf->set.expose.addr)
-			parent_request_netcfg(
-			    IMSG_HIDE, &host.current.exposed[i]);
-}
-
-void
-exposed_lost(void)
-{
-	host.must_hide_lost = true;
-	hide_lost();
+			hide(host.current.exposed[i]);
 }
 
 void
@@ -361,9 +353,8 @@ parent_handle_ipam_hide(void *arg, struct imsg *imsg)
 
 	memcpy(&address.addr, imsg->data, sizeof(address.addr));
 	if (list_find(address.addr) != NULL &&
-	    address.addr != parent.conf->set.expose.addr &&
-	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
-		parent_request_netcfg(IMSG_HIDE, &address);
+	    address.addr != parent.conf->set.expose.addr)
+		hide(address);
 }
 
 /* Records the address that IPAM has assigned to this host, and exposes it. */
@@ -453,7 +444,8 @@ exposed_configured(void)
 	host.adopt = false;
 	disk_add(&save_current);
 	parent_watch_host(host.current.n > 0);
-	hide_lost();
+	for (size_t i = 0; i < host.hiding.n; i++)
+		parent_request_netcfg(IMSG_HIDE, &host.hiding.exposed[i]);
 	expose_assigned();
 	exposed_notify_kube();
 }
@@ -506,6 +498,8 @@ exposed_answered(const struct netcfg_request *request, const struct reason *why)
 	if (request->id != 0)
 		save_and_answer(request, why);
 	else {
+		if (request->type == IMSG_HIDE)
+			list_remove(&host.hiding, request->address.addr);
 		disk_add(&save_current);
 		log_own_request(request, why);
 	}

@@ -317,3 +317,28 @@ TEST(old_address_that_is_assigned_again_stays)
 	ATF_CHECK_EQ(ADDR(1), WORD(IMSG_NETCFG_EXPOSE));
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
 }
+
+TEST(end_of_netcfg_during_a_range_change_keeps_the_new_address)
+{
+	change_range(OUTSIDE);
+	answer(0, CAUSE_NONE);
+	ATF_REQUIRE_EQ(OUTSIDE, WORD(IMSG_NETCFG_HIDE));
+	spawn_stop(parent.procs[PROC_NETCFG]);
+	parent_netcfg_gone();
+	restart_child(PROC_NETCFG);
+	exposed_configured();
+	ATF_CHECK_EQ_MSG(OUTSIDE, WORD(IMSG_NETCFG_HIDE), "hides %x",
+	    WORD(IMSG_NETCFG_HIDE));
+}
+
+TEST(new_netcfg_gets_no_contested_address_that_the_file_still_has)
+{
+	setup();
+	expose(ADDR(2));
+	ATF_REQUIRE_EQ(0, mkdir("state/exposed.new", 0700));
+	DELIVER(parent_handle_ipam_hide, 0, 0, &(uint32_t){ADDR(2)});
+	answer(0, CAUSE_NONE);
+	ATF_CHECK(atf_utils_compare_file("state/exposed", "10.32.0.2/12\n"));
+	exposed_send(parent.procs[PROC_NETCFG]);
+	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_ADDRESS].count);
+}
