@@ -23,35 +23,34 @@ write_hidden(struct nft_batch *batch, const struct rules *rules, int priority)
 		    ipaddr_is_ipv6(rules->dns.addr) ? "ip6" : "ip",
 		    ipaddr_format(rules->dns.addr, dns), rules->dns.port);
 	nft_add_rule(batch, "hidden", "counter drop");
-	nft_add_hook(batch, "entry", "filter", NF_INET_FORWARD, priority);
-	nft_add_rule(batch, "entry",
+	nft_add_rule(batch, "forward",
 	    "iifname \"%s\" oifname != \"%s\" counter drop", rules->bridge,
 	    rules->bridge);
-	nft_add_rule(batch, "entry",
+	nft_add_rule(batch, "forward",
 	    "iifname != \"%s\" oifname \"%s\" counter drop", rules->bridge,
 	    rules->bridge);
 }
 
 /* Forwards only answers and published ports, and what the settings route. */
 static void
-write_closed(struct nft_batch *batch, const struct rules *rules, int priority)
+write_closed(struct nft_batch *batch, const struct rules *rules)
 {
 	char net[IPNET_STRLEN];
 
 	recent_write_drop(batch, "refuse_entry", "saddr");
-	nft_add_hook(batch, "entry", "filter", NF_INET_FORWARD, priority);
-	nft_add_rule(batch, "entry", "iifname \"%s\" accept", rules->bridge);
-	nft_add_rule(batch, "entry", "oifname != \"%s\" accept", rules->bridge);
-	nft_add_rule(batch, "entry", "ct state established,related accept");
-	nft_add_rule(batch, "entry", "ct status dnat accept");
+	nft_add_rule(batch, "forward", "iifname \"%s\" accept", rules->bridge);
+	nft_add_rule(
+	    batch, "forward", "oifname != \"%s\" accept", rules->bridge);
+	nft_add_rule(batch, "forward", "ct state established,related accept");
+	nft_add_rule(batch, "forward", "ct status dnat accept");
 	for (size_t i = 0; i < rules->nno_masq; i++)
-		nft_add_rule(batch, "entry", "%s saddr %s accept",
+		nft_add_rule(batch, "forward", "%s saddr %s accept",
 		    rules->no_masq[i].family == AF_INET6 ? "ip6" : "ip",
 		    ipnet_format(&rules->no_masq[i], net));
 	if (!rules->masquerade6)
-		nft_add_rule(batch, "entry", "meta nfproto ipv6 accept");
-	nft_add_rule(batch, "entry", "ct state new goto refuse_entry");
-	nft_add_rule(batch, "entry", "counter drop");
+		nft_add_rule(batch, "forward", "meta nfproto ipv6 accept");
+	nft_add_rule(batch, "forward", "ct state new goto refuse_entry");
+	nft_add_rule(batch, "forward", "counter drop");
 }
 
 static bool
@@ -64,15 +63,21 @@ is_gateway(const struct rules *rules)
 }
 
 /* A node of Kubernetes forwards to pods, and network policies restrict that. */
+bool
+entry_is_restricted(const struct rules *rules)
+{
+	return !rules->kubernetes && !is_gateway(rules);
+}
+
 void
 entry_write(struct nft_batch *batch, const struct rules *rules, int priority)
 {
-	if (rules->kubernetes)
+	if (!entry_is_restricted(rules))
 		return;
 	if (rules->nexposed == 0)
 		write_hidden(batch, rules, priority);
-	else if (!is_gateway(rules))
-		write_closed(batch, rules, priority);
+	else
+		write_closed(batch, rules);
 }
 
 static const char *

@@ -8,7 +8,9 @@
 #include "weaved/netcfg/firewall/rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
-/* Adds the chains to a table of the family inet. */
+/* Returns false if entry_write() would write nothing. */
+bool entry_is_restricted(const struct rules *rules);
+/* Adds rules to the end of the table's chain "forward", and further chains. */
 void entry_write(
     struct nft_batch *batch, const struct rules *rules, int priority);
 /*

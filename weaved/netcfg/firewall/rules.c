@@ -4,11 +4,12 @@
  *    chain         exists         purpose
  *    input         always         drops the pods' router advertisements, and
  *                                 their packets to this host's VXLAN port
- *    forward       always         drops their packets to other hosts' VXLAN
+ *    forward       always         on plain hosts, has the rules of entry.c
+ *    leaving       always         drops the pods' packets to other hosts' VXLAN
  *                                 port, and invalid ones, which cannot be
  *                                 masqueraded
  *    leaks         with a range   see leaks.c
- *    entry, hidden plain hosts    see entry.c
+ *    hidden        plain hosts    see entry.c
  *    sources       "protected"    drops packets with a forged pod address
  *    prerouting,   "fast"         exempt VXLAN from conntrack
  *    output
@@ -84,14 +85,19 @@ write_input(struct nft_batch *batch, const struct rules *rules)
  * Pods must not reach the fast path's UDP port, on other hosts or (see
  * write_input()) on this one: masqueraded with a host's address, their packet
  * would be accepted as VXLAN from that host. write_masquerading() adds more
- * rules to this chain.
+ * rules to the chain "leaving".
+ *
+ * br_netfilter shows each bridged frame to this hook, and each base chain costs
+ * time. So entry.c shares this one.
  */
 static void
 write_forward(struct nft_batch *batch, const struct rules *rules)
 {
+	nft_add_chain(batch, "leaving");
 	nft_add_hook(batch, "forward", "filter", NF_INET_FORWARD, 0);
-	nft_add_rule(batch, "forward", "oifname \"%s\" accept", rules->bridge);
-	nft_add_rule(batch, "forward", "udp dport %u iifname \"%s\" drop",
+	nft_add_rule(
+	    batch, "forward", "oifname != \"%s\" jump leaving", rules->bridge);
+	nft_add_rule(batch, "leaving", "udp dport %u iifname \"%s\" drop",
 	    rules->vxlan_port, rules->bridge);
 }
 
@@ -232,7 +238,7 @@ masquerade_subnet(
 	char net[IPNET_STRLEN];
 
 	ipnet_format(subnet, net);
-	nft_add_rule(batch, "forward",
+	nft_add_rule(batch, "leaving",
 	    "ct state invalid %s saddr %s oifname != \"%s\" drop", ip, net,
 	    bridge);
 	/* fe00::/7 has the link-local and the multicast addresses. */
@@ -315,7 +321,7 @@ write_masquerading(struct nft_batch *batch, const struct rules *rules)
 	snprintf(inward, sizeof(inward),
 	    "oifname \"%s\" fib saddr type != local", rules->bridge);
 	/* What is not masqueraded need not be dropped as invalid. */
-	write_exempt(batch, rules, "forward", "daddr", "");
+	write_exempt(batch, rules, "leaving", "daddr", "");
 	/*
 	 * Replies may come by another host, so exempt both directions. With
 	 * to_nodes, packets for other nodes leave through the bridge, too.
@@ -335,6 +341,9 @@ rules_apply_copy(const struct rules *rules)
 
 	table_begin_new(&batch, TABLE_COPY);
 	leaks_write(&batch, rules->leaks, PRIORITY_COPY);
+	if (entry_is_restricted(rules))
+		nft_add_hook(&batch, "forward", "filter", NF_INET_FORWARD,
+		    PRIORITY_COPY);
 	entry_write(&batch, rules, PRIORITY_COPY);
 	table_commit(&batch, TABLE_COPY);
 }
