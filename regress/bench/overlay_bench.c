@@ -22,11 +22,11 @@
 #include <time.h>
 
 #include "common/log.h"
-#include "weaved/shared/offload.h"
 #include "regress/lib/fakes/fake_mesh.h"
 #include "weaved/engine/cipher/aegis.h"
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/overlay/overlay.h"
+#include "weaved/ipc/offload.h"
 
 #ifndef UDP_GRO
 #define UDP_GRO 104

@@ -11,7 +11,7 @@
 #include "regress/fuzz/steps.h"
 #include "weaved/kube/exempt.h"
 #include "weaved/kube/api/watch_loop.h"
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 #define ANSWERS_MAX 50
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "regress/fuzz/steps.h"
+#include "weaved/ipc/health.h"
 #include "weaved/privsep/child.h"
-#include "weaved/shared/health.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

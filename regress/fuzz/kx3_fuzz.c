@@ -9,7 +9,7 @@
 
 #include <sodium.h>
 
-#include "weaved/shared/hello.h"
+#include "weaved/ipc/hello.h"
 #include "weaved/parent/exchange/handles.h"
 #include "weaved/parent/exchange/kx3.h"
 

@@ -13,10 +13,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "weaved/shared/fast.h"
 #include "common/log.h"
 #include "regress/lib/fakes/fake_mesh.h"
 #include "weaved/engine/overlay/overlay.h"
+#include "weaved/ipc/fast.h"
 
 #define OURS 1
 #define NEIGHBOUR 2

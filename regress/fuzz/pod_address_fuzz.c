@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/shared/pod_address.h"
+#include "weaved/ipc/pod_address.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

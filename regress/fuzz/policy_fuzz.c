@@ -18,7 +18,7 @@
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/local_pods.h"
 #include "weaved/netcfg/scope/scope.h"
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 #define GRACE 60 /* policy-dns-grace, s */
 

@@ -1,7 +1,7 @@
 /* The text of host-ranges. The table must be ascending, disjoint and owned. */
 #include <stdlib.h>
 
-#include "weaved/shared/ranges.h"
+#include "weaved/ipc/ranges.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "regress/lib/residue.h"
-#include "weaved/parent/core/spawn.h"
+#include "weaved/parent/resources/spawn.h"
 
 #define STACK_LEN (512 * 1024)
 #define PART 16

@@ -21,10 +21,10 @@
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/takeover.h"
 #include "regress/lib/test.h"
-#include "weaved/parent/core/spawn.h"
+#include "weaved/ipc/domain.h"
+#include "weaved/ipc/policy.h"
+#include "weaved/parent/resources/spawn.h"
 #include "weaved/privsep/child.h"
-#include "weaved/shared/domain.h"
-#include "weaved/shared/policy.h"
 
 #define NO_TYPE 65000 /* no dispatch table has this type */
 

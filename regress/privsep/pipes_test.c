@@ -13,12 +13,12 @@
 #include <unistd.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/hello.h"
+#include "weaved/ipc/hello.h"
 #include "common/log.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/takeover.h"
-#include "weaved/parent/core/spawn.h"
+#include "weaved/parent/resources/spawn.h"
 #include "weaved/parent/exchange/kx3.h"
 #include "weaved/privsep/child.h"
 #include "weaved/weaved.h"

@@ -23,7 +23,7 @@
 #include "regress/lib/test.h"
 #include "weaved/engine/topology/routes.h"
 #include "weaved/engine/topology/topology.h"
-#include "weaved/parent/core/descriptors.h"
+#include "weaved/parent/resources/descriptors.h"
 #include "weaved/privsep/child.h"
 #include "weaved/privsep/sandbox.h"
 

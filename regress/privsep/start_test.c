@@ -20,7 +20,7 @@
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/test.h"
-#include "weaved/parent/core/descriptors.h"
+#include "weaved/parent/resources/descriptors.h"
 #include "weaved/weaved.h"
 
 #define DIRECTORY "/run/weaved"

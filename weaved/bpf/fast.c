@@ -1,7 +1,7 @@
 /*
  * The fast path's programs, which run in the kernel. They pass frames between
  * pods of this host and pods of other hosts if the engine has entered both MAC
- * addresses and the peer into the table (weaved/shared/fast.h). The engine gets
+ * addresses and the peer into the table (weaved/ipc/fast.h). The engine gets
  * all other frames.
  *
  *	pod -> bridge -> TAP -- fast_out --> VXLAN device -> peer
@@ -22,7 +22,7 @@
 #include <bpf/bpf_endian.h>
 #include <bpf/bpf_helpers.h>
 
-#include "weaved/shared/fast.h"
+#include "weaved/ipc/fast.h"
 
 /* struct bpf_tunnel_key of Linux 6.0, which older headers lack */
 struct key {

@@ -11,7 +11,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/control/clients.h"
 #include "weaved/control/status.h"
-#include "weaved/shared/pod_address.h"
+#include "weaved/ipc/pod_address.h"
 
 /*
  * Requests are refused while more messages than this wait for a process.

@@ -26,8 +26,8 @@
 
 #include "common/log.h"
 #include "weaved/health/packets.h"
+#include "weaved/ipc/health.h"
 #include "weaved/privsep/child.h"
-#include "weaved/shared/health.h"
 
 #define DISCARD_PORT 9
 #define PROTOCOL_ARP 0 /* in struct health_packet, ARP has no IP protocol */

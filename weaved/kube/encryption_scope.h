@@ -3,7 +3,7 @@
 #define KUBE_ENCRYPTION_SCOPE_H
 
 #include "common/ctl.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 
 /* reconcile() is called when netcfg has answered. */
 void encryption_scope_init(const struct nodes *nodes, void (*reconcile)(void));

@@ -6,8 +6,8 @@
 
 #include "common/ctl_policy.h"
 #include "weaved/kube/api/watch_loop.h"
-#include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/exempt.h"
+#include "weaved/kube/pipes/netcfgpipe.h"
 #include "weaved/kube/policy/cluster.h"
 
 static struct {

@@ -9,10 +9,10 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/host_ranges.h"
 #include "weaved/privsep/child_files.h"
-#include "weaved/shared/policy.h"
 
 static struct {
 	const struct nodes *nodes; /* NULL without the setting */

@@ -1,5 +1,5 @@
 /*
- * For "host-ranges: kubernetes": makes the table (shared/ranges.h) from
+ * For "host-ranges: kubernetes": makes the table (ipc/ranges.h) from
  * the nodes. A node's range is its podCIDR, and an annotation has its daemon's
  * peer ID and host key. The parent saves the table, and passes it to the
  * engine.
@@ -7,7 +7,7 @@
 #ifndef KUBE_HOST_RANGES_H
 #define KUBE_HOST_RANGES_H
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/weaved.h"
 
 /* reconcile() is called when host_ranges_pending() has become false. */

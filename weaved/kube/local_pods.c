@@ -15,8 +15,8 @@
 
 #include "common/array.h"
 #include "common/ipnet.h"
-#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/local_pods.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 
 #define NAME_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */

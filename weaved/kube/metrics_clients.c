@@ -4,8 +4,8 @@
 
 #include "common/array.h"
 #include "common/log.h"
-#include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/metrics_clients.h"
+#include "weaved/kube/pipes/netcfgpipe.h"
 #include "weaved/privsep/child_files.h"
 
 #define ADDRESSES (NODE_ADDRS_MAX + 1) /* of one node */

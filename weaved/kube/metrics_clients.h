@@ -6,7 +6,7 @@
 #ifndef KUBE_METRICS_CLIENTS_H
 #define KUBE_METRICS_CLIENTS_H
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 
 void metrics_clients_init(void);
 void metrics_clients_nodes_changed(void);

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "weaved/kube/api/watch_loop.h"
-#include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/name_servers.h"
+#include "weaved/kube/pipes/netcfgpipe.h"
 
 #define SERVICE_NAME_SIZE 64
 

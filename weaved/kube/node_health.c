@@ -4,7 +4,7 @@
 
 #include "common/log.h"
 #include "weaved/privsep/child.h"
-#include "weaved/kube/core/netcfgpipe.h"
+#include "weaved/kube/pipes/netcfgpipe.h"
 #include "weaved/kube/node_health.h"
 #include "weaved/kube/api/watch_loop.h"
 

@@ -5,8 +5,8 @@
 #ifndef KUBE_NODE_HEALTH_H
 #define KUBE_NODE_HEALTH_H
 
-#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/local_pods.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/weaved.h"
 
 /*

@@ -6,7 +6,7 @@
 #define KUBE_OWN_NODE_H
 
 #include "weaved/kube/api/api.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 
 /* reconcile() is called after each answer of the API server. */
 void own_node_start(struct api *api, const struct nodes *nodes,

@@ -28,7 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/peers.h"
 
 struct peer_sync_ops {

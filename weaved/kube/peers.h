@@ -16,7 +16,7 @@
 
 #include <jansson.h>
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/weaved.h"
 
 #define PEERS_MAX 10000 /* maximum number of entries in the list */

@@ -22,11 +22,11 @@
 
 #include "common/log.h"
 #include "weaved/kube/api/watch_loop.h"
-#include "weaved/kube/core/netcfgpipe.h"
-#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/flows/recorder.h"
 #include "weaved/kube/name_servers.h"
+#include "weaved/kube/nodes/nodes.h"
+#include "weaved/kube/pipes/netcfgpipe.h"
 #include "weaved/kube/policy/compile/enforce.h"
 #include "weaved/kube/policy/default_deny.h"
 #include "weaved/kube/policy/dns/aliases.h"

@@ -6,7 +6,7 @@
 #define KUBE_POLICY_LOOP_H
 
 #include "common/cause.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 
 struct settings;
 

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "common/ctl.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 
 /*
  * maximum number of nodes whose addresses we add to the daemon's targets; the

@@ -2,7 +2,7 @@
 #ifndef ANSWER_H
 #define ANSWER_H
 
-#include "weaved/shared/domain.h"
+#include "weaved/ipc/domain.h"
 
 struct reader {
 	void (*take)(const struct learned *learned);

@@ -9,9 +9,9 @@
 
 #include "common/files/membership.h"
 #include "common/net/netcheck.h"
-#include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/resources/host_ranges.h"
 #include "weaved/parent/state/keep.h"
 #include "weaved/parent/state/next_boot.h"
 

@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/files.h"
-#include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/resources/files.h"
+#include "weaved/parent/resources/host_ranges.h"
 
 static bool ipam_damage_reported; /* by the current engine */
 

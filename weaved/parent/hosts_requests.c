@@ -1,9 +1,9 @@
 /* Answers the requests of "weavectl peer keys" and "peer trust". */
 #include <string.h>
 
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/hosts_forget.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/hosts_table.h"
 
 static void

@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/files.h"
 #include "weaved/parent/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/resources/files.h"
 #include "weaved/privsep/child.h"
 
 static struct {

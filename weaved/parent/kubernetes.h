@@ -6,7 +6,7 @@
 #define PARENT_KUBERNETES_H
 
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/core/spawn.h"
+#include "weaved/parent/resources/spawn.h"
 #include "weaved/weaved.h"
 
 /*

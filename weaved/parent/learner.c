@@ -9,8 +9,8 @@
 #include <libmnl/libmnl.h>
 #include <unistd.h>
 
+#include "weaved/ipc/domain.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/shared/domain.h"
 
 #include <linux/netfilter/nfnetlink_log.h>
 

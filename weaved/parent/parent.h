@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 #include "weaved/parent/conf/conf.h"
+#include "weaved/weaved.h"
 
 struct parent_options {
 	struct conf_source source;

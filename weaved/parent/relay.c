@@ -2,9 +2,9 @@
  * Passes messages between children that must not have a pipe to each other. The
  * sender's table in children.c has the size of each.
  */
+#include "weaved/ipc/health.h"
+#include "weaved/ipc/owned_ranges.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/shared/health.h"
-#include "weaved/shared/owned_ranges.h"
 
 static bool
 owned_are_valid(const void *data)

@@ -2,12 +2,12 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/host_ranges.h"
-#include "weaved/parent/core/http_sockets.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/resources/host_ranges.h"
+#include "weaved/parent/resources/http_sockets.h"
 
 /* The reload that is in progress; it may have to write the password's files. */
 static struct {

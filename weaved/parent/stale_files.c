@@ -5,9 +5,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/parent/core/host_ranges.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/resources/host_ranges.h"
 
 #define IDENTITY_MAX 4096 /* bytes */
 

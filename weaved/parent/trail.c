@@ -9,7 +9,7 @@
 #include "weaved/parent/process/logging.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/privsep/child.h"
-#include "weaved/shared/trail.h"
+#include "weaved/ipc/trail.h"
 
 static bool
 is_trail_line(const char *text, size_t len)

@@ -1,7 +1,7 @@
 /* Decides which processes the configuration needs, also after a reload. */
-#include "weaved/parent/core/http_sockets.h"
+#include "weaved/ipc/health.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/shared/health.h"
+#include "weaved/parent/resources/http_sockets.h"
 
 bool
 parent_wants(enum proc_id proc)

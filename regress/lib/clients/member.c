@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/shared/hello.h"
-#include "weaved/shared/hkdf.h"
-#include "weaved/shared/keylabel.h"
-#include "weaved/shared/kx3.h"
+#include "weaved/ipc/hello.h"
+#include "weaved/ipc/hkdf.h"
+#include "weaved/ipc/keylabel.h"
+#include "weaved/ipc/kx3.h"
 #include "regress/lib/clients/member.h"
 #include "regress/lib/traffic/traffic.h"
 #include "weaved/engine/connection/features.h"

@@ -11,9 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/shared/kx3.h"
 #include "regress/lib/causes.h"
 #include "weaved/engine/mesh/mesh.h"
+#include "weaved/ipc/kx3.h"
 
 #define MESHES_MAX 4
 #define MESHES_WATCHES_MAX 256

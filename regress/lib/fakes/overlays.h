@@ -20,7 +20,7 @@
 #include "regress/lib/test.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/overlay/overlay.h"
-#include "weaved/shared/offload.h"
+#include "weaved/ipc/offload.h"
 
 #define NODES 3
 #define PORT 6783

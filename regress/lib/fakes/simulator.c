@@ -7,11 +7,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "weaved/shared/kx3.h"
 #include "common/log.h"
 #include "regress/lib/fakes/seeded.h"
 #include "regress/lib/fakes/simulator.h"
-#include "weaved/parent/core/dial.h"
+#include "weaved/ipc/kx3.h"
+#include "weaved/parent/resources/dial.h"
 
 #define PORT 6783
 #define ANSWER 1 /* how long the parent takes to answer, ms */
@@ -273,7 +273,7 @@ dialled(struct sim_host *host, uint32_t dial, int fd, int error)
 	mesh_dialled(host->mesh, dial, fd, local, error, host->sim->now);
 }
 
-/* Connects one host to another, within the limits of parent/core/dial.h. */
+/* Connects one host to another, within the limits of the parent's dial.h. */
 static void
 do_dial(struct sim_host *host, const struct sim_task *task)
 {

@@ -21,7 +21,7 @@
 #include "common/imsg.h"
 #include "common/ip6map.h"
 #include "regress/lib/hosts/net.h"
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 #define ENFORCED_NODES_MAX 4
 

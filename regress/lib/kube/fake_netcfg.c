@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "regress/lib/kube/fake_netcfg.h"
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 #define NUMBERS_MAX 65536 /* each set or chain has a number below this */
 #define PODS_MAX 4096

@@ -1,6 +1,6 @@
 /*
  * Imitates the netcfg process, without a kernel: takes the messages of
- * weaved/shared/policy.h, and knows which connections they allow. Fails the
+ * weaved/ipc/policy.h, and knows which connections they allow. Fails the
  * test if a message does not fit what came before.
  */
 #ifndef LIB_KUBE_FAKE_NETCFG_H

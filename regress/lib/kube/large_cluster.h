@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 #define LARGE_PODS 10000
 
@@ -20,7 +20,7 @@ void large_cluster_port(const struct policy_port *port);
 /* Gives a pod another label, which changes what some policies admit. */
 void large_cluster_relabel(unsigned pod, unsigned label);
 /*
- * Calls send() with the messages (weaved/shared/policy.h) by which the kube
+ * Calls send() with the messages (weaved/ipc/policy.h) by which the kube
  * process tells the netcfg process what has changed since the last call.
  * Returns false if there are none.
  */

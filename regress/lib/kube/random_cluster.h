@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "common/ip6map.h"
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 #define RANDOM_NODES 2
 
@@ -26,7 +26,7 @@ void random_cluster_change(void);
  */
 void random_cluster_add(uint32_t addr, unsigned node, bool host_network);
 /*
- * Calls send() with the messages (weaved/shared/policy.h) by which this node's
+ * Calls send() with the messages (weaved/ipc/policy.h) by which this node's
  * kube process tells its netcfg process what has changed since the last call.
  * Returns false if there are none.
  */

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/kx3.h"
+#include "weaved/ipc/kx3.h"
 #include "regress/lib/clients/member.h"
 
 #define PEERS 60

@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "regress/net/netcfg/netcfg_fixture.h"
+#include "weaved/ipc/health.h"
 #include "weaved/netcfg/health/health.h"
-#include "weaved/shared/health.h"
 
 #define BIT(probe) (1u << (probe))
 

@@ -5,10 +5,10 @@
 #include <arpa/inet.h>
 
 #include "regress/lib/hosts/own_host.h"
+#include "weaved/ipc/fast.h"
 #include "weaved/netcfg/firewall/rules.h"
 #include "weaved/netcfg/firewall/vxlan_filter.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/shared/fast.h"
 
 #define HOST 0xc0000201
 #define PEER 0xc0000202

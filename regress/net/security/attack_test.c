@@ -24,7 +24,7 @@
 #include <sodium.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/hello.h"
+#include "weaved/ipc/hello.h"
 #include "common/imsg.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"

@@ -18,8 +18,8 @@
 #include <sodium.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/hello.h"
-#include "weaved/shared/kx3.h"
+#include "weaved/ipc/hello.h"
+#include "weaved/ipc/kx3.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/traffic/traffic.h"
 #include "weaved/engine/connection/wire.h"

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/fast.h"
+#include "weaved/ipc/fast.h"
 #include "common/net/xfrm.h"
 #include "regress/lib/causes.h"
 #include "regress/lib/hosts/pair.h"
@@ -150,7 +150,7 @@ TEST(moved_pod_is_found)
 }
 
 /*
- * The fast path's table (weaved/shared/fast.h) is empty after the engine has
+ * The fast path's table (weaved/ipc/fast.h) is empty after the engine has
  * ended, until the next engine fills it. A killed daemon leaves the VXLAN
  * device, and the next daemon replaces it. A daemon that ends normally removes
  * the device.

@@ -3,7 +3,7 @@
 
 #include "common/ctl_hosts.h"
 #include "regress/unit/played_fixture.h"
-#include "weaved/shared/pod_address.h"
+#include "weaved/ipc/pod_address.h"
 
 static struct played engine, kube, client;
 static int accept_error;

@@ -15,9 +15,9 @@
 #include "weaved/engine/multicast/listeners.h"
 #include "weaved/engine/names/table.h"
 #include "weaved/engine/topology/topology.h"
-#include "weaved/shared/lanes.h"
-#include "weaved/shared/pod_address.h"
-#include "weaved/shared/ranges.h"
+#include "weaved/ipc/lanes.h"
+#include "weaved/ipc/pod_address.h"
+#include "weaved/ipc/ranges.h"
 
 #define SELF 0x020000000001
 #define PEER 0x020000000002

@@ -6,7 +6,7 @@
 
 #include "regress/unit/played_fixture.h"
 #include "weaved/health/packets.h"
-#include "weaved/shared/health.h"
+#include "weaved/ipc/health.h"
 
 static struct played netcfg;
 static struct health_packet arriving;

@@ -8,8 +8,8 @@
 #include <fcntl.h>
 
 #include "regress/unit/played_fixture.h"
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/api/api.h"
-#include "weaved/shared/policy.h"
 
 /* The node with the address 192.0.2.N and the podCIDR 10.32.N.0/24. */
 #define NODE(name, n, annotations)                              \

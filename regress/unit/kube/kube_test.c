@@ -1,6 +1,6 @@
 /* How the kube process keeps the daemon's targets and its own Node in step. */
 #include "regress/unit/kube/kube_fixture.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 
 #define BRIDGE "'" NODE_BRIDGE_ANNOTATION "':'10.32.0.1'"
 #define SCOPE "'" NODE_SCOPE_ANNOTATION "':'pod-to-node'"

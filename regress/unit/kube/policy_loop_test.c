@@ -1,7 +1,7 @@
 /* How the kube process answers the other processes about policies. */
 #include "regress/unit/kube/kube_fixture.h"
-#include "weaved/shared/domain.h"
-#include "weaved/shared/pod_address.h"
+#include "weaved/ipc/domain.h"
+#include "weaved/ipc/pod_address.h"
 
 #define REQUESTS_MAX 64
 

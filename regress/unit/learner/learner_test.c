@@ -6,7 +6,7 @@
 
 #include "regress/lib/traffic/dns_answer.h"
 #include "regress/unit/played_fixture.h"
-#include "weaved/shared/domain.h"
+#include "weaved/ipc/domain.h"
 
 #define HEADERS 28 /* of IPv4 and UDP */
 #define ANSWERS_MAX 1000

@@ -16,8 +16,8 @@
 #include "common/net/netlink.h"
 #include "common/net/xfrm.h"
 #include "regress/unit/parent/parent_fixture.h"
+#include "weaved/ipc/fast.h"
 #include "weaved/parent/fast.h"
-#include "weaved/shared/fast.h"
 
 #define OPAQUE ((void *)&conf) /* stands for an object of libbpf */
 

@@ -1,8 +1,8 @@
 /* How the parent saves the files of its children. The test plays the disk. */
 #include "regress/unit/parent/engine_fixture.h"
 #include "regress/unit/parent/state/gate_fixture.h"
-#include "weaved/parent/core/files.h"
-#include "weaved/parent/core/host_ranges.h"
+#include "weaved/parent/resources/files.h"
+#include "weaved/parent/resources/host_ranges.h"
 #include "weaved/parent/state/file_list.h"
 #include "weaved/parent/state/keep.h"
 

@@ -9,7 +9,7 @@
 
 #include "regress/unit/parent/engine_fixture.h"
 #include "regress/unit/parent/parent_fixture.h"
-#include "weaved/shared/health.h"
+#include "weaved/ipc/health.h"
 
 #define ADDR(n) (0x0a200000u + (n)) /* in ipalloc-range */
 #define OUTSIDE 0x0a630001u

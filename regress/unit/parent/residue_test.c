@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/hkdf.h"
+#include "weaved/ipc/hkdf.h"
 #include "regress/lib/residue.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/exchange/cpace.h"

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "regress/unit/parent/children_fixture.h"
+#include "weaved/ipc/trail.h"
 #include "weaved/parent/process/logging.h"
-#include "weaved/shared/trail.h"
 
 static void
 kube_sends(const char *text)

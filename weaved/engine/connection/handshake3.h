@@ -19,8 +19,8 @@
 #include <stdint.h>
 
 #include "common/cause.h"
-#include "weaved/shared/hello.h"
-#include "weaved/shared/kx3.h"
+#include "weaved/ipc/hello.h"
+#include "weaved/ipc/kx3.h"
 
 /* how soon after its protocol header the peer's features must arrive, ms */
 #define HANDSHAKE3_DEADLINE 5000

@@ -26,7 +26,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/shared/kx3.h"
+#include "weaved/ipc/kx3.h"
 
 #define REAUTH_HEAD_LEN 5
 #define REAUTH_BODY_MAX (REAUTH_HEAD_LEN + KX3_ANSWER_MAX)

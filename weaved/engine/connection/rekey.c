@@ -5,9 +5,9 @@
 
 #include <sodium.h>
 
-#include "weaved/shared/hkdf.h"
+#include "weaved/ipc/hkdf.h"
 #include "weaved/engine/connection/rekey.h"
-#include "weaved/shared/keylabel.h"
+#include "weaved/ipc/keylabel.h"
 
 #define EPOCH_LEN 4
 #define JITTER_PART 40 /* the jitter is a 40th of the interval: 3 s of 120 s */

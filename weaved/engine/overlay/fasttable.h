@@ -1,5 +1,5 @@
 /*
- * The engine's side of the fast path's table (weaved/shared/fast.h), which the
+ * The engine's side of the fast path's table (weaved/ipc/fast.h), which the
  * kernel's programs read. Each change takes effect at once.
  */
 #ifndef ENGINE_OVERLAY_FASTTABLE_H
@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "weaved/shared/fast.h"
+#include "weaved/ipc/fast.h"
 
 struct fasttable_counts {
 	uint64_t packets_sent;

@@ -8,7 +8,7 @@
  * Nothing is allocated or logged per packet.
  *
  * Frames pass through one or more lanes, which may run in threads of their own
- * (workers.h). The functions overlay_*() need the lock (weaved/shared/lock.h),
+ * (workers.h). The functions overlay_*() need the lock (weaved/privsep/lock.h),
  * and are for the thread of lane 0.
  */
 #ifndef ENGINE_OVERLAY_OVERLAY_H
@@ -25,8 +25,8 @@
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/overlay/fastdp.h"
-#include "weaved/shared/ranges.h"
-#include "weaved/shared/lanes.h"
+#include "weaved/ipc/lanes.h"
+#include "weaved/ipc/ranges.h"
 
 struct lane;
 struct overlay;
@@ -167,7 +167,7 @@ void overlay_set_fd(
     struct overlay *overlay, unsigned lane, enum lane_fd kind, int fd);
 /*
  * Hands over what the fast path needs: a descriptor to be mapped as struct fast
- * (weaved/shared/fast.h), and a TAP device without virtio headers, from which
+ * (weaved/ipc/fast.h), and a TAP device without virtio headers, from which
  * we read the frames that the kernel does not forward itself. Returns false if
  * this fails. The fast path is off until overlay_use_fast() turns it on.
  */

@@ -1,5 +1,5 @@
 /*
- * The fast path (weaved/shared/fast.h): keeps the kernel's table in sync with
+ * The fast path (weaved/ipc/fast.h): keeps the kernel's table in sync with
  * the engine's MAC addresses, peers and routes, exchanges heartbeats, and
  * handles the frames that the kernel does not forward.
  *

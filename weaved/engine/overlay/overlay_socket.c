@@ -2,7 +2,7 @@
  * Sends packets, queues them while a socket is full, and reads its errors. A
  * packet holds one or more datagrams for one peer. A run is the datagrams that
  * one UDP_SEGMENT call sends. socket_for() chooses among a lane's sockets
- * (weaved/shared/lanes.h): with or without DF, and on the mesh's port or the
+ * (weaved/ipc/lanes.h): with or without DF, and on the mesh's port or the
  * lane's own.
  *
  * A packet is sent in one of two modes:
@@ -23,8 +23,8 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/shared/offload.h"
 #include "weaved/engine/overlay/udp.h"
+#include "weaved/ipc/offload.h"
 
 #define WAITING_MAX 96 /* maximum number of packets that wait for a socket */
 #define WAITING_PER_CONN 12 /* how many of them one connection may have */

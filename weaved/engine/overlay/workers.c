@@ -22,7 +22,7 @@
 #include "common/clock.h"
 #include "weaved/engine/overlay/overlay_internal.h"
 #include "weaved/engine/overlay/busy_poll.h"
-#include "weaved/shared/lock.h"
+#include "weaved/privsep/lock.h"
 
 /*
  * Longest busy polling per iteration, us; the event loop waits while lane 0

@@ -1,7 +1,7 @@
 /*
  * Runs the lanes. The engine's own thread is the worker of lane 0, and each
  * further lane has a thread. Except for workers_start(), these functions need
- * the lock (weaved/shared/lock.h).
+ * the lock (weaved/privsep/lock.h).
  */
 #ifndef ENGINE_OVERLAY_WORKERS_H
 #define ENGINE_OVERLAY_WORKERS_H

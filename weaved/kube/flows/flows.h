@@ -13,10 +13,10 @@
 
 #include <stdio.h>
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/flows/addr_range.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/shared/policy.h"
 
 #define FLOWS_MAX 16384
 #define FLOWS_PER_NAMESPACE 4096 /* most flows charged to one namespace */

@@ -21,11 +21,11 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "weaved/kube/core/netcfgpipe.h"
 #include "weaved/kube/flows/flow_query.h"
 #include "weaved/kube/flows/recorder.h"
 #include "weaved/kube/flows/replicas.h"
 #include "weaved/kube/flows/trail.h"
+#include "weaved/kube/pipes/netcfgpipe.h"
 #include "weaved/kube/policy/pod_watch.h"
 #include "weaved/privsep/child_files.h"
 

@@ -7,7 +7,7 @@
 #define KUBE_FLOWS_RECORDER_H
 
 #include "common/ctl_flows.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/compile/enforce.h"
 #include "weaved/privsep/dispatch.h"
 

@@ -13,8 +13,8 @@
 #ifndef KUBE_FLOWS_REPLICAS_H
 #define KUBE_FLOWS_REPLICAS_H
 
-#include "weaved/kube/core/nodes.h"
 #include "weaved/kube/flows/flows.h"
+#include "weaved/kube/nodes/nodes.h"
 
 #define REPLICAS_MAX 256 /* nodes whose replica we store */
 #define REPLICAS_BYTES_MAX (12u << 20)

@@ -12,12 +12,12 @@
 #include "common/log.h"
 #include "common/output/text.h"
 #include "common/ratelimit.h"
+#include "weaved/ipc/trail.h"
 #include "weaved/kube/flows/deciders.h"
 #include "weaved/kube/flows/flows.h"
 #include "weaved/kube/flows/trail.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/object.h"
-#include "weaved/shared/trail.h"
 
 #define NAME_LEN 140 /* longer names are cut, so that a line fits the log */
 #define BLAMED_MAX 16 /* workloads whose missing lines are counted by name */

@@ -15,8 +15,8 @@
 #define KUBE_POLICY_ANNOUNCED_H
 
 #include "common/ctl_policy.h"
+#include "weaved/ipc/pod_address.h"
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/shared/pod_address.h"
 
 /* announcements that wait for their pod; the oldest is dropped first */
 #define ANNOUNCED_EARLY_MAX 256

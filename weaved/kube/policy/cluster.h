@@ -21,7 +21,7 @@
 #include <stdint.h>
 
 #include "common/ip6map.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/spec.h"
 #include "weaved/kube/api/watch.h"
 
@@ -32,7 +32,7 @@
 #define POLICIES_EACH_MAX 10000 /* policies in one namespace */
 #define BINDINGS_MAX 4096 /* maximum number of pods on our node */
 
-/* The tables of netcfg whose size is limited, see weaved/shared/policy.h. */
+/* The tables of netcfg whose size is limited, see weaved/ipc/policy.h. */
 enum table {
 	TABLE_SETS,
 	TABLE_MEMBERS,
@@ -117,7 +117,7 @@ struct pod_port {
 };
 
 /*
- * An address that a pod claims, or a key (weaved/shared/policy.h) of a port.
+ * An address that a pod claims, or a key (weaved/ipc/policy.h) of a port.
  * When it is neither any more, the next cluster_clear_dirty() deletes it.
  */
 struct address {

@@ -7,8 +7,8 @@
 #include "common/cause.h"
 #include "common/ctl.h"
 #include "common/ctl_policy.h"
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/policy/verdict.h"
-#include "weaved/shared/policy.h"
 
 /* Passes on a row of the answer. */
 typedef void explain_row(void *arg, uint32_t type, const void *row, size_t len);

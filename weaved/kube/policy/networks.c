@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/sort.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/networks.h"
 
 #define BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */

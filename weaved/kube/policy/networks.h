@@ -10,8 +10,8 @@
 #include <jansson.h>
 
 #include "common/ipnet.h"
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/policy/intern.h"
-#include "weaved/shared/policy.h"
 
 /* Adds the addresses of an ipBlock to the builder for its family. */
 void networks_parse(

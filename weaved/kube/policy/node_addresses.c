@@ -15,7 +15,7 @@
 #include "common/sort.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/networks.h"
-#include "weaved/shared/settings.h"
+#include "weaved/ipc/settings.h"
 
 /* The new contents of cluster->node_addrs, while they are being collected. */
 struct node_table {

@@ -10,7 +10,7 @@
 #ifndef KUBE_POLICY_NODE_ADDRESSES_H
 #define KUBE_POLICY_NODE_ADDRESSES_H
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 
 struct settings;

@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/object.h"
 

@@ -1,7 +1,7 @@
 /*
  * Decides which pod owns an address (ip_owner.c) and a bridge port (this file).
  * A "key" is an address, or the number that stands for a port in netcfg's rules
- * (shared/policy.h). The API server lags behind the node: it lists a new pod's
+ * (ipc/policy.h). The API server lags behind the node: it lists a new pod's
  * address late, and an ended pod's for too long. So the node's own knowledge
  * has priority.
  *

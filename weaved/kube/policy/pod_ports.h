@@ -8,8 +8,8 @@
 #ifndef KUBE_POLICY_POD_PORTS_H
 #define KUBE_POLICY_POD_PORTS_H
 
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/shared/policy.h"
 
 struct attached_port {
 	TAILQ_ENTRY(attached_port) entry;

@@ -8,9 +8,9 @@
  *   domainNames   one for each pattern and family: the addresses outside the
  *                 cluster, if DNS has given them for that pattern
  */
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/rule_expand.h"
-#include "weaved/shared/policy.h"
 
 /*
  * Maximum number of rows that we make for one pod. It exceeds netcfg's limit on

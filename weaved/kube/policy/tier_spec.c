@@ -19,7 +19,7 @@
 
 #include <string.h>
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/tier_spec.h"

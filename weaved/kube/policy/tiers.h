@@ -5,7 +5,7 @@
 #ifndef KUBE_POLICY_TIERS_H
 #define KUBE_POLICY_TIERS_H
 
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/kube/policy/tier_spec.h"
 

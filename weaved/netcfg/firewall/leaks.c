@@ -14,11 +14,11 @@
 
 #include "common/log.h"
 #include "common/sort.h"
+#include "weaved/ipc/lanes.h"
 #include "weaved/netcfg/firewall/leaks.h"
 #include "weaved/netcfg/firewall/recent.h"
 #include "weaved/netcfg/firewall/vxlan_filter.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/shared/lanes.h"
 
 /* An empty chain, by which the next daemon learns leaks.masqueraded. */
 #define MASQUERADED "masqueraded"

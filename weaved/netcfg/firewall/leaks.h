@@ -7,8 +7,8 @@
 
 #include "common/finding.h"
 #include "common/net/netlink.h"
+#include "weaved/ipc/settings.h"
 #include "weaved/netcfg/nft/nft.h"
-#include "weaved/shared/settings.h"
 
 #define LEAKS_ROUTES_MAX 4096 /* routes into the range that are exceptions */
 

@@ -11,9 +11,9 @@
 
 #include "common/log.h"
 #include "common/net/xfrm.h"
+#include "weaved/ipc/fast.h"
 #include "weaved/netcfg/firewall/vxlan_filter.h"
 #include "weaved/netcfg/nft/tables.h"
-#include "weaved/shared/fast.h"
 
 #define PRIORITY_FIRST (-1000) /* before other rules can classify the packet */
 #define PRIORITY_LAST 1000 /* after other rules can reroute it */

@@ -8,8 +8,8 @@
 #include "common/ctl.h"
 #include "common/ctl_policy.h"
 #include "common/net/port_label.h"
+#include "weaved/ipc/settings.h"
 #include "weaved/netcfg/nft/nft.h"
-#include "weaved/shared/settings.h"
 
 /* A further enum ctl_refusal; clients see it as CTL_REFUSED_BROADCAST. */
 #define GUARD_REFUSED_MULTICAST CTL_REFUSALS

@@ -1,6 +1,6 @@
 /*
  * The health check sends what a pod would, and warns if that keeps failing. No
- * probe (shared/health.h) goes to another host of the mesh.
+ * probe (ipc/health.h) goes to another host of the mesh.
  *
  *    engine   finds two free addresses of this host, which IPAM may still
  *             give to pods; it then finds others
@@ -26,13 +26,13 @@
 #include "common/finding.h"
 #include "common/log.h"
 #include "common/net/pod.h"
+#include "weaved/ipc/health.h"
 #include "weaved/netcfg/health/health.h"
 #include "weaved/netcfg/health/routes.h"
 #include "weaved/netcfg/links/bridge.h"
 #include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/policy/flow_log.h"
 #include "weaved/privsep/child.h"
-#include "weaved/shared/health.h"
 
 /* Must be included after the C library's network headers. */
 #include <linux/netfilter.h>

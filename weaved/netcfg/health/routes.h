@@ -7,7 +7,7 @@
 #define NETCFG_HEALTH_ROUTES_H
 
 #include "common/cause.h"
-#include "weaved/shared/settings.h"
+#include "weaved/ipc/settings.h"
 
 struct route_faults {
 	struct reason pod; /* a route to or from pods is missing */

@@ -38,7 +38,7 @@
 #include "weaved/netcfg/links/links_internal.h"
 #include "weaved/netcfg/links/underlay.h"
 #include "weaved/privsep/child.h"
-#include "weaved/shared/health.h"
+#include "weaved/ipc/health.h"
 
 #define WEAVE_NET_LINKS_MAX 4
 

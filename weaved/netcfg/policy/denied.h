@@ -2,8 +2,8 @@
 #ifndef POLICY_DENIED_H
 #define POLICY_DENIED_H
 
+#include "weaved/ipc/policy.h"
 #include "weaved/netcfg/nft/nft.h"
-#include "weaved/shared/policy.h"
 
 /*
  * Adds the sets and rules of one family to the chains "record" and "excess".

@@ -5,7 +5,7 @@
 #ifndef POLICY_METRICS_FILTER_H
 #define POLICY_METRICS_FILTER_H
 
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 /* Writes or removes the table, as the settings say. */
 void metrics_filter_apply(void);

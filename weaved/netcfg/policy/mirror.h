@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 struct mirror_set {
 	uint32_t number;

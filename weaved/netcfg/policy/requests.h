@@ -1,6 +1,6 @@
 /*
  * Handles the pipe on which the kube process sends netcfg the rules of the
- * network policies. The messages are described in weaved/shared/policy.h. A
+ * network policies. The messages are described in weaved/ipc/policy.h. A
  * change takes effect only when all its messages have come.
  */
 #ifndef POLICY_REQUESTS_H

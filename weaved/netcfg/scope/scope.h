@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 #include "weaved/weaved.h"
 
 /*

@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "weaved/shared/settings.h"
+#include "weaved/ipc/settings.h"
 
 #define CONF_PATH "/etc/weaved/weaved.conf"
 #define CONF_FILE_MAX 65536 /* maximum size of the configuration file, bytes */

@@ -3,8 +3,8 @@
 #include <endian.h>
 #include <string.h>
 
+#include "weaved/ipc/hkdf.h"
 #include "weaved/parent/exchange/esp.h"
-#include "weaved/shared/hkdf.h"
 
 void
 esp_derive_key(struct esp_key *key,

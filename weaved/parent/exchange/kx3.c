@@ -32,8 +32,8 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/shared/hello.h"
-#include "weaved/shared/keylabel.h"
+#include "weaved/ipc/hello.h"
+#include "weaved/ipc/keylabel.h"
 #include "weaved/parent/exchange/kx3_internal.h"
 
 #define LABEL KEYLABEL

@@ -8,7 +8,7 @@
 
 #include <sodium.h>
 
-#include "weaved/shared/hkdf.h"
+#include "weaved/ipc/hkdf.h"
 #include "weaved/parent/exchange/cpace.h"
 #include "weaved/parent/exchange/handles.h"
 #include "weaved/parent/exchange/kx3.h"

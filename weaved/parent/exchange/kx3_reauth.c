@@ -12,7 +12,7 @@
  */
 #include <string.h>
 
-#include "weaved/shared/keylabel.h"
+#include "weaved/ipc/keylabel.h"
 #include "weaved/parent/exchange/kx3_internal.h"
 
 #define COUNT_LEN 4

@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/shared/kx3.h"
+#include "weaved/ipc/kx3.h"
 
 #define SESSIONS_MAX 1024
 #define SESSION_KEY_LEN 32

@@ -1,7 +1,7 @@
 /* Connects the keys for ESP (esp_peers.h) with the engine and netcfg. */
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/exchange/esp_peers.h"
 #include "weaved/parent/keys/requests.h"
+#include "weaved/parent/resources/context.h"
 
 static struct esp_peers *peers;
 

@@ -33,13 +33,13 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/eviction_leader.h"
 #include "weaved/parent/keys/eviction_message.h"
 #include "weaved/parent/keys/eviction_store.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/admission.h"
 #include "weaved/parent/trust/hosts_save.h"
 #include "weaved/parent/trust/hosts_table.h"

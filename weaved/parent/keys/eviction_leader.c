@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_leader.h"
 #include "weaved/parent/keys/eviction_message.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/hosts_table.h"
 
 static struct {

@@ -2,8 +2,8 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_message.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/session_send.h"
 
 _Static_assert(

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_message.h"
 #include "weaved/parent/keys/eviction_store.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/state/keep.h"
 
 /* The texts of EVICT, the latest first. Their file has the same form. */

@@ -12,12 +12,12 @@
 #include <sodium.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_store.h"
 #include "weaved/parent/keys/peer_messages.h"
 #include "weaved/parent/keys/requests.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/admission.h"
 #include "weaved/parent/trust/members.h"
 #include "weaved/parent/trust/stolen.h"

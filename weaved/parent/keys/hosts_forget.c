@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/hosts_forget.h"
 #include "weaved/parent/keys/revocation.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/hosts_save.h"
 #include "weaved/parent/trust/members.h"
 #include "weaved/parent/trust/pins.h"

@@ -23,7 +23,7 @@
 
 #include "common/files/history.h"
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/state/password_dates.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"

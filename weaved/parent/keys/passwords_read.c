@@ -1,9 +1,9 @@
 /* Reads and checks the passwords; see passwords_read.h. */
 #include <string.h>
 
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/passwords_read.h"
 #include "weaved/parent/password/placeholder.h"
+#include "weaved/parent/resources/context.h"
 
 #define PASSWORD_LEN_MIN 8
 

@@ -1,9 +1,9 @@
 /* The sealed messages between parents; see peer_messages.h. */
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/peer_messages.h"
 #include "weaved/parent/keys/removal.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/members.h"
 #include "weaved/parent/trust/pins.h"
 #include "weaved/parent/trust/session_send.h"

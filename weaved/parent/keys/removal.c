@@ -18,8 +18,8 @@
 
 #include "common/log.h"
 #include "common/ratelimit.h"
-#include "weaved/parent/core/context.h"
-#include "weaved/parent/core/target_requests.h"
+#include "weaved/parent/resources/context.h"
+#include "weaved/parent/resources/target_requests.h"
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/trust/session_send.h"
 #include "weaved/privsep/child.h"

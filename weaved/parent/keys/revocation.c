@@ -1,8 +1,8 @@
 /* Ends the connections that are no longer admitted; see revocation.h. */
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_store.h"
 #include "weaved/parent/keys/revocation.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/admission.h"
 #include "weaved/parent/trust/hosts_save.h"
 #include "weaved/parent/trust/keyrings.h"

@@ -23,11 +23,11 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/eviction_leader.h"
 #include "weaved/parent/keys/eviction_store.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/password/rotation_watch.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/admission.h"
 #include "weaved/parent/trust/members.h"
 #include "weaved/parent/trust/session_send.h"

@@ -9,10 +9,10 @@
 #include <sodium.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
 #include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/password/kdf.h"
 #include "weaved/parent/password/keyfile.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/privsep/child.h"
 
 #define SALT_MAX 128

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/ipc/kx3.h"
 #include "weaved/parent/password/keyfile.h"
-#include "weaved/shared/kx3.h"
 
 /*
  * Rounds of PBKDF2 for the key that encrypts a box (keyfile.h). The daemon

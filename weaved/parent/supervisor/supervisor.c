@@ -30,8 +30,8 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "weaved/parent/core/descriptors.h"
-#include "weaved/parent/core/spawn.h"
+#include "weaved/parent/resources/descriptors.h"
+#include "weaved/parent/resources/spawn.h"
 #include "weaved/parent/supervisor/supervisor.h"
 
 #define LOCK_MS 5 /* interval between attempts to get the lock */

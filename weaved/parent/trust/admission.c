@@ -2,7 +2,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/admission.h"
 #include "weaved/parent/trust/hosts_save.h"
 #include "weaved/parent/trust/keyrings.h"

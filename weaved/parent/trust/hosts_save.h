@@ -3,7 +3,7 @@
 #define PARENT_TRUST_HOSTS_SAVE_H
 
 #include "common/ctl_hosts.h"
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 
 /* Saves pins and marks if they have changed. */
 void hosts_save(void);

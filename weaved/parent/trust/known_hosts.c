@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/hosts_file.h"
 #include "weaved/parent/trust/known_hosts.h"
 #include "weaved/parent/trust/members.h"

@@ -19,7 +19,7 @@
 #include <time.h>
 
 #include "common/vis.h"
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/hosts_table.h"
 #include "weaved/parent/trust/members.h"
 #include "weaved/parent/trust/pins.h"

@@ -4,7 +4,7 @@
 
 #include "common/finding.h"
 #include "common/log.h"
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/state/keep.h"
 #include "weaved/parent/trust/own_key.h"
 

@@ -1,6 +1,6 @@
 /* Changes the pins of known hosts; see pins.h. */
 #include "common/finding.h"
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/hosts_save.h"
 #include "weaved/parent/trust/pins.h"
 #include "weaved/parent/trust/stolen.h"

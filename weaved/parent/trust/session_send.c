@@ -1,5 +1,5 @@
 /* Messages from this parent to the parent of a peer. */
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/keyrings.h"
 #include "weaved/parent/trust/session_send.h"
 #include "weaved/privsep/child.h"

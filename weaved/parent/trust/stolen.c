@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/finding.h"
-#include "weaved/parent/core/context.h"
+#include "weaved/parent/resources/context.h"
 #include "weaved/parent/trust/stolen.h"
 
 bool stolen_in_grace;

@@ -15,7 +15,7 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 #include "weaved/engine/topology/delta.h"
 #include "weaved/engine/connection/wire.h"
-#include "weaved/shared/hello.h"
+#include "weaved/ipc/hello.h"
 #include "weaved/parent/exchange/kx3.h"
 
 #define UNKNOWN_SRC (MESHES_NET + 50)

@@ -18,9 +18,9 @@
 #include <sodium.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/hello.h"
-#include "weaved/shared/hkdf.h"
-#include "weaved/shared/keylabel.h"
+#include "weaved/ipc/hello.h"
+#include "weaved/ipc/hkdf.h"
+#include "weaved/ipc/keylabel.h"
 #include "common/log.h"
 #include "regress/lib/fakes/meshes.h"
 #include "weaved/engine/connection/wire.h"

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/fast.h"
+#include "weaved/ipc/fast.h"
 #include "regress/lib/fakes/fake_mesh.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/overlay/overlay.h"

@@ -15,7 +15,7 @@
 #include "regress/lib/test.h"
 #include "weaved/engine/overlay/workers.h"
 #include "weaved/engine/sleeve/sleeve_packet.h"
-#include "weaved/parent/core/descriptors.h"
+#include "weaved/parent/resources/descriptors.h"
 
 static struct {
 	bool no_buffers; /* every send fails with ENOBUFS */

@@ -12,7 +12,7 @@
 #include "regress/lib/causes.h"
 #include "regress/lib/test.h"
 #include "weaved/kube/api/json_filter.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/kube/nodes/nodes.h"
 
 #define ITEM(name) "{\"metadata\":{\"name\":\"" name "\"}}"
 #define LIST(version, next, items)                      \

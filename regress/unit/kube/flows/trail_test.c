@@ -1,7 +1,7 @@
 /* What the trail of flows logs, and what it leaves out. */
 #include "regress/unit/kube/flows/flows_fixture.h"
+#include "weaved/ipc/trail.h"
 #include "weaved/kube/flows/trail.h"
-#include "weaved/shared/trail.h"
 
 #define FROM_WEB FROM("{'podSelector': {'matchLabels': {'app': 'web'}}}")
 

@@ -1,8 +1,8 @@
 /* The checks of the names and addresses from which netcfg makes its rules. */
 
 #include "regress/lib/test.h"
+#include "weaved/ipc/owned_ranges.h"
 #include "weaved/netcfg/firewall/rules.h"
-#include "weaved/shared/owned_ranges.h"
 
 /*
  * The engine sends its address ranges to the parent, which sends them on to

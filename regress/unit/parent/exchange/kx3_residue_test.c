@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/keylabel.h"
+#include "weaved/ipc/keylabel.h"
 #include "regress/lib/residue.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/exchange/kx3_internal.h"

@@ -8,7 +8,7 @@
 
 #include "common/addr.h"
 #include "regress/lib/test.h"
-#include "weaved/shared/hello.h"
+#include "weaved/ipc/hello.h"
 #include "weaved/parent/exchange/handles.h"
 #include "weaved/parent/exchange/kx3.h"
 #include "weaved/parent/exchange/penalty.h"

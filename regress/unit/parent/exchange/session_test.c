@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
-#include "weaved/shared/hello.h"
+#include "weaved/ipc/hello.h"
 #include "weaved/parent/exchange/handles.h"
 #include "weaved/parent/exchange/kx3.h"
 #include "weaved/parent/exchange/session.h"

@@ -14,7 +14,7 @@
 
 #include "common/clock.h"
 #include "regress/unit/process_fixture.h"
-#include "weaved/parent/core/descriptors.h"
+#include "weaved/parent/resources/descriptors.h"
 #include "weaved/parent/supervisor/supervisor.h"
 #include "weaved/privsep/sandbox.h"
 

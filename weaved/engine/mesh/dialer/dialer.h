@@ -2,9 +2,10 @@
  * The dialer (protocol-weave.md 6) decides which addresses to
  * dial, and when.
  *
- * The mesh tells the dialer the targets (weaved/parent/core/targets.h), the
- * existing connections and the addresses that the topology suggests. The mesh
- * dials when the dialer asks it to. All times are in ms of a monotonic clock.
+ * The mesh tells the dialer the targets (weaved/parent/resources/targets.h),
+ * the existing connections and the addresses that the topology suggests. The
+ * mesh dials when the dialer asks it to. All times are in ms of a monotonic
+ * clock.
  */
 #ifndef ENGINE_MESH_DIALER_DIALER_H
 #define ENGINE_MESH_DIALER_DIALER_H

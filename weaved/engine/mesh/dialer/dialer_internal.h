@@ -22,7 +22,7 @@ enum attempt_state {
 	ATTEMPT_SUSPENDED
 };
 
-/* A target (weaved/parent/core/targets.h): an address or host name to dial. */
+/* A target (parent/resources/targets.h): an address or host name to dial. */
 struct dialer_target {
 	TAILQ_ENTRY(dialer_target) entry;
 	uint32_t id;

@@ -1,5 +1,5 @@
 /*
- * Compiles policies for netcfg; see compile.h, and weaved/shared/policy.h for
+ * Compiles policies for netcfg; see compile.h, and weaved/ipc/policy.h for
  * keys, sets and tiered chains. A change handles only the keys (struct address)
  * in cluster->changed. For each key of a pod of our node:
  *
@@ -31,7 +31,7 @@
 #include "weaved/kube/policy/rule_expand.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 /*
  * The most that all rules together may take up in each table of netcfg. netcfg

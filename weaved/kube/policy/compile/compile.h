@@ -1,6 +1,6 @@
 /*
  * Turns the state of the cluster into the rules that the netcfg process needs
- * for the pods of this node (weaved/shared/policy.h). After a change, sends
+ * for the pods of this node (weaved/ipc/policy.h). After a change, sends
  * only what differs. The rules depend only on the current state, not on earlier
  * ones.
  *
@@ -15,10 +15,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/shared/policy.h"
 
-/* Sends a message of weaved/shared/policy.h. */
+/* Sends a message of weaved/ipc/policy.h. */
 typedef void compiler_send(
     void *arg, uint32_t type, const void *data, size_t len);
 

@@ -4,9 +4,9 @@
 
 #include <sys/queue.h>
 
+#include "weaved/ipc/policy.h"
 #include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/compile/label_index.h"
-#include "weaved/shared/policy.h"
 
 /*
  * Our record of a set that the netcfg process has. The set is made from one

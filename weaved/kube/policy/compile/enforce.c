@@ -4,7 +4,7 @@
  *  1. Read the "lists": pods, namespaces and NetworkPolicies.
  *  2. When they are read and netcfg is connected, read the "tiers": the
  *     ClusterNetworkPolicies. Once these are read, "synced" is set for good.
- *  3. Send "changes" (weaved/shared/policy.h), one at a time:
+ *  3. Send "changes" (weaved/ipc/policy.h), one at a time:
  *
  *       idle        serial is 0, and due is UINT64_MAX
  *       scheduled   an event has set "due"; enforcer_send_change() runs then

@@ -16,10 +16,10 @@
 
 #include "common/ctl.h"
 #include "common/ctl_policy.h"
-#include "weaved/kube/core/nodes.h"
+#include "weaved/ipc/pod_address.h"
+#include "weaved/ipc/policy.h"
+#include "weaved/kube/nodes/nodes.h"
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/shared/pod_address.h"
-#include "weaved/shared/policy.h"
 
 /*
  * Delay before a change is sent, ms. Changes that follow within this time are
@@ -58,7 +58,7 @@ struct enforcer_ops {
 	struct watcher *(*watch)(void *arg, const struct watch_kind *kind,
 	    void *store, watch_listener *on_event, void *event_arg);
 	/*
-	 * Sends a message of weaved/shared/policy.h to netcfg. If too many
+	 * Sends a message of weaved/ipc/policy.h to netcfg. If too many
 	 * messages are waiting, does nothing and returns false. In this case,
 	 * call enforcer_drained() when the queue has emptied.
 	 */

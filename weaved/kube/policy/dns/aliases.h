@@ -6,7 +6,7 @@
 #ifndef KUBE_POLICY_DNS_ALIASES_H
 #define KUBE_POLICY_DNS_ALIASES_H
 
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 struct known_alias {
 	struct domain_alias alias;

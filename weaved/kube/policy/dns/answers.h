@@ -6,7 +6,7 @@
 #ifndef KUBE_POLICY_DNS_ANSWERS_H
 #define KUBE_POLICY_DNS_ANSWERS_H
 
-#include "weaved/shared/policy.h"
+#include "weaved/ipc/policy.h"
 
 #define ANSWER_PATTERNS_MAX 32
 
