@@ -119,13 +119,13 @@ struct ctl_denial {
 	uint32_t ago; /* seconds since the last refused packet */
 	uint16_t port; /* the server's port */
 	uint8_t protocol;
-	/* CTL_REFUSED_BY_* bits: whose policies refused the connection */
+	/* CTL_DENIED_BY_* bits: whose policies refused the connection */
 	uint8_t refused_by;
 	char client[CTL_OBJECT_MAX]; /* a pod, or an address */
 	char server[CTL_OBJECT_MAX];
 };
-#define CTL_REFUSED_BY_EGRESS 0x1u /* refused by the client's policies */
-#define CTL_REFUSED_BY_INGRESS 0x2u /* refused by the server's policies */
+#define CTL_DENIED_BY_EGRESS 0x1u /* refused by the client's policies */
+#define CTL_DENIED_BY_INGRESS 0x2u /* refused by the server's policies */
 
 /*
  * The address of one end of an IPv6 connection, in place of that in its
@@ -165,11 +165,11 @@ struct ctl_answer {
 	char client[CTL_OBJECT_MAX]; /* a pod, or an address */
 };
 
-/* maximum number of CTL_REFUSED rows; the kubelet's default limit of pods */
-#define CTL_REFUSED_MAX 110
+/* most CTL_DENIAL_COUNT rows; the kubelet's default limit of pods */
+#define CTL_DENIAL_COUNTS_MAX 110
 
 /* Packets that the policies of one namespace's pods have refused. */
-struct ctl_refused {
+struct ctl_denial_count {
 	uint64_t packets[2]; /* by egress and by ingress policies */
 	char namespace[64];
 };
@@ -231,20 +231,20 @@ bool ctl_is_test_namespace(const char *namespace);
 #define CTL_GUARD_ANNOTATION "weaved/guard"
 
 /* Why the guard refuses a frame. */
-enum ctl_refusal {
-	CTL_REFUSED_MAC,
-	CTL_REFUSED_ADDRESS,
-	CTL_REFUSED_NEIGHBOUR,
-	CTL_REFUSED_ROUTER,
-	CTL_REFUSED_PROTOCOL,
-	CTL_REFUSED_BROADCAST,
-	CTL_REFUSALS
+enum ctl_guard_drop {
+	CTL_GUARD_DROP_MAC,
+	CTL_GUARD_DROP_ADDRESS,
+	CTL_GUARD_DROP_NEIGHBOUR,
+	CTL_GUARD_DROP_ROUTER,
+	CTL_GUARD_DROP_PROTOCOL,
+	CTL_GUARD_DROP_BROADCAST,
+	CTL_GUARD_DROPS
 };
 
-extern const struct ctl_refusal_name {
+extern const struct ctl_guard_drop_name {
 	const char *word; /* for JSON and metrics */
 	const char *text; /* what such frames are */
-} ctl_refusals[CTL_REFUSALS];
+} ctl_guard_drops[CTL_GUARD_DROPS];
 
 struct ctl_guard {
 	uint32_t on; /* the setting "guard" */
@@ -252,7 +252,7 @@ struct ctl_guard {
 	/* numbers of the bridge's ports; valid while the guard is on */
 	uint32_t guarded;
 	uint32_t unguarded;
-	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
+	uint64_t refused[CTL_GUARD_DROPS]; /* frames since netcfg's start */
 };
 
 /* Asks the guard to apply the port labels (common/net/port_label.h) now. */
@@ -271,8 +271,8 @@ enum ctl_port_state {
 
 /* A port of the bridge. Texts that are not known are empty. */
 struct ctl_port {
-	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
-	uint32_t ago[CTL_REFUSALS]; /* seconds since the last such frame */
+	uint64_t refused[CTL_GUARD_DROPS]; /* frames since netcfg's start */
+	uint32_t ago[CTL_GUARD_DROPS]; /* seconds since the last such frame */
 	uint32_t state; /* enum ctl_port_state */
 	char port[16];
 	char id[CTL_IP_ID_MAX];

@@ -67,10 +67,10 @@ print_refused(const struct ctl_port *row, FILE *out)
 
 	fprintf(out, "  %s", display_name(row, clean));
 	fprintf(out, " %s\n", text_clean(row->address, clean));
-	for (enum ctl_refusal i = 0; i < CTL_REFUSALS; i++)
+	for (enum ctl_guard_drop i = 0; i < CTL_GUARD_DROPS; i++)
 		if (row->refused[i] > 0)
 			fprintf(out, "  %10" PRIu64 "  %s, last %s ago\n",
-			    row->refused[i], ctl_refusals[i].text,
+			    row->refused[i], ctl_guard_drops[i].text,
 			    text_age(row->ago[i], age));
 	if (row->claimed[0] != '\0')
 		fprintf(out, "%14slast posed as %s\n", "",
@@ -80,7 +80,7 @@ print_refused(const struct ctl_port *row, FILE *out)
 void
 output_guard_text(const struct report *report, FILE *out)
 {
-	static const uint64_t none[CTL_REFUSALS];
+	static const uint64_t none[CTL_GUARD_DROPS];
 	char sentence[OUTPUT_GUARD_MAX], name[TEXT_CLEAN_MAX];
 	const char *heading = "\nNot guarded:\n";
 	char port[TEXT_CLEAN_MAX];
@@ -106,12 +106,12 @@ output_guard_text(const struct report *report, FILE *out)
 }
 
 static json_t *
-json_refused(const uint64_t refused[CTL_REFUSALS])
+json_refused(const uint64_t refused[CTL_GUARD_DROPS])
 {
 	json_t *object = json_object();
 
-	for (enum ctl_refusal i = 0; i < CTL_REFUSALS; i++)
-		json_object_set_new(object, ctl_refusals[i].word,
+	for (enum ctl_guard_drop i = 0; i < CTL_GUARD_DROPS; i++)
+		json_object_set_new(object, ctl_guard_drops[i].word,
 		    json_integer((json_int_t)refused[i]));
 	return object;
 }

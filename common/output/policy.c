@@ -565,8 +565,8 @@ protocol_name(uint8_t protocol)
 static const char *
 refusing_side_text(const struct ctl_denial *row)
 {
-	const bool egress = (row->refused_by & CTL_REFUSED_BY_EGRESS) != 0;
-	const bool ingress = (row->refused_by & CTL_REFUSED_BY_INGRESS) != 0;
+	const bool egress = (row->refused_by & CTL_DENIED_BY_EGRESS) != 0;
+	const bool ingress = (row->refused_by & CTL_DENIED_BY_INGRESS) != 0;
 
 	if (egress && ingress)
 		return "egress policies of the client and ingress policies of the server";
@@ -657,9 +657,9 @@ output_denials_json(const struct report *report)
 			"Packets", (json_int_t)row->packets,
 			"SecondsAgo", (int)row->ago,
 			"RefusedByEgress",
-			    row->refused_by & CTL_REFUSED_BY_EGRESS,
+			    row->refused_by & CTL_DENIED_BY_EGRESS,
 			"RefusedByIngress",
-			    row->refused_by & CTL_REFUSED_BY_INGRESS,
+			    row->refused_by & CTL_DENIED_BY_INGRESS,
 			"EgressClusterRules", json_deciders(report, at_client),
 			"IngressClusterRules", json_deciders(report, at_server),
 			"DomainRule", json_domain_rule(report, at_client),

@@ -14,7 +14,7 @@
 #include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
-#include "weaved/kube/policy/refusals.h"
+#include "weaved/kube/policy/denials.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/local_pods.h"
 #include "weaved/netcfg/scope/scope.h"
@@ -179,7 +179,7 @@ take_refusal(const struct step *step)
 	struct policy_denied denied;
 
 	step_fill(step, &denied, sizeof(denied));
-	refusals_take(it.cluster, &denied, it.now);
+	denials_take(it.cluster, &denied, it.now);
 }
 
 /* netcfg is not configured, and so leaves the kernel alone. */
@@ -201,8 +201,8 @@ pass_time(const struct step *step)
 
 	step_fill(step, &seconds, sizeof(seconds));
 	it.now += UINT64_C(1000) * seconds;
-	refusals_tick(it.cluster, it.now);
-	refusals_list(it.now, SIZE_MAX, on_row, NULL);
+	denials_tick(it.cluster, it.now);
+	denials_list(it.now, SIZE_MAX, on_row, NULL);
 }
 
 static void

@@ -29,7 +29,7 @@ main(void)
 
 	ADD(CTL_STATUS, ctl_status, .peer_id = 1);
 	ADD(CTL_NETPOL, ctl_netpol, .state = CTL_NETPOL_ENFORCED);
-	ADD(CTL_REFUSED, ctl_refused, .namespace = "shop");
+	ADD(CTL_DENIAL_COUNT, ctl_denial_count, .namespace = "shop");
 	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);
 	ADD(CTL_SCOPE, ctl_scope, .nodes = 1);
 	ADD(CTL_PASSWORD, ctl_password, .written = 1);

@@ -287,7 +287,7 @@ print_policies(const struct report *report, FILE *out)
 	static const char refused[] = "weaved_policies_refused_packets_total";
 	static const char *const directions[] = {"egress", "ingress"};
 	const struct ctl_netpol *row = report->rows[CTL_NETPOL].data;
-	const struct ctl_refused *counts;
+	const struct ctl_denial_count *counts;
 
 	if (row == NULL)
 		return;
@@ -319,7 +319,7 @@ print_policies(const struct report *report, FILE *out)
 	prom_family(out, refused, "counter",
 	    "Packets that the policies of a namespace's pods refused, by "
 	    "direction.");
-	REPORT_FOREACH(counts, report, CTL_REFUSED)
+	REPORT_FOREACH(counts, report, CTL_DENIAL_COUNT)
 		for (size_t i = 0; i < COUNT(directions); i++) {
 			fputs(refused, out);
 			prom_label(
@@ -350,9 +350,9 @@ print_guard(const struct report *report, FILE *out)
 	prom_family(out, refused, "counter",
 	    "Frames of this host's pods that the guard refused, except those of "
 	    "kubectl weave test.");
-	for (size_t i = 0; i < CTL_REFUSALS; i++) {
+	for (size_t i = 0; i < CTL_GUARD_DROPS; i++) {
 		fputs(refused, out);
-		prom_label(out, '{', "reason", ctl_refusals[i].word);
+		prom_label(out, '{', "reason", ctl_guard_drops[i].word);
 		fputc('}', out);
 		prom_value(out, (double)row->refused[i]);
 	}

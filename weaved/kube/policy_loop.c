@@ -32,7 +32,7 @@
 #include "weaved/kube/policy/dns/aliases.h"
 #include "weaved/kube/policy/dns/answers.h"
 #include "weaved/kube/policy/node_addresses.h"
-#include "weaved/kube/policy/refusals.h"
+#include "weaved/kube/policy/denials.h"
 #include "weaved/kube/policy_loop.h"
 #include "weaved/kube/saved/saved.h"
 #include "weaved/kube/tier_definition.h"
@@ -398,7 +398,7 @@ handle_status(void *arg, struct imsg *imsg)
 	policies_refresh();
 	status.has_tiers = policies.has_tiers;
 	status.tiers = policies.tiers;
-	refusals_get_counters(status.refused);
+	denials_get_counters(status.refused);
 	encryption_scope_describe(&status.scope);
 	finding_each(send_finding, NULL);
 	if (netcfg->bypassed && is_filtering(status.policies.state))
@@ -496,7 +496,7 @@ handle_pod_address(void *arg, struct imsg *imsg)
 }
 
 static bool
-can_evaluate_refusals(void)
+can_evaluate_denials(void)
 {
 	return policies.connected && enforcer_synced(policies.enforcer);
 }
@@ -510,7 +510,7 @@ handle_denied(void *arg, struct imsg *imsg)
 		service_end(imsg->hdr.id, REASON(NO_KUBE));
 		return;
 	}
-	if (!can_evaluate_refusals() || waiting->n == REQUESTS_MAX) {
+	if (!can_evaluate_denials() || waiting->n == REQUESTS_MAX) {
 		service_end(imsg->hdr.id, REASON(POLICIES_READING));
 		return;
 	}
@@ -525,7 +525,7 @@ handle_denied(void *arg, struct imsg *imsg)
 static void
 denied_ask(void)
 {
-	if (policies.polling || !can_evaluate_refusals() ||
+	if (policies.polling || !can_evaluate_denials() ||
 	    (policies.waiting.n == 0 && proc_now() < policies.poll_at))
 		return;
 	policies.polling = true;
@@ -541,9 +541,9 @@ denied_row(const struct policy_denied *denied)
 	struct policy_denied added = *denied;
 
 	if (enforcer_synced(policies.enforcer) &&
-	    (added.packets = refusals_take(
+	    (added.packets = denials_take(
 		 enforcer_cluster(policies.enforcer), denied, proc_now())) > 0)
-		recorder_take_refusal(&added);
+		recorder_take_denial(&added);
 	/*
 	 * Protocol 0 marks the sum of what did not fit in the kernel's table.
 	 */
@@ -560,13 +560,13 @@ denied_end(const struct reason *why)
 {
 	for (size_t i = 0; i < policies.asked.n; i++) {
 		if (why->cause == CAUSE_NONE && policies.service != NULL)
-			refusals_list(proc_now(), service_room(), service_row,
+			denials_list(proc_now(), service_room(), service_row,
 			    &policies.asked.ids[i]);
 		service_end(policies.asked.ids[i], why);
 	}
 	policies.asked.n = 0;
 	policies.polling = false;
-	saved_refusals_update();
+	saved_denials_update();
 	recorder_flush();
 	if (policies.connected) {
 		denied_ask();
@@ -717,7 +717,7 @@ warn_of_limits(struct finding_slot *slot)
 		finding_add(slot, &why);
 	}
 	if (policies.table_full_until > proc_now())
-		finding_add(slot, REASON(REFUSALS_FULL));
+		finding_add(slot, REASON(DENIALS_FULL));
 }
 
 /*
@@ -737,7 +737,7 @@ policies_refresh(void)
 		enforcer_warn(policies.enforcer, &stuck, &ignored, &unknown);
 		update_names_problem();
 		warn_of_limits(&slot);
-		refusals_tick(enforcer_cluster(policies.enforcer), proc_now());
+		denials_tick(enforcer_cluster(policies.enforcer), proc_now());
 		denied_ask();
 	}
 	policies.warn(&stuck, &ignored);

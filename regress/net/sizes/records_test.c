@@ -358,7 +358,7 @@ TEST(node_remembers_4096_refusals_of_110_namespaces)
 	int next = 0;
 
 	send_all(0, 20);
-	NET_WAIT(WARNS(host, REFUSALS_FULL) &&
+	NET_WAIT(WARNS(host, DENIALS_FULL) &&
 	    host_log_has(host, "more connections; see"));
 	NET_WAIT(
 	    net_try(host->ns,

@@ -894,7 +894,7 @@ static const enum cause exempt[] = {
     /* net/kube/policy_names_test has these. */
     CAUSE_DOMAINS_KERNEL, CAUSE_DOMAINS_NO_SERVER, CAUSE_DOMAINS_UNGUARDED,
     CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST, CAUSE_DOMAINS_OTHER_SERVER,
-    CAUSE_DOMAINS_OVER_BUDGET, CAUSE_REFUSALS_FULL,
+    CAUSE_DOMAINS_OVER_BUDGET, CAUSE_DENIALS_FULL,
     /* net/kube/scope_cases_test has these. */
     CAUSE_SCOPE_DIVERTED, CAUSE_SCOPE_MISROUTED, CAUSE_SCOPE_CLEARTEXT, CAUSE_SCOPE_FIREWALL,
     /* net/traffic/multicast_test has these. */

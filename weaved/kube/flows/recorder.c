@@ -335,7 +335,7 @@ take_log(const struct policy_flow_log *logged, int64_t now)
 }
 
 void
-recorder_take_refusal(const struct policy_denied *denied)
+recorder_take_denial(const struct policy_denied *denied)
 {
 	if (recorder.flows == NULL)
 		return;

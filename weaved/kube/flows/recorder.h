@@ -27,7 +27,7 @@ void recorder_recv(uint32_t type, const void *data);
  * poll would miss it if netcfg replaced the policies' table before. Call
  * recorder_flush() after the last one.
  */
-void recorder_take_refusal(const struct policy_denied *denied);
+void recorder_take_denial(const struct policy_denied *denied);
 void recorder_flush(void);
 dispatch_handler recorder_handle_request, recorder_handle_copy;
 

@@ -625,7 +625,7 @@ explain_answers(const struct cluster *cluster, const char *pattern,
 	return true;
 }
 
-/* Returns the CTL_REFUSED_BY_* flags for a refused connection. */
+/* Returns the CTL_DENIED_BY_* flags for a refused connection. */
 static uint8_t
 refusing_sides(const struct policy_denied *denied, const struct side *egress,
     const struct side *ingress)
@@ -638,17 +638,16 @@ refusing_sides(const struct policy_denied *denied, const struct side *egress,
 	 */
 	if (denied->protocol == 0) {
 		if (!ipaddr_is_set(denied->server))
-			return CTL_REFUSED_BY_EGRESS;
+			return CTL_DENIED_BY_EGRESS;
 		if (!ipaddr_is_set(denied->client))
-			return CTL_REFUSED_BY_INGRESS;
-		return verdict_refuses(egress->verdict)
-		    ? CTL_REFUSED_BY_EGRESS
-		    : CTL_REFUSED_BY_INGRESS;
+			return CTL_DENIED_BY_INGRESS;
+		return verdict_refuses(egress->verdict) ? CTL_DENIED_BY_EGRESS
+							: CTL_DENIED_BY_INGRESS;
 	}
 	if (verdict_refuses(egress->verdict))
-		sides |= CTL_REFUSED_BY_EGRESS;
+		sides |= CTL_DENIED_BY_EGRESS;
 	if (verdict_refuses(ingress->verdict))
-		sides |= CTL_REFUSED_BY_INGRESS;
+		sides |= CTL_DENIED_BY_INGRESS;
 	return sides;
 }
 

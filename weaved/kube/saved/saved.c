@@ -1,6 +1,6 @@
 #include "common/clock.h"
 #include "weaved/kube/policy/dns/answers_file.h"
-#include "weaved/kube/policy/refusals.h"
+#include "weaved/kube/policy/denials.h"
 #include "weaved/kube/saved/saved.h"
 #include "weaved/privsep/child_files.h"
 
@@ -28,16 +28,16 @@ print_answers(FILE *out, uint64_t since)
 }
 
 static void
-parse_refusals(struct evbuffer *file)
+parse_denials(struct evbuffer *file)
 {
-	refusals_parse((const char *)evbuffer_pullup(file, -1),
+	denials_parse((const char *)evbuffer_pullup(file, -1),
 	    evbuffer_get_length(file), this_moment());
 }
 
 static bool
-print_refusals(FILE *out, uint64_t since)
+print_denials(FILE *out, uint64_t since)
 {
-	refusals_print(since, this_moment(), out);
+	denials_print(since, this_moment(), out);
 	return since == 0;
 }
 
@@ -47,11 +47,11 @@ saved_init(void)
 	static const struct file_format answers = {parse_answers, print_answers,
 	    .interval = 5000, BURST, APPENDED_MAX};
 	/* The next daemon finds the last minute's refusals in the kernel. */
-	static const struct file_format refusals = {parse_refusals,
-	    print_refusals, .interval = 30000, BURST, APPENDED_MAX};
+	static const struct file_format refusals = {parse_denials,
+	    print_denials, .interval = 30000, BURST, APPENDED_MAX};
 
 	child_keep_file(STATE_FILE_ANSWERS, &answers);
-	child_keep_file(STATE_FILE_REFUSALS, &refusals);
+	child_keep_file(STATE_FILE_DENIALS, &refusals);
 }
 
 void
@@ -61,8 +61,8 @@ saved_answers_changed(void)
 }
 
 void
-saved_refusals_update(void)
+saved_denials_update(void)
 {
-	if (refusals_clear_changed())
-		child_file_changed(STATE_FILE_REFUSALS);
+	if (denials_clear_changed())
+		child_file_changed(STATE_FILE_DENIALS);
 }

@@ -1,6 +1,6 @@
 /*
  * Keeps the pods' DNS answers and CNAMEs (policy/dns/) and the record of
- * refusals (policy/refusals.h) across restarts. Connections and the pods'
+ * refusals (policy/denials.h) across restarts. Connections and the pods'
  * caches outlive weaved, and only the answers tell which patterns allow them.
  */
 #ifndef KUBE_SAVED_SAVED_H
@@ -11,6 +11,6 @@ void saved_init(void);
 /* Schedules a save. Call this after answers_add() or aliases_put(). */
 void saved_answers_changed(void);
 /* Schedules a save, if the record has changed. */
-void saved_refusals_update(void);
+void saved_denials_update(void);
 
 #endif

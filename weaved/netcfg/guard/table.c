@@ -72,7 +72,7 @@
 /* What a port may send of one kind of frames, in each protocol. */
 struct budget {
 	const char *name; /* name of its chain, and prefix of its sets */
-	enum ctl_refusal kind;
+	enum ctl_guard_drop kind;
 	/* A rate of 0 is no limit. */
 	struct bucket {
 		uint32_t rate, burst;
@@ -121,8 +121,8 @@ static const struct {
  * chain "refuse".
  */
 static void
-add_refusal(struct nft_batch *batch, const char *chain, const char *condition,
-    enum ctl_refusal kind)
+add_drop(struct nft_batch *batch, const char *chain, const char *condition,
+    enum ctl_guard_drop kind)
 {
 	nft_add_rule(batch, chain, "%s%smeta mark set %d goto refuse",
 	    condition, condition[0] != '\0' ? " " : "", kind);
@@ -148,17 +148,17 @@ add_ipv4(struct nft_batch *batch)
 {
 	nft_add_chain(batch, "from_ipv4");
 	/* ICMP's redirect and router advertisement */
-	add_refusal(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 5",
-	    CTL_REFUSED_ROUTER);
-	add_refusal(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 9",
-	    CTL_REFUSED_ROUTER);
+	add_drop(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 5",
+	    CTL_GUARD_DROP_ROUTER);
+	add_drop(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 9",
+	    CTL_GUARD_DROP_ROUTER);
 	nft_add_rule(batch, "from_ipv4", OWN_IPV4 " accept");
 	/* A DHCP client has no address yet; check its chaddr instead. */
 	nft_add_rule(batch, "from_ipv4",
 	    "ip saddr 0.0.0.0 ip frag-off & 0x3fff == 0 ip protocol 17 "
 	    "th sport 68 th dport 67 iif . " DHCP_CHADDR " @macs accept");
 	add_claim_rule(batch, "from_ipv4", "", "claimed4", "ip saddr");
-	add_refusal(batch, "from_ipv4", "", CTL_REFUSED_ADDRESS);
+	add_drop(batch, "from_ipv4", "", CTL_GUARD_DROP_ADDRESS);
 }
 
 static void
@@ -176,7 +176,7 @@ add_arp(struct nft_batch *batch)
 	    "iif . arp saddr ether @macs accept",
 	    ethernet);
 	add_claim_rule(batch, "from_arp", "", "claimed4", "arp saddr ip");
-	add_refusal(batch, "from_arp", "", CTL_REFUSED_NEIGHBOUR);
+	add_drop(batch, "from_arp", "", CTL_GUARD_DROP_NEIGHBOUR);
 }
 
 /*
@@ -195,15 +195,15 @@ add_discovery(struct nft_batch *batch)
 
 	nft_add_chain(batch, chain);
 	/* Neither in fragments nor behind extension headers (RFC 6980). */
-	add_refusal(batch, chain, "ip6 nexthdr != 58", CTL_REFUSED_NEIGHBOUR);
+	add_drop(batch, chain, "ip6 nexthdr != 58", CTL_GUARD_DROP_NEIGHBOUR);
 	/* Duplicate address detection, with or without a nonce (RFC 7527). */
 	nft_add_rule(batch, chain, "%s ip6 length 24 accept", duplicate);
 	nft_add_rule(batch, chain, "%s ip6 length 32 " OPTION " 0x0e01 accept",
 	    duplicate);
 	add_claim_rule(batch, chain, false_target, "claimed6", TARGET);
-	add_refusal(batch, chain, false_target, CTL_REFUSED_NEIGHBOUR);
-	add_refusal(batch, chain, "iif . ether saddr . ip6 saddr != @ipv6",
-	    CTL_REFUSED_NEIGHBOUR);
+	add_drop(batch, chain, false_target, CTL_GUARD_DROP_NEIGHBOUR);
+	add_drop(batch, chain, "iif . ether saddr . ip6 saddr != @ipv6",
+	    CTL_GUARD_DROP_NEIGHBOUR);
 	nft_add_rule(batch, chain, "icmpv6 type 133 ip6 length 8 accept");
 	nft_add_rule(batch, chain,
 	    "icmpv6 type 133 ip6 length 16 " SOLICIT_OPTION " 0x0101 "
@@ -215,7 +215,7 @@ add_discovery(struct nft_batch *batch)
 	nft_add_rule(batch, chain,
 	    "icmpv6 type 136 ip6 length 32 " OPTION " 0x0201 iif . " OPTION_MAC
 	    " @macs accept");
-	add_refusal(batch, chain, "", CTL_REFUSED_NEIGHBOUR);
+	add_drop(batch, chain, "", CTL_GUARD_DROP_NEIGHBOUR);
 }
 
 static void
@@ -233,14 +233,14 @@ add_ipv6(struct nft_batch *batch)
 		snprintf(second, sizeof(second),
 		    "ip6 nexthdr { 0, 43, 44, 60 } " SECOND_HEADER " %d",
 		    extensions[i]);
-		add_refusal(batch, chain, second, CTL_REFUSED_PROTOCOL);
+		add_drop(batch, chain, second, CTL_GUARD_DROP_PROTOCOL);
 	}
 	/* A fragment other than the first has no header of ICMPv6. */
 	nft_add_rule(batch, chain,
 	    "ip6 nexthdr 44 " FRAGMENT_OFFSET " != 0 " OWN_IPV6 " accept");
 	/* Router advertisement and redirect. */
-	add_refusal(
-	    batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
+	add_drop(
+	    batch, chain, "icmpv6 type { 134, 137 }", CTL_GUARD_DROP_ROUTER);
 	/* Accept MLD reports from any link-local or unspecified address. */
 	nft_add_rule(batch, chain, "ip6 saddr :: " GUARD_MLD_REPORT " accept");
 	nft_add_rule(
@@ -250,18 +250,18 @@ add_ipv6(struct nft_batch *batch)
 	 * Nothing shows which pod owns it, so it cannot be allowed. But it does
 	 * not count as spoofing.
 	 */
-	add_refusal(batch, chain,
+	add_drop(batch, chain,
 	    RANDOM_SOURCE " iif . ether saddr . ip6 saddr != @ipv6",
-	    CTL_REFUSED_PROTOCOL);
-	add_refusal(batch, chain,
+	    CTL_GUARD_DROP_PROTOCOL);
+	add_drop(batch, chain,
 	    "ip6 saddr :: icmpv6 type 135 " RANDOM_TARGET
 	    " iif . ether saddr . " TARGET " != @ipv6",
-	    CTL_REFUSED_PROTOCOL);
+	    CTL_GUARD_DROP_PROTOCOL);
 	nft_add_rule(
 	    batch, chain, "icmpv6 type { 133, 135, 136 } goto discovery");
 	nft_add_rule(batch, chain, OWN_IPV6 " accept");
 	add_claim_rule(batch, chain, "", "claimed6", "ip6 saddr");
-	add_refusal(batch, chain, "", CTL_REFUSED_ADDRESS);
+	add_drop(batch, chain, "", CTL_GUARD_DROP_ADDRESS);
 }
 
 /*
@@ -350,7 +350,7 @@ frame_budget(const char *name, uint32_t frames)
 {
 	const uint32_t bytes = frames * FRAME_BYTES;
 
-	return (struct budget){name, CTL_REFUSED_BROADCAST,
+	return (struct budget){name, CTL_GUARD_DROP_BROADCAST,
 	    {frames, frames * BURST_SECONDS},
 	    {bytes, bytes * BURST_SECONDS + UINT16_MAX}};
 }
@@ -387,7 +387,7 @@ add_budgets(struct nft_batch *batch, const struct settings *set)
 	nft_add_rule(batch, "budgets", GUARD_MLD_REPORT " goto reports");
 	if (set->guard_multicast != CONF_BUDGET_SHARED) {
 		add_budget(batch,
-		    &(struct budget){"multicast", GUARD_REFUSED_MULTICAST,
+		    &(struct budget){"multicast", GUARD_DROP_MULTICAST,
 			.bytes = {set->guard_multicast, DATAGRAM_BYTES}});
 		/* Link-local groups reach all hosts, as broadcasts do. */
 		nft_add_rule(batch, "budgets",
@@ -418,17 +418,17 @@ static void
 add_guarded_chain(struct nft_batch *batch)
 {
 	nft_add_chain(batch, "guarded");
-	add_refusal(
-	    batch, "guarded", "iif . ether saddr != @macs", CTL_REFUSED_MAC);
+	add_drop(
+	    batch, "guarded", "iif . ether saddr != @macs", CTL_GUARD_DROP_MAC);
 	/*
 	 * Refuse other EtherTypes first, because each would get its own budget.
 	 */
-	add_refusal(batch, "guarded", "ether type != { ip, arp, ip6 }",
-	    CTL_REFUSED_PROTOCOL);
+	add_drop(batch, "guarded", "ether type != { ip, arp, ip6 }",
+	    CTL_GUARD_DROP_PROTOCOL);
 	/* 01:80:c2:00:00:0X is for bridges; see port_pin(). */
-	add_refusal(batch, "guarded",
+	add_drop(batch, "guarded",
 	    "ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00",
-	    CTL_REFUSED_PROTOCOL);
+	    CTL_GUARD_DROP_PROTOCOL);
 	nft_add_rule(batch, "guarded", TO_MULTICAST " jump budgets");
 	nft_add_rule(batch, "guarded", "ether type ip goto from_ipv4");
 	nft_add_rule(batch, "guarded", "ether type arp goto from_arp");
@@ -532,7 +532,7 @@ read_refused(const struct nft_element *element, void *arg)
 	} key;
 
 	memcpy(&key, element->key.data, sizeof(key));
-	if (key.kind < GUARD_REFUSALS)
+	if (key.kind < GUARD_DROPS)
 		ops->refused(key.index, key.kind, element->packets);
 }
 

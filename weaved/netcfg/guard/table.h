@@ -11,16 +11,16 @@
 #include "weaved/ipc/settings.h"
 #include "weaved/netcfg/nft/nft.h"
 
-/* A further enum ctl_refusal; clients see it as CTL_REFUSED_BROADCAST. */
-#define GUARD_REFUSED_MULTICAST CTL_REFUSALS
-#define GUARD_REFUSALS (CTL_REFUSALS + 1)
+/* A further enum ctl_guard_drop; clients see it as CTL_GUARD_DROP_BROADCAST. */
+#define GUARD_DROP_MULTICAST CTL_GUARD_DROPS
+#define GUARD_DROPS (CTL_GUARD_DROPS + 1)
 #define GUARD_LOST "lost" /* the set that counts refused IGMP and MLD reports */
 #define GUARD_MLD_REPORT \
 	"ip6 nexthdr 0 icmpv6 type { 131, 132, 143 } ip6 daddr ff00::/8"
 
 /* What the kernel has recorded about one port in the last minute. */
 struct guard_table_ops {
-	void (*refused)(int index, enum ctl_refusal kind, uint64_t frames);
+	void (*refused)(int index, enum ctl_guard_drop kind, uint64_t frames);
 	/* The port has used this address, which is not its own. */
 	void (*claimed)(int index, const struct ipnet *address, uint64_t age);
 };

@@ -60,7 +60,7 @@ const struct file_entry file_list[STATE_FILES] = {
     [STATE_FILE_FLOWS] = {"flows", PROC_KUBE, DISK_RECORDS, FILE_APPENDS},
     [STATE_FILE_ANSWERS] = {"dns-answers", PROC_KUBE, DISK_RECORDS,
 	FILE_APPENDS},
-    [STATE_FILE_REFUSALS] = {"refusals", PROC_KUBE, DISK_RECORDS, FILE_APPENDS},
+    [STATE_FILE_DENIALS] = {"refusals", PROC_KUBE, DISK_RECORDS, FILE_APPENDS},
     [STATE_FILE_NODES] = {"node-addresses", PROC_KUBE, DISK_RECORDS},
     [STATE_FILE_RANGES] = {"ranges", PROC_KUBE, DISK_CHANGES,
 	.wanted = settings_have_pod_cidrs, CAUSE_RANGES_UNSAVED},

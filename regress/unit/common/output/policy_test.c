@@ -99,7 +99,7 @@ TEST(hints_stand_only_at_the_end_that_they_concern)
 
 TEST(each_denial_has_its_own_side_rule_and_notes)
 {
-	ADD(CTL_DENIAL, ctl_denial, 1, .refused_by = CTL_REFUSED_BY_INGRESS,
+	ADD(CTL_DENIAL, ctl_denial, 1, .refused_by = CTL_DENIED_BY_INGRESS,
 	    .client = "a/b", .server = "a/c");
 	ADD(CTL_DECIDER, ctl_decider, 0, 2, .action = CTL_DENY, .policy = "p");
 	ADD(CTL_POLICY_NOTE, ctl_policy_note, 2, CTL_NOTE_DNS, "foreign");

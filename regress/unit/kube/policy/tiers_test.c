@@ -657,14 +657,14 @@ TEST(rule_for_unknown_pods_copies_no_dns_answers)
 TEST(denial_names_the_end_that_refuses)
 {
 	begin();
-	ATF_CHECK_EQ(CTL_REFUSED_BY_EGRESS, deny(0x0a200001, 0, 0, 0));
+	ATF_CHECK_EQ(CTL_DENIED_BY_EGRESS, deny(0x0a200001, 0, 0, 0));
 	put_policy("p", "Admin", 1, ALL, RULE("Deny", ALL));
-	ATF_CHECK_EQ(CTL_REFUSED_BY_EGRESS,
-	    deny(0x0a200001, 0x0a200002, IPPROTO_TCP, 0));
+	ATF_CHECK_EQ(
+	    CTL_DENIED_BY_EGRESS, deny(0x0a200001, 0x0a200002, IPPROTO_TCP, 0));
 	ATF_CHECK(
 	    said.rows[CTL_DECIDER] == 1 && said.rows[CTL_POLICY_NOTE] == 0);
-	ATF_CHECK_EQ(CTL_REFUSED_BY_EGRESS, deny(0x0a200001, 0x0a200002, 0, 0));
-	ATF_CHECK_EQ(CTL_REFUSED_BY_INGRESS, deny(0, 0x0a200002, 0, 0));
+	ATF_CHECK_EQ(CTL_DENIED_BY_EGRESS, deny(0x0a200001, 0x0a200002, 0, 0));
+	ATF_CHECK_EQ(CTL_DENIED_BY_INGRESS, deny(0, 0x0a200002, 0, 0));
 }
 
 TEST(lists_of_isolating_policies_are_limited)

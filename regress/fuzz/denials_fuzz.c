@@ -1,7 +1,7 @@
 /* The file of refusals. What it restores must make valid rows. */
 #include <stdlib.h>
 
-#include "weaved/kube/policy/refusals.h"
+#include "weaved/kube/policy/denials.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
@@ -19,11 +19,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	char *text = NULL;
 	FILE *out;
 
-	refusals_parse((const char *)data, len, moment);
-	refusals_list(moment.now, 100, check_row, NULL);
+	denials_parse((const char *)data, len, moment);
+	denials_list(moment.now, 100, check_row, NULL);
 	if ((out = open_memstream(&text, &len)) == NULL)
 		abort();
-	refusals_print(0, moment, out);
+	denials_print(0, moment, out);
 	fclose(out);
 	free(text);
 	return 0;

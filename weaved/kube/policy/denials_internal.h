@@ -1,15 +1,15 @@
-/* What refusals.c and refusals_file.c share. */
-#ifndef KUBE_POLICY_REFUSALS_INTERNAL_H
-#define KUBE_POLICY_REFUSALS_INTERNAL_H
+/* What denials.c and denials_file.c share. */
+#ifndef KUBE_POLICY_DENIALS_INTERNAL_H
+#define KUBE_POLICY_DENIALS_INTERNAL_H
 
 #include <string.h>
 
-#include "weaved/kube/policy/refusals.h"
+#include "weaved/kube/policy/denials.h"
 
 #define EVALUATION_ROWS_MAX 16
 
 /* A row that follows a CTL_DENIAL. Each kind begins with its position. */
-struct refusal_row {
+struct denial_row {
 	uint32_t type, len;
 	union {
 		uint32_t position;
@@ -24,11 +24,11 @@ struct evaluation {
 	struct ctl_denial denial;
 	size_t n;
 	/* allocated only up to "n" */
-	struct refusal_row rows[EVALUATION_ROWS_MAX];
+	struct denial_row rows[EVALUATION_ROWS_MAX];
 };
 
 /* The record of a connection. */
-struct refusal {
+struct denial {
 	struct policy_denied denied; /* as last reported */
 	int64_t last; /* time of the last packet; negative before the boot */
 	uint64_t logged, changed_at; /* times of the last log line and report */
@@ -40,27 +40,27 @@ static inline void
 evaluation_add(void *arg, uint32_t type, const void *data, size_t len)
 {
 	struct evaluation *evaluation = arg;
-	struct refusal_row *row = &evaluation->rows[evaluation->n];
+	struct denial_row *row = &evaluation->rows[evaluation->n];
 
 	if (type == CTL_DENIAL)
 		memcpy(&evaluation->denial, data, len);
 	else if (evaluation->n < EVALUATION_ROWS_MAX) {
-		*row = (struct refusal_row){type, (uint32_t)len};
-		memcpy((char *)row + offsetof(struct refusal_row, position),
+		*row = (struct denial_row){type, (uint32_t)len};
+		memcpy((char *)row + offsetof(struct denial_row, position),
 		    data, len);
 		evaluation->n++;
 	}
 }
 
-/* Each function of refusals_file.c prints or parses one line. */
-void refusals_file_print_since(int64_t since, struct moment moment, FILE *out);
-void refusals_file_print(
-    const struct refusal *refusal, struct moment moment, FILE *out);
+/* Each function of denials_file.c prints or parses one line. */
+void denials_file_print_since(int64_t since, struct moment moment, FILE *out);
+void denials_file_print(
+    const struct denial *record, struct moment moment, FILE *out);
 /* These return false for another kind of line. */
-bool refusals_file_parse_since(
+bool denials_file_parse_since(
     json_t *line, struct moment moment, int64_t *since);
-/* refusal->evaluation must have room for all rows. */
-bool refusals_file_parse(
-    json_t *line, struct moment moment, struct refusal *refusal);
+/* record->evaluation must have room for all rows. */
+bool denials_file_parse(
+    json_t *line, struct moment moment, struct denial *record);
 
 #endif

@@ -1,4 +1,4 @@
-{{- /* Makes no object. Each check has a file in refusals/, and only these call "fail". */}}
+{{- /* Makes no object. Each check has a file in validation/, and only these call "fail". */}}
 {{- include "weaved.defaults" . }}
 {{- include "weaved.checkHostRanges" . }}
 {{- include "weaved.checkScope" . }}

@@ -8,7 +8,7 @@
 
 #include "common/log.h"
 #include "common/sort.h"
-#include "weaved/kube/policy/refusals_internal.h"
+#include "weaved/kube/policy/denials_internal.h"
 
 #define RECORDS_MAX 4096
 /* If the table is full, a client with this many replaces one of its own. */
@@ -25,11 +25,11 @@
 #define LINES_MAX 100
 #define CLIENT_LINES_MAX 20
 
-static struct refusal records[RECORDS_MAX];
+static struct denial records[RECORDS_MAX];
 static size_t nrecords;
-/* Each refusal since then has a record, unless it has expired. */
+/* Each denial since then has a record, unless it has expired. */
 static int64_t complete_since;
-static bool changed; /* since refusals_clear_changed() */
+static bool changed; /* since denials_clear_changed() */
 
 /* The current period of the log's rate limit. */
 static struct {
@@ -38,8 +38,9 @@ static struct {
 	uint64_t excess; /* packets that the kernel has only summed up */
 } period;
 
-static struct ctl_refused counters[CTL_REFUSED_MAX];
-static uint64_t counter_updated[CTL_REFUSED_MAX]; /* 0 for an unused row */
+static struct ctl_denial_count counters[CTL_DENIAL_COUNTS_MAX];
+static uint64_t
+    counter_updated[CTL_DENIAL_COUNTS_MAX]; /* 0 for an unused row */
 
 static bool
 is_same_connection(const struct policy_denied *a, const struct policy_denied *b)
@@ -50,12 +51,12 @@ is_same_connection(const struct policy_denied *a, const struct policy_denied *b)
 }
 
 /* Returns the newest record of the connection, or NULL. */
-static struct refusal *
+static struct denial *
 record_find(const struct policy_denied *denied)
 {
-	struct refusal *newest = NULL;
+	struct denial *newest = NULL;
 
-	for (struct refusal *record = records; record < records + nrecords;
+	for (struct denial *record = records; record < records + nrecords;
 	    record++)
 		if (is_same_connection(&record->denied, denied) &&
 		    (newest == NULL || record->last > newest->last))
@@ -64,12 +65,12 @@ record_find(const struct policy_denied *denied)
 }
 
 /* Empties a record for reuse, and returns it. */
-static struct refusal *
-record_reset(struct refusal *record)
+static struct denial *
+record_reset(struct denial *record)
 {
 	complete_since = MAX(complete_since, record->last);
 	free(record->evaluation);
-	*record = (struct refusal){0};
+	*record = (struct denial){0};
 	return record;
 }
 
@@ -77,13 +78,13 @@ record_reset(struct refusal *record)
  * Returns an empty record. Reuses an expired one if there is any; in a full
  * table, the oldest one. See CLIENT_QUOTA.
  */
-static struct refusal *
+static struct denial *
 record_alloc(struct ipaddr client, int64_t now)
 {
-	struct refusal *oldest = records, *client_oldest = records;
+	struct denial *oldest = records, *client_oldest = records;
 	size_t nclient = 0;
 
-	for (struct refusal *record = records; record < records + nrecords;
+	for (struct denial *record = records; record < records + nrecords;
 	    record++) {
 		if (record->last < oldest->last)
 			oldest = record;
@@ -105,24 +106,24 @@ record_alloc(struct ipaddr client, int64_t now)
 
 /*
  * Adds packets to the counter of the pod's namespace. If all counters are in
- * use, a new namespace replaces the one whose last refusal is the oldest.
+ * use, a new namespace replaces the one whose last denial is the oldest.
  */
 static void
 count_namespace(const char *pod, bool ingress, uint64_t packets, uint64_t now)
 {
-	struct ctl_refused new_counter = {0};
+	struct ctl_denial_count new_counter = {0};
 	size_t at, oldest = 0;
 
 	if (strchr(pod, '/') == NULL)
 		return;
 	snprintf(new_counter.namespace, sizeof(new_counter.namespace), "%.*s",
 	    (int)strcspn(pod, "/"), pod);
-	for (at = 0; at < CTL_REFUSED_MAX &&
+	for (at = 0; at < CTL_DENIAL_COUNTS_MAX &&
 	    strcmp(counters[at].namespace, new_counter.namespace) != 0;
 	    at++)
 		if (counter_updated[at] < counter_updated[oldest])
 			oldest = at;
-	if (at == CTL_REFUSED_MAX) {
+	if (at == CTL_DENIAL_COUNTS_MAX) {
 		at = oldest;
 		counters[at] = new_counter;
 	}
@@ -143,7 +144,7 @@ append(char line[LOG_LINE_MAX], const char *format, ...)
 
 /* Appends the rule or policy that the row names as refusing, if any. */
 static void
-append_refuser(char by[LOG_LINE_MAX], const struct refusal_row *row)
+append_refuser(char by[LOG_LINE_MAX], const struct denial_row *row)
 {
 	const char *lead = by[0] == '\0' ? " by" : " and";
 	const char *direction = row->position ? "ingress" : "egress";
@@ -168,7 +169,7 @@ protocol_name(unsigned protocol)
 }
 
 static void
-log_record(const struct refusal *record)
+log_record(const struct denial *record)
 {
 	const struct evaluation *evaluation = record->evaluation;
 	const struct ctl_denial *denial = &evaluation->denial;
@@ -176,7 +177,7 @@ log_record(const struct refusal *record)
 	const char *server = denial->server, *cause = NULL;
 	char by[LOG_LINE_MAX] = "", addr[IPADDR_STRLEN];
 
-	for (const struct refusal_row *row = evaluation->rows;
+	for (const struct denial_row *row = evaluation->rows;
 	    row < evaluation->rows + evaluation->n; row++) {
 		append_refuser(by, row);
 		if (row->type != CTL_POLICY_NOTE)
@@ -211,12 +212,12 @@ end_period(uint64_t now)
 }
 
 void
-refusals_tick(const struct cluster *cluster, uint64_t now)
+denials_tick(const struct cluster *cluster, uint64_t now)
 {
 	end_period(now);
-	for (size_t i = 0; i < CTL_REFUSED_MAX; i++)
+	for (size_t i = 0; i < CTL_DENIAL_COUNTS_MAX; i++)
 		if (namespace_find(cluster, counters[i].namespace) == NULL) {
-			counters[i] = (struct ctl_refused){0};
+			counters[i] = (struct ctl_denial_count){0};
 			counter_updated[i] = 0;
 		}
 }
@@ -244,7 +245,7 @@ charge_log_line(struct ipaddr client, uint64_t now)
  * Returns false for the kernel's summary entries and for allowed connections.
  */
 static bool
-is_listed(const struct refusal *record)
+is_listed(const struct denial *record)
 {
 	return record->denied.protocol != 0 &&
 	    record->evaluation->denial.refused_by != 0;
@@ -255,7 +256,7 @@ is_listed(const struct refusal *record)
  * netcfg replaces the table.
  */
 static uint64_t
-new_packets(const struct refusal *record, const struct policy_denied *denied)
+new_packets(const struct denial *record, const struct policy_denied *denied)
 {
 	if (denied->table != record->denied.table ||
 	    denied->packets < record->denied.packets)
@@ -264,7 +265,7 @@ new_packets(const struct refusal *record, const struct policy_denied *denied)
 }
 
 static bool
-has_same_ends(const struct refusal *record, const struct ctl_denial *denial)
+has_same_ends(const struct denial *record, const struct ctl_denial *denial)
 {
 	return strcmp(record->evaluation->denial.client, denial->client) == 0 &&
 	    strcmp(record->evaluation->denial.server, denial->server) == 0;
@@ -275,7 +276,7 @@ static struct evaluation *
 copy_evaluation(const struct evaluation *evaluation)
 {
 	const size_t size = offsetof(struct evaluation, rows) +
-	    evaluation->n * sizeof(struct refusal_row);
+	    evaluation->n * sizeof(struct denial_row);
 	struct evaluation *copy = malloc(size);
 
 	return copy != NULL ? memcpy(copy, evaluation, size) : NULL;
@@ -285,7 +286,7 @@ copy_evaluation(const struct evaluation *evaluation)
  * Replaces the record's evaluation by "copy", but keeps its count of packets.
  */
 static void
-set_evaluation(struct refusal *record, struct evaluation *copy)
+set_evaluation(struct denial *record, struct evaluation *copy)
 {
 	copy->denial.packets =
 	    record->evaluation != NULL ? record->evaluation->denial.packets : 0;
@@ -298,12 +299,12 @@ set_evaluation(struct refusal *record, struct evaluation *copy)
  * logs a new connection.
  */
 static void
-add_packets(struct refusal *record, uint64_t packets, bool is_new, uint64_t now)
+add_packets(struct denial *record, uint64_t packets, bool is_new, uint64_t now)
 {
 	struct ctl_denial *denial = &record->evaluation->denial;
 
 	denial->packets += packets;
-	if (denial->refused_by & CTL_REFUSED_BY_EGRESS)
+	if (denial->refused_by & CTL_DENIED_BY_EGRESS)
 		count_namespace(denial->client, false, packets, now);
 	else
 		count_namespace(denial->server, true, packets, now);
@@ -322,16 +323,16 @@ add_packets(struct refusal *record, uint64_t packets, bool is_new, uint64_t now)
  *
  * The connection is evaluated again each time. But if it continues a refused
  * one and the policies now allow it, the earlier evaluation stands. Nor does an
- * allowed connection replace the record of an older refusal. If other
+ * allowed connection replace the record of an older denial. If other
  * pods now have its addresses, it gets a second record. It is logged when it is
  * first refused, after a pause, and for other pods.
  */
 uint64_t
-refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
+denials_take(const struct cluster *cluster, const struct policy_denied *denied,
     uint64_t now)
 {
 	const int64_t at = (int64_t)now - INT64_C(1000) * denied->ago;
-	struct refusal *const known = record_find(denied), *record = known;
+	struct denial *const known = record_find(denied), *record = known;
 	const bool continues = known != NULL && at < known->last + PAUSE_MS;
 	const bool was_refused =
 	    continues && known->evaluation->denial.refused_by != 0;
@@ -375,14 +376,14 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
 static int
 newest_first(const void *a, const void *b)
 {
-	const struct refusal *x = a, *y = b;
+	const struct denial *x = a, *y = b;
 
 	return (x->last < y->last) - (x->last > y->last);
 }
 
 /* "position" is that of the client; the server has the next one. */
 static void
-send_record(const struct refusal *record, uint32_t position, int64_t now,
+send_record(const struct denial *record, uint32_t position, int64_t now,
     explain_row *send, void *arg)
 {
 	struct evaluation *evaluation = record->evaluation;
@@ -390,7 +391,7 @@ send_record(const struct refusal *record, uint32_t position, int64_t now,
 	evaluation->denial.ago = (uint32_t)((now - record->last) / 1000);
 	send(arg, CTL_DENIAL, &evaluation->denial, sizeof(evaluation->denial));
 	for (size_t i = 0; i < evaluation->n; i++) {
-		struct refusal_row row = evaluation->rows[i];
+		struct denial_row row = evaluation->rows[i];
 
 		row.position += position;
 		send(arg, row.type, &row.position, row.len);
@@ -398,7 +399,7 @@ send_record(const struct refusal *record, uint32_t position, int64_t now,
 }
 
 void
-refusals_list(uint64_t now, size_t rows, explain_row *send, void *arg)
+denials_list(uint64_t now, size_t rows, explain_row *send, void *arg)
 {
 	const int64_t oldest = (int64_t)now - KEEP_MS;
 	int64_t since = MAX(complete_since, oldest);
@@ -406,7 +407,7 @@ refusals_list(uint64_t now, size_t rows, explain_row *send, void *arg)
 	uint32_t position = 0;
 
 	sort_array(records, nrecords, sizeof(*records), newest_first);
-	for (const struct refusal *record = records;
+	for (const struct denial *record = records;
 	    record < records + nrecords && record->last >= oldest; record++) {
 		if (!is_listed(record))
 			continue;
@@ -423,20 +424,20 @@ refusals_list(uint64_t now, size_t rows, explain_row *send, void *arg)
 }
 
 void
-refusals_print(uint64_t since, struct moment moment, FILE *out)
+denials_print(uint64_t since, struct moment moment, FILE *out)
 {
-	refusals_file_print_since(complete_since, moment, out);
-	for (const struct refusal *record = records;
-	    record < records + nrecords; record++)
+	denials_file_print_since(complete_since, moment, out);
+	for (const struct denial *record = records; record < records + nrecords;
+	    record++)
 		if (record->changed_at >= since && is_listed(record))
-			refusals_file_print(record, moment, out);
+			denials_file_print(record, moment, out);
 }
 
 /* Stores a saved record, in the place of an earlier one with the same ends. */
 static void
-restore(const struct refusal *saved, int64_t now)
+restore(const struct denial *saved, int64_t now)
 {
-	struct refusal *record = record_find(&saved->denied);
+	struct denial *record = record_find(&saved->denied);
 	struct evaluation *copy = copy_evaluation(saved->evaluation);
 
 	if (copy == NULL)
@@ -451,10 +452,10 @@ restore(const struct refusal *saved, int64_t now)
 }
 
 void
-refusals_parse(const char *text, size_t len, struct moment moment)
+denials_parse(const char *text, size_t len, struct moment moment)
 {
 	struct evaluation evaluation;
-	struct refusal saved = {.evaluation = &evaluation};
+	struct denial saved = {.evaluation = &evaluation};
 	bool has_since = false;
 	const char *end;
 	int64_t since;
@@ -463,10 +464,10 @@ refusals_parse(const char *text, size_t len, struct moment moment)
 	while (len > 0 && (end = memchr(text, '\n', len)) != NULL) {
 		json_t *line = json_loadb(text, (size_t)(end - text), 0, NULL);
 
-		if (refusals_file_parse_since(line, moment, &since)) {
+		if (denials_file_parse_since(line, moment, &since)) {
 			complete_since = MAX(complete_since, since);
 			has_since = true;
-		} else if (refusals_file_parse(line, moment, &saved))
+		} else if (denials_file_parse(line, moment, &saved))
 			restore(&saved, (int64_t)moment.now);
 		else
 			complete_since = (int64_t)moment.now;
@@ -481,7 +482,7 @@ refusals_parse(const char *text, size_t len, struct moment moment)
 }
 
 bool
-refusals_clear_changed(void)
+denials_clear_changed(void)
 {
 	const bool had_changed = changed;
 
@@ -490,7 +491,7 @@ refusals_clear_changed(void)
 }
 
 void
-refusals_get_counters(struct ctl_refused counts[CTL_REFUSED_MAX])
+denials_get_counters(struct ctl_denial_count counts[CTL_DENIAL_COUNTS_MAX])
 {
 	memcpy(counts, counters, sizeof(counters));
 }

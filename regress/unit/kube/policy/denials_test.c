@@ -9,7 +9,7 @@
 
 #include "common/log.h"
 #include "regress/lib/test.h"
-#include "weaved/kube/policy/refusals.h"
+#include "weaved/kube/policy/denials.h"
 
 #define ADDR(n) (0x0a200000u + (n))
 
@@ -62,7 +62,7 @@ isolate(unsigned n)
 static void
 refuse(unsigned n, uint64_t packets)
 {
-	refusals_take(cluster,
+	denials_take(cluster,
 	    &(struct policy_denied){ipaddr_from_ipv4(ADDR(999)),
 		ipaddr_from_ipv4(ADDR(n)), 0, 80, IPPROTO_TCP, 0, packets},
 	    ++now);
@@ -71,10 +71,10 @@ refuse(unsigned n, uint64_t packets)
 static uint64_t
 counted(const char *namespace)
 {
-	struct ctl_refused rows[CTL_REFUSED_MAX];
+	struct ctl_denial_count rows[CTL_DENIAL_COUNTS_MAX];
 
-	refusals_get_counters(rows);
-	for (size_t i = 0; i < CTL_REFUSED_MAX; i++)
+	denials_get_counters(rows);
+	for (size_t i = 0; i < CTL_DENIAL_COUNTS_MAX; i++)
 		if (strcmp(rows[i].namespace, namespace) == 0)
 			return rows[i].packets[1];
 	return 0;
@@ -86,11 +86,11 @@ TEST(refusal_that_the_policies_allow_is_not_reported)
 	cluster = cluster_new("here");
 	put_pod(1);
 	refuse(1, 5);
-	refusals_list(now, SIZE_MAX, count_row, NULL);
+	denials_list(now, SIZE_MAX, count_row, NULL);
 	ATF_CHECK(lines == 0 && listed == 0 && counted("n1") == 0);
 	isolate(1);
 	refuse(1, 7);
-	refusals_list(now, SIZE_MAX, count_row, NULL);
+	denials_list(now, SIZE_MAX, count_row, NULL);
 	ATF_CHECK(lines == 1 && listed == 1 && counted("n1") == 2);
 }
 
@@ -98,10 +98,10 @@ TEST(new_namespaces_replace_the_quietest_ones)
 {
 	log_set_level(LOGLEVEL_ERROR);
 	cluster = cluster_new("here");
-	for (unsigned n = 1; n <= CTL_REFUSED_MAX + 2; n++) {
+	for (unsigned n = 1; n <= CTL_DENIAL_COUNTS_MAX + 2; n++) {
 		put_pod(n);
 		isolate(n);
-		refuse(n, n <= CTL_REFUSED_MAX ? 40 : 1);
+		refuse(n, n <= CTL_DENIAL_COUNTS_MAX ? 40 : 1);
 		refuse(1, 40 + n);
 	}
 	ATF_CHECK(counted("n111") == 1 && counted("n112") == 1);
@@ -122,7 +122,7 @@ begin(void)
 static void
 refuse_packet(unsigned client, uint16_t port, uint8_t protocol)
 {
-	refusals_take(cluster,
+	denials_take(cluster,
 	    &(struct policy_denied){ipaddr_from_ipv4(ADDR(client)),
 		ipaddr_from_ipv4(ADDR(1)), 0, port, protocol, 0, 1},
 	    ++now);
@@ -132,7 +132,7 @@ static unsigned
 count_listed(void)
 {
 	listed = 0;
-	refusals_list(now, SIZE_MAX, count_row, NULL);
+	denials_list(now, SIZE_MAX, count_row, NULL);
 	return listed;
 }
 
@@ -210,7 +210,7 @@ static bool
 lists_port(uint16_t port)
 {
 	listed = 0;
-	refusals_list(now, SIZE_MAX, find_port, &port);
+	denials_list(now, SIZE_MAX, find_port, &port);
 	return listed > 0;
 }
 
@@ -237,14 +237,14 @@ TEST(scanner_replaces_its_own_idle_records_in_a_full_table)
 TEST(period_begins_after_what_the_list_lacks)
 {
 	begin();
-	refusals_parse("", 0, (struct moment){now, 1});
+	denials_parse("", 0, (struct moment){now, 1});
 	now += 100000;
 	refuse_packet(9, 1, IPPROTO_TCP);
 	now += 50000;
 	refuse_packet(9, 2, IPPROTO_TCP);
 	ATF_CHECK(count_listed() == 2 && covered == 150);
 	/* The answer has room for one connection and its policy. */
-	refusals_list(now, 2, count_row, NULL);
+	denials_list(now, 2, count_row, NULL);
 	ATF_CHECK(listed == 3 && covered == 50);
 	/* The kernel has only summed a packet up. */
 	refuse_packet(9, 0, 0);
@@ -264,7 +264,7 @@ list_into(const char *path)
 {
 	FILE *out = fopen(path, "w");
 
-	refusals_list(now, SIZE_MAX, print_row, out);
+	denials_list(now, SIZE_MAX, print_row, out);
 	fclose(out);
 }
 
@@ -277,12 +277,12 @@ TEST(saved_record_gives_the_same_answer)
 
 	if (fork() == 0) {
 		begin();
-		refusals_parse("", 0, (struct moment){now, wall - 900000});
+		denials_parse("", 0, (struct moment){now, wall - 900000});
 		now += 1000;
 		refuse(1, 5);
 		now += 899000 - 1;
 		file = fopen("saved", "w");
-		refusals_print(0, (struct moment){now, wall}, file);
+		denials_print(0, (struct moment){now, wall}, file);
 		fclose(file);
 		list_into("before");
 		exit(0);
@@ -290,12 +290,12 @@ TEST(saved_record_gives_the_same_answer)
 	wait(NULL);
 	ATF_REQUIRE((file = fopen("saved", "r")) != NULL);
 	now = 5000;
-	refusals_parse(text, fread(text, 1, sizeof(text), file),
+	denials_parse(text, fread(text, 1, sizeof(text), file),
 	    (struct moment){now, wall});
 	fclose(file);
 	list_into("after");
 	ATF_CHECK_EQ(0, system("cmp before after"));
 	ATF_CHECK(count_listed() == 1 && covered == 900);
-	refusals_parse("[0]\n[1,\"damaged\n", 16, (struct moment){now, wall});
+	denials_parse("[0]\n[1,\"damaged\n", 16, (struct moment){now, wall});
 	ATF_CHECK(count_listed() == 1 && covered == 0);
 }

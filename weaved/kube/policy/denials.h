@@ -8,8 +8,8 @@
  * record still names the pods and policies after they, or the kernel's table,
  * are gone. All times are in ms.
  */
-#ifndef KUBE_POLICY_REFUSALS_H
-#define KUBE_POLICY_REFUSALS_H
+#ifndef KUBE_POLICY_DENIALS_H
+#define KUBE_POLICY_DENIALS_H
 
 #include <stdio.h>
 
@@ -20,26 +20,27 @@
  * Handles an entry of the kernel's table. Counts only the packets since the
  * last report, and only if the policies refuse the connection: the kernel also
  * drops allowed packets while a new pod is not known yet. Returns these
- * packets if they begin a refusal or belong to a sum, and otherwise 0.
+ * packets if they begin a denial or belong to a sum, and otherwise 0.
  */
-uint64_t refusals_take(const struct cluster *cluster,
+uint64_t denials_take(const struct cluster *cluster,
     const struct policy_denied *denied, uint64_t now);
 /*
  * Logs what the rate limits left out, and forgets the counters of deleted
  * namespaces. Call it every few seconds.
  */
-void refusals_tick(const struct cluster *cluster, uint64_t now);
+void denials_tick(const struct cluster *cluster, uint64_t now);
 /*
  * Answers CTL_DENIED, with the newest connection first. Sends at most so many
  * "rows", and then the period that they cover.
  */
-void refusals_list(uint64_t now, size_t rows, explain_row *row, void *arg);
+void denials_list(uint64_t now, size_t rows, explain_row *row, void *arg);
 /* Prints the records that have changed at "since" or later, for a file. */
-void refusals_print(uint64_t since, struct moment moment, FILE *out);
+void denials_print(uint64_t since, struct moment moment, FILE *out);
 /* Stores what such a text has. The period that is covered skips any damage. */
-void refusals_parse(const char *text, size_t len, struct moment moment);
+void denials_parse(const char *text, size_t len, struct moment moment);
 /* Returns true if there is something new to print since the last call. */
-bool refusals_clear_changed(void);
-void refusals_get_counters(struct ctl_refused counts[CTL_REFUSED_MAX]);
+bool denials_clear_changed(void);
+void denials_get_counters(
+    struct ctl_denial_count counts[CTL_DENIAL_COUNTS_MAX]);
 
 #endif

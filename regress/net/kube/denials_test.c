@@ -70,7 +70,7 @@ TEST(scan_hides_no_other_client_and_is_counted_whole)
 	NET_WAIT(host_log_has(node, "refused shop/web to shop/db"));
 	NET_WAIT(counted("bank", "ingress") == SCAN &&
 	    counted("shop", "ingress") == 1);
-	ATF_CHECK(says(node, "status", cause_words(CAUSE_REFUSALS_FULL)));
+	ATF_CHECK(says(node, "status", cause_words(CAUSE_DENIALS_FULL)));
 	ATF_CHECK(!says(node, "policy denied", ":: to"));
 	NET_WAIT(host_log_has(node, "more packets, of too many different"));
 	NET_WAIT(host_log_has(node, "\"Workload\":\"bank/target\""));
@@ -95,7 +95,7 @@ TEST(stream_hides_nothing_of_its_own_client)
 	send_to(web, target, SCAN, 0);
 	send_to(web, db, 1, 0);
 	NET_WAIT(host_log_has(node, "refused shop/web to shop/db"));
-	ATF_CHECK(!says(node, "status", cause_words(CAUSE_REFUSALS_FULL)));
+	ATF_CHECK(!says(node, "status", cause_words(CAUSE_DENIALS_FULL)));
 }
 
 TEST(deleted_namespace_leaves_the_metric)

@@ -15,7 +15,7 @@
 
 #include <string.h>
 
-#include "weaved/kube/policy/refusals_internal.h"
+#include "weaved/kube/policy/denials_internal.h"
 
 /* Converts between the record's times and those of the file. */
 static json_int_t
@@ -32,7 +32,7 @@ from_wall(json_int_t at, struct moment moment)
 
 /* Returns NULL for an IPv6 address, which follows from the connection. */
 static json_t *
-pack_row(const struct refusal_row *row)
+pack_row(const struct denial_row *row)
 {
 	const struct ctl_decider *rule = &row->decider;
 
@@ -47,24 +47,23 @@ pack_row(const struct refusal_row *row)
 }
 
 void
-refusals_file_print_since(int64_t since, struct moment moment, FILE *out)
+denials_file_print_since(int64_t since, struct moment moment, FILE *out)
 {
 	fprintf(out, "[%lld]\n", (long long)to_wall(since, moment));
 }
 
 void
-refusals_file_print(
-    const struct refusal *refusal, struct moment moment, FILE *out)
+denials_file_print(const struct denial *record, struct moment moment, FILE *out)
 {
-	const struct evaluation *evaluation = refusal->evaluation;
+	const struct evaluation *evaluation = record->evaluation;
 	const struct ctl_denial *denial = &evaluation->denial;
-	const struct policy_denied *denied = &refusal->denied;
+	const struct policy_denied *denied = &record->denied;
 	char client[IPADDR_STRLEN], server[IPADDR_STRLEN];
 	json_t *rows = json_array(), *line;
 
 	for (size_t i = 0; i < evaluation->n; i++)
 		json_array_append_new(rows, pack_row(&evaluation->rows[i]));
-	line = json_pack("[IssiiIssIio]", to_wall(refusal->last, moment),
+	line = json_pack("[IssiiIssIio]", to_wall(record->last, moment),
 	    ipaddr_format(denied->client, client),
 	    ipaddr_format(denied->server, server), denied->protocol,
 	    denied->port, (json_int_t)denied->packets, denial->client,
@@ -76,7 +75,7 @@ refusals_file_print(
 }
 
 bool
-refusals_file_parse_since(json_t *line, struct moment moment, int64_t *since)
+denials_file_parse_since(json_t *line, struct moment moment, int64_t *since)
 {
 	json_int_t at;
 
@@ -125,11 +124,11 @@ add_address(
 }
 
 bool
-refusals_file_parse(json_t *line, struct moment moment, struct refusal *refusal)
+denials_file_parse(json_t *line, struct moment moment, struct denial *record)
 {
-	struct evaluation *evaluation = refusal->evaluation;
+	struct evaluation *evaluation = record->evaluation;
 	struct ctl_denial *denial = &evaluation->denial;
-	struct policy_denied *denied = &refusal->denied;
+	struct policy_denied *denied = &record->denied;
 	const char *client_addr, *server_addr, *client, *server;
 	json_int_t last, counted, packets;
 	int protocol, port, refused_by;
@@ -143,7 +142,7 @@ refusals_file_parse(json_t *line, struct moment moment, struct refusal *refusal)
 	    !ipaddr_parse(client_addr, &denied->client) ||
 	    !ipaddr_parse(server_addr, &denied->server))
 		return false;
-	refusal->last = from_wall(last, moment);
+	record->last = from_wall(last, moment);
 	denied->port = (uint16_t)port;
 	denied->protocol = (uint8_t)protocol;
 	denied->packets = (uint64_t)counted;
