@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/privsep/lock.h"
 #include "common/log.h"
 #include "common/ratelimit.h"
 #include "weaved/privsep/child_files.h"
+#include "weaved/privsep/lock.h"
 
 static struct file {
 	/*

@@ -15,9 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/privsep/lock.h"
 #include "common/log.h"
 #include "weaved/privsep/dispatch.h"
+#include "weaved/privsep/lock.h"
 #include "weaved/weaved.h"
 
 struct pipe {

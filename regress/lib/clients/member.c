@@ -6,16 +6,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/clients/member.h"
+#include "regress/lib/traffic/traffic.h"
+#include "weaved/engine/connection/features.h"
 #include "weaved/ipc/hello.h"
 #include "weaved/ipc/hkdf.h"
 #include "weaved/ipc/keylabel.h"
 #include "weaved/ipc/kx3.h"
-#include "regress/lib/clients/member.h"
-#include "regress/lib/traffic/traffic.h"
-#include "weaved/engine/connection/features.h"
 #include "weaved/parent/exchange/cpace.h"
-#include "weaved/parent/password/kdf.h"
 #include "weaved/parent/exchange/kx3.h"
+#include "weaved/parent/password/kdf.h"
 
 #define BODY_MAX 65536
 #define MESH "weave"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/ipc/hkdf.h"
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
+#include "weaved/ipc/hkdf.h"
 
 static void expect_okm(const char *, const char *, const char *, const char *);
 

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/ipc/hkdf.h"
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
+#include "weaved/ipc/hkdf.h"
 #include "weaved/parent/exchange/kx2.h"
 
 typedef void (*standards_case)(const json_t *, const json_t *);

@@ -7,17 +7,17 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/residue.h"
 #include "regress/lib/test.h"
 #include "weaved/ipc/hkdf.h"
-#include "regress/lib/residue.h"
-#include "weaved/privsep/child.h"
 #include "weaved/parent/exchange/cpace.h"
-#include "weaved/parent/password/kdf.h"
 #include "weaved/parent/exchange/kx2.h"
-#include "weaved/parent/parent_internal.h"
-#include "weaved/parent/password/password_files.h"
-#include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/exchange/session.h"
+#include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/parent_internal.h"
+#include "weaved/parent/password/kdf.h"
+#include "weaved/parent/password/password_files.h"
+#include "weaved/privsep/child.h"
 
 #define TEXT "a password that must not linger"
 

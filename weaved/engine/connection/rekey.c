@@ -5,8 +5,8 @@
 
 #include <sodium.h>
 
-#include "weaved/ipc/hkdf.h"
 #include "weaved/engine/connection/rekey.h"
+#include "weaved/ipc/hkdf.h"
 #include "weaved/ipc/keylabel.h"
 
 #define EPOCH_LEN 4

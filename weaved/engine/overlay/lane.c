@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "weaved/privsep/lock.h"
 #include "weaved/engine/frame/segment.h"
 #include "weaved/ipc/offload.h"
+#include "weaved/privsep/lock.h"
 
 #define PACKETS 384
 /*

@@ -20,8 +20,8 @@
 #include <stdio.h>
 
 #include "common/clock.h"
-#include "weaved/engine/overlay/overlay_internal.h"
 #include "weaved/engine/overlay/busy_poll.h"
+#include "weaved/engine/overlay/overlay_internal.h"
 #include "weaved/privsep/lock.h"
 
 /*

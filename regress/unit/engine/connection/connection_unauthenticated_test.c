@@ -17,13 +17,13 @@
 
 #include <sodium.h>
 
+#include "common/log.h"
+#include "regress/lib/fakes/meshes.h"
 #include "regress/lib/test.h"
+#include "weaved/engine/connection/wire.h"
 #include "weaved/ipc/hello.h"
 #include "weaved/ipc/hkdf.h"
 #include "weaved/ipc/keylabel.h"
-#include "common/log.h"
-#include "regress/lib/fakes/meshes.h"
-#include "weaved/engine/connection/wire.h"
 #include "weaved/parent/exchange/cpace.h"
 #include "weaved/parent/exchange/kx3.h"
 
