@@ -204,7 +204,7 @@ say "pod1 spoofs the source IP of pod2, and the guard drops its packets"
 within pod1 ip address add "$(address 2)/32" dev eth0
 within pod1 ping -q -c 3 -i 0.01 -W 0.2 -I "$(address 2)" "$(address 3)" >/dev/null
 within pod1 ip address delete "$(address 2)/32" dev eth0
-show guard
+show pod guard
 grep -q 'posed as' "$work/shown" || die "the guard refused nothing"
 
 say "pod1 sends TCP to pod3 for 3 seconds"
