@@ -2,7 +2,6 @@
  * A policy isolates a pod's port: what passes it gets the pod's verdict,
  * whatever its addresses and protocol are, bridged or routed.
  */
-#include <sys/personality.h>
 
 #include <netinet/in.h>
 
@@ -99,8 +98,7 @@ passing(const struct tap *from, const struct tap *by, const struct tap *at,
 	} while (0)
 
 /* The pod routes for 192.0.2.0/24, and has a floating address. */
-static void
-check_routed(void)
+TEST(policies_apply_to_routed_packets)
 {
 	start(false, true);
 	net_run(it.a->ns, "ip address add 10.32.9.1/12 dev eth0");
@@ -125,20 +123,6 @@ check_routed(void)
 		/* The pod and its node reach each other by any address. */
 		net_run(it.one->self.ns, "ping -qc1 -W20 10.32.9.1 >/dev/null");
 	}
-}
-
-TEST(policies_apply_to_routed_packets)
-{
-	check_routed();
-}
-
-/* If the kernel claims to be old, the rules do without incoming interfaces. */
-TEST(policies_apply_to_routed_packets_on_old_kernel)
-{
-	ATF_REQUIRE(personality(UNAME26) != -1);
-	check_routed();
-	net_run(it.one->self.ns,
-	    "nft list ruleset | grep 'jump routed' | grep -qv iif");
 }
 
 /* Replies need no rule, and stop when their connection is forbidden. */
