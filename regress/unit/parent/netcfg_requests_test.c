@@ -135,6 +135,7 @@ TEST(end_of_netcfg_fails_clients_and_repeats_own_removals)
 {
 	setup();
 	expose(ADDR(1));
+	expose(ADDR(4));
 	DELIVER(parent_handle_expose, IMSG_EXPOSE, 5, ADDRESS(ADDR(2)));
 	parent_request_netcfg(IMSG_EXPOSE, ADDRESS(ADDR(3)));
 	spawn_stop(parent.procs[PROC_NETCFG]);
@@ -145,13 +146,14 @@ TEST(end_of_netcfg_fails_clients_and_repeats_own_removals)
 	exposed_configured();
 	ATF_CHECK_EQ(0, sent[IMSG_NETCFG_HIDE].count);
 
-	parent_request_netcfg(IMSG_HIDE, ADDRESS(ADDR(1)));
+	DELIVER(parent_handle_ipam_hide, 0, 0, &(uint32_t){ADDR(1)});
 	spawn_stop(parent.procs[PROC_NETCFG]);
 	parent_netcfg_gone();
 	ATF_CHECK_EQ(1, sent[IMSG_NETCFG_HIDE].count);
 	restart_child(PROC_NETCFG);
 	exposed_configured();
 	ATF_CHECK_EQ(2, sent[IMSG_NETCFG_HIDE].count);
+	ATF_CHECK_EQ(ADDR(1), WORD(IMSG_NETCFG_HIDE));
 }
 
 TEST(lost_share_hides_only_unconfigured_addresses_in_the_range)
