@@ -33,7 +33,7 @@ add_host(struct net *net, int names)
 static void
 check_names(struct host *host)
 {
-	/* The engine may be too busy with the peers' names to answer in time. */
+	/* The peers' names may keep the engine from answering in time. */
 	NET_WAIT(
 	    exits_saying(host, "dns add more 10.32.0.2", 1, "too many names"));
 	NET_WAIT(dig_finds(host, "last.weave.local", "10.32.0.1\n"));
