@@ -8,7 +8,7 @@ set -u
 cd "$(dirname "$0")/../.." || exit 2
 build=${1:-}
 processes=$(find weaved -mindepth 1 -maxdepth 1 -type d -not -name bpf \
-    -not -name privsep -not -name shared -printf '%f ')
+    -not -name privsep -not -name ipc -printf '%f ')
 failed=0
 
 wrong() {
