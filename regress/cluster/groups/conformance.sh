@@ -23,7 +23,8 @@ step_suites_cluster() {
 		grep -v regression <<<"$names" | nodes on $n xargs ctr -n k8s.io images tag --force docker.io/library/agnhost:latest
 		grep regression <<<"$names" | nodes on $n xargs ctr -n k8s.io images tag docker.io/library/regression:latest
 		# By this, cleartext.py tells the node's packets from those of its pods.
-		nodes on $n sysctl -w net.ipv4.ip_default_ttl=128 net.ipv6.conf.eth0.hop_limit=128
+		# A call to the node's own NodePort gets the hop limit of lo.
+		nodes on $n sysctl -w net.ipv4.ip_default_ttl=128 net.ipv6.conf.{eth0,lo}.hop_limit=128
 	done >/dev/null
 	kubectl create -f "$suites"/network-policy-api/config/crd/experimental/policy.*.yaml
 }
