@@ -67,6 +67,17 @@ test_app_gigabit() {
 	rate=$(limited 1gbit 512k) && echo "gigabit $rate"
 }
 
+# Without GRO, because one verdict would drop all the packets that it has joined.
+test_app_lossy() {
+	offloads "$b" off off && within "$b" nft 'table netdev loss { chain in {
+	    type filter hook ingress device under priority 0
+	    numgen random mod 100 == 0 drop; }; }' &&
+	    rate=$(limited 1gbit 512k)
+	measured=$?
+	within "$b" nft delete table netdev loss && underlay &&
+	    [ $measured = 0 ] && echo "lossy $rate"
+}
+
 # Prints how many bytes pod b has received.
 pod_bytes() {
 	ip -n "$to" -s -j link show | jq 'map(.stats64.rx.bytes) | add'

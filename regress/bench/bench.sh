@@ -74,8 +74,8 @@ compare() {		# tests peer...
 }
 
 part_apps() {
-	tests=$(printf 'app_%s ' gigabit ten keepalive redis connect \
-	    download single)
+	tests=$(printf 'app_%s ' gigabit lossy ten keepalive redis \
+	    connect download single)
 	if [ -n "${BENCH_OLD:-}" ]; then
 		compare "$tests" old-weaved-guard weaved-guard ${NEBULA:+nebula-nat}
 	else

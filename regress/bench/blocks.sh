@@ -78,6 +78,7 @@ cat <<END
 | | unencrypted VXLAN | weaved | Nebula {machine nebula} | wireguard-go {machine wireguard} | weaved, divided by Nebula |
 |---|--:|--:|--:|--:|--:|
 $(app gigabit 'TCP on a link of 1 Gbit/s' Mbit/s
+app lossy 'the same with 1 % of loss' Mbit/s
 app ten 'TCP on a link of 10 Gbit/s' Mbit/s
 app keepalive 'HTTP on 32 open connections' requests/s
 app redis 'Redis, 50 clients' requests/s

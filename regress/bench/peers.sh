@@ -289,9 +289,10 @@ start_wireguard_go_nat() {
 
 nebula=$(realpath "$(command -v "${NEBULA:-nebula}")" 2>/dev/null)
 
-# With AES-GCM, its default, and with large buffers.
+# With AES-GCM, its default, with large buffers, and with the offloads of 1.12,
+# which are off by default.
 nebula_host() {		# namespace letter address
-	(cd "$work" && "$nebula-cert" sign -name "$2" -ip "$3/24") &&
+	(cd "$work" && "$nebula-cert" sign -name "$2" -networks "$3/24") &&
 	    cat >"$work/nebula-$2.yml" <<-END &&
 	pki:
 	  {ca: $work/ca.crt, cert: $work/$2.crt, key: $work/$2.key}
@@ -299,8 +300,9 @@ nebula_host() {		# namespace letter address
 	  {$over_a: ["$under_a:4242"], $over_b: ["$under_b:4242"]}
 	lighthouse: {am_lighthouse: false, hosts: []}
 	listen:
-	  {host: 0.0.0.0, port: 4242, read_buffer: 10485760, write_buffer: 10485760}
-	tun: {dev: nebula, mtu: 1440}
+	  {host: 0.0.0.0, port: 4242, udp_offloads: true,
+	   read_buffer: 10485760, write_buffer: 10485760}
+	tun: {dev: nebula, mtu: 1440, use_offloads: true}
 	logging: {level: warning}
 	firewall:
 	  outbound: [{port: any, proto: any, host: any}]
