@@ -26,8 +26,6 @@
 /* this side accepts frames with partial checksums (protocol.md 5) */
 #define HELLO_PARTIAL 0x04u
 #define HELLO_KEY 0x08u /* the tail begins with the public key of this host */
-/* this side accepts super-frames in pieces (protocol.md 22) */
-#define HELLO_PIECES 0x10u
 #define HELLO_KEY_LEN 32
 
 enum hello_role {

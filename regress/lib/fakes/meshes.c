@@ -49,7 +49,6 @@ op_prepare(struct overlay *overlay, uint32_t conn, const struct mesh_link *link)
 	node->clear += !link->has_key;
 	node->aegis = link->aegis;
 	node->partial = link->partial;
-	node->pieces = link->pieces;
 	memcpy(node->udp_keys, link->keys, sizeof(node->udp_keys));
 	return CAUSE_NONE;
 }

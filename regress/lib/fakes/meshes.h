@@ -59,7 +59,6 @@ struct node {
 	unsigned rekeys, switches, holds;
 	bool aegis; /* the overlay's last keys were for AEGIS-256 */
 	bool partial; /* ... and its last connection has partial checksums */
-	bool pieces; /* ... and super-frames in pieces */
 	/* UDP keys last given to the overlay */
 	uint8_t udp_keys[2][WIRE_KEY_LEN];
 	/* what the fake overlay answers to overlay_volume, overlay_rx_count */

@@ -269,8 +269,6 @@ world_connect(int a, int b, bool encrypted, const struct endpoint *through)
 	    .has_key = encrypted,
 	    .trusted = !encrypted && world.trusted,
 	    .partial = world.partial,
-	    .pieces = world.pieces,
-	    .extended = world.pieces,
 	    .has_overlays = true,
 	    .overlays = "fastdp sleeve",
 	    .offered = "sleeve"};

@@ -80,7 +80,6 @@ struct world {
 	bool trusted;
 	/* TCP frames may have partial checksums on encrypted connections */
 	bool partial;
-	bool pieces; /* and super-frames may travel in pieces */
 	uint32_t offloads;
 	bool sealed_only[NODES + 1];
 	bool sealed_strictly; /* those nodes have "sealed-only: yes" */

@@ -4,7 +4,6 @@
 
 #include <err.h>
 #include <fcntl.h>
-#include <linux/if_ether.h>
 #include <linux/if_tun.h>
 #include <net/if.h>
 #include <poll.h>
@@ -14,7 +13,6 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "regress/lib/traffic/cleartext.h"
 #include "regress/lib/traffic/wire.h"
 
 #define FRAME_MAX 2048
@@ -28,7 +26,6 @@ struct delayed {
 
 struct direction {
 	STAILQ_HEAD(, delayed) frames;
-	struct delayed *late; /* waits for the next frame, or is NULL */
 	uint64_t busy; /* when the queue will be empty, us */
 };
 
@@ -55,25 +52,6 @@ finds_neighbours(const uint8_t *frame, size_t len)
 	    : frame[12] == 0x08 && frame[13] == 0x06;
 }
 
-static bool
-happens(unsigned per_cent)
-{
-	return per_cent != 0 && (unsigned)lrand48() % 100 < per_cent;
-}
-
-static void
-enqueue(struct direction *direction, struct delayed *frame, bool late)
-{
-	if (late && direction->late == NULL) {
-		direction->late = frame;
-		return;
-	}
-	STAILQ_INSERT_TAIL(&direction->frames, frame, entry);
-	if (direction->late != NULL)
-		STAILQ_INSERT_TAIL(&direction->frames, direction->late, entry);
-	direction->late = NULL;
-}
-
 static void
 take(struct direction *direction, const uint8_t *data, size_t len,
     struct wire_shape shape)
@@ -83,7 +61,7 @@ take(struct direction *direction, const uint8_t *data, size_t len,
 
 	direction->busy = MAX(direction->busy, now);
 	if (!finds_neighbours(data, len) &&
-	    (happens(shape.loss) ||
+	    ((unsigned)lrand48() % 100 < shape.loss ||
 		direction->busy - now > shape.queue * UINT64_C(1000)))
 		return;
 	if (shape.rate != 0)
@@ -93,20 +71,7 @@ take(struct direction *direction, const uint8_t *data, size_t len,
 	frame->due = direction->busy + shape.delay * UINT64_C(1000);
 	frame->len = len;
 	memcpy(frame->data, data, len);
-	enqueue(direction, frame, happens(shape.reorder));
-}
-
-static void
-receive(struct direction *direction, const uint8_t *data, size_t len,
-    volatile struct wire_shape *shape)
-{
-	if (len == ETH_FRAME_LEN)
-		shape->full++;
-	if (memmem(data, len, WATCH_MARKER, WATCH_MARKER_LEN) != NULL)
-		shape->clear++;
-	take(direction, data, len, *shape);
-	if (happens(shape->repeat))
-		take(direction, data, len, *shape);
+	STAILQ_INSERT_TAIL(&direction->frames, frame, entry);
 }
 
 /* Returns how many us the next frame still has to wait. */
@@ -128,7 +93,7 @@ deliver(struct direction *direction, int tap)
 }
 
 void
-wire_run(const int taps[2], volatile struct wire_shape *shape)
+wire_run(const int taps[2], const volatile struct wire_shape *shape)
 {
 	struct pollfd fds[2] = {{taps[0], POLLIN}, {taps[1], POLLIN}};
 	struct direction directions[2] = {
@@ -144,8 +109,7 @@ wire_run(const int taps[2], volatile struct wire_shape *shape)
 			if (fds[i].revents & POLLERR)
 				_exit(0); /* the device has been deleted */
 			while ((len = read(taps[i], data, sizeof(data))) >= 14)
-				receive(
-				    &directions[i], data, (size_t)len, shape);
+				take(&directions[i], data, (size_t)len, *shape);
 			next = deliver(&directions[i], taps[!i]);
 			wait = MIN(wait, next);
 		}

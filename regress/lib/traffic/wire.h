@@ -11,16 +11,12 @@ struct wire_shape {
 	unsigned loss; /* per cent */
 	unsigned rate; /* kbit/s, or 0 for any */
 	unsigned queue; /* a frame that would wait longer is dropped, ms */
-	unsigned repeat; /* per cent */
-	unsigned reorder; /* per cent; such a frame is overtaken by the next */
-	/* The wire counts frames here: */
-	unsigned full; /* those as long as Ethernet allows */
-	unsigned clear; /* those with a pod's payload (cleartext.h) */
 };
 
 /* Makes a TAP device in the caller's network namespace. Returns -1 on error. */
 int wire_tap(const char *name);
 /* Passes frames for ever. Another process may change *shape meanwhile. */
-_Noreturn void wire_run(const int taps[2], volatile struct wire_shape *shape);
+_Noreturn void wire_run(
+    const int taps[2], const volatile struct wire_shape *shape);
 
 #endif

@@ -205,10 +205,8 @@ struct connection {
 	bool offers_aegis;
 	uint8_t host_key[KX3_KEY_LEN]; /* version 3: our public key, or zeros */
 	uint8_t proved_key[KX3_KEY_LEN]; /* the peer's public key, or zeros */
-	/* version 3: we accept partial checksums, and so pieces, too */
-	bool offers_partial;
+	bool offers_partial; /* version 3: we accept partial checksums */
 	bool partial; /* version 3: both sides accept partial checksums */
-	bool pieces; /* version 3: both sides accept super-frames in pieces */
 	/* tests only: gossip without deltas (delta.h), as Weave Net does */
 	bool old_gossip;
 	bool has_delta; /* version 3: both sides understand topology deltas */

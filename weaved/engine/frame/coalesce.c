@@ -27,7 +27,8 @@
 #define MACS_LEN 12
 #define IPV6_FRAGMENT 44 /* type of IPv6's extension header for fragments */
 #define IPV4_DF 0x4000
-#define HEADER_MAX (ETHERNET + INET_IPV6 + INET_TCP_MAX)
+#define TCP_HEADER_MAX 60
+#define HEADER_MAX (ETHERNET + INET_IPV6 + TCP_HEADER_MAX)
 #define IOV_HEADERS 2 /* entries of flow.iov before the payloads */
 #define PACKET_MAX 65535
 
@@ -329,23 +330,6 @@ partial_csum_header(const struct inet *inet)
 	    .csum_offset = (uint16_t)inet_checksum_offset(inet)};
 }
 
-/* Returns one that also has it cut a super-frame, after each "size" bytes. */
-static struct virtio_net_hdr
-super_frame_header(const struct inet *inet, size_t size)
-{
-	struct virtio_net_hdr header = partial_csum_header(inet);
-
-	if (inet->protocol != INET_TCP)
-		header.gso_type = VIRTIO_NET_HDR_GSO_UDP_L4;
-	else if (inet->ipv6)
-		header.gso_type = VIRTIO_NET_HDR_GSO_TCPV6;
-	else
-		header.gso_type = VIRTIO_NET_HDR_GSO_TCPV4;
-	header.hdr_len = inet->payload;
-	header.gso_size = (uint16_t)size;
-	return header;
-}
-
 /*
  * Writes the headers of the super-frame, and the virtio header that tells the
  * kernel how to cut it.
@@ -356,16 +340,24 @@ flow_build_headers(struct flow *flow)
 	const struct inet *inet = &flow->inet;
 	uint8_t *transport = flow->headers + inet->transport;
 	size_t len = (size_t)(inet->payload - inet->transport) + flow->payload;
+	bool tcp = inet->protocol == INET_TCP;
 
 	memset(&flow->header, 0, sizeof(flow->header));
 	memcpy(flow->headers, flow->first, inet->payload);
-	if (flow->partial)
+	if (flow->frames > 1 || flow->partial)
 		flow->header = partial_csum_header(inet);
 	if (flow->frames == 1)
 		return;
-	flow->header = super_frame_header(inet, flow->size);
+	if (!tcp)
+		flow->header.gso_type = VIRTIO_NET_HDR_GSO_UDP_L4;
+	else if (inet->ipv6)
+		flow->header.gso_type = VIRTIO_NET_HDR_GSO_TCPV6;
+	else
+		flow->header.gso_type = VIRTIO_NET_HDR_GSO_TCPV4;
+	flow->header.hdr_len = inet->payload;
+	flow->header.gso_size = (uint16_t)flow->size;
 	inet_put_length(flow->headers, inet, len);
-	if (inet->protocol == INET_TCP)
+	if (tcp)
 		transport[INET_TCP_FLAGS] |= flow->psh;
 	else
 		be16enc(transport + INET_UDP_LEN, len);
@@ -474,26 +466,6 @@ coalesce_put(
 		coalesce_begin(coalesce, &c);
 	else
 		coalesce_write_one(coalesce, &c);
-}
-
-void
-coalesce_put_super(
-    struct coalesce *coalesce, const uint8_t *data, size_t len, size_t size)
-{
-	struct candidate c = {.data = data, .len = len};
-	struct virtio_net_hdr header;
-	const struct iovec iov[2] = {
-	    {&header, sizeof(header)}, {(uint8_t *)(uintptr_t)data, len}};
-	size_t i, frames;
-
-	if (!candidate_parse(coalesce, &c))
-		return;
-	if ((i = coalesce_find(coalesce, &c)) < coalesce->used)
-		coalesce_write_flow(coalesce, i);
-	frames = (candidate_payload(&c) + size - 1) / size;
-	header = frames > 1 ? super_frame_header(&c.inet, size)
-			    : partial_csum_header(&c.inet);
-	coalesce->conf.write(coalesce->conf.arg, iov, 2, frames);
 }
 
 void

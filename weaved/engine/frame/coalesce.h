@@ -52,13 +52,6 @@ void coalesce_free(struct coalesce *coalesce);
  */
 void coalesce_put(
     struct coalesce *coalesce, const uint8_t *data, size_t len, bool partial);
-/*
- * Writes a TCP super-frame with a partial checksum immediately, after the
- * waiting frames of its flow. "size" is the payload of a segment. Needs
- * conf.tcp.
- */
-void coalesce_put_super(
-    struct coalesce *coalesce, const uint8_t *data, size_t len, size_t size);
 /* Writes all frames that wait. */
 void coalesce_flush(struct coalesce *coalesce);
 

@@ -320,8 +320,8 @@ fq_put(struct fq *fq, struct packet *packet,
 }
 
 bool
-fq_put_part(struct fq *fq, struct packet *packet, size_t at, size_t len,
-    bool partial, uint16_t gso_size)
+fq_put_part(
+    struct fq *fq, struct packet *packet, size_t at, size_t len, bool partial)
 {
 	struct waiting *waiting = TAILQ_FIRST(&fq->free_parts);
 
@@ -329,7 +329,7 @@ fq_put_part(struct fq *fq, struct packet *packet, size_t at, size_t len,
 		return false;
 	TAILQ_REMOVE(&fq->free_parts, waiting, entry);
 	packet->holders++;
-	waiting->header = (struct virtio_net_hdr){.gso_size = gso_size};
+	waiting->header = (struct virtio_net_hdr){0};
 	waiting->packet = packet;
 	waiting->data = packet->buf + at;
 	waiting->len = len;

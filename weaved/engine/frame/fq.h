@@ -57,11 +57,10 @@ struct packet *fq_put(struct fq *fq, struct packet *packet,
 /*
  * Queues the frame of len bytes that starts at packet->buf + at, and holds a
  * reference to packet. "partial" is true if the frame may have a partial
- * checksum (csum_partial.h). "gso_size" is 0 unless it is a super-frame.
- * Returns false if the queues are full.
+ * checksum (csum_partial.h). Returns false if the queues are full.
  */
-bool fq_put_part(struct fq *fq, struct packet *packet, size_t at, size_t len,
-    bool partial, uint16_t gso_size);
+bool fq_put_part(
+    struct fq *fq, struct packet *packet, size_t at, size_t len, bool partial);
 /*
  * Gets the next scheduled frame, valid until fq_done(). Returns false if no
  * frame waits.

@@ -22,8 +22,6 @@
 /* IPv4: bits for "more fragments" and the offset of a fragment */
 #define INET_FRAGMENT 0x3fff
 #define INET_TCP_MIN 20
-#define INET_TCP_MAX \
-	60 /* length of a TCP header with the most options, bytes */
 #define INET_UDP_HEADER 8
 
 /* Offsets of fields in the headers of IPv4 and IPv6. */

@@ -95,22 +95,6 @@ may_start_transport(const uint8_t *data, const struct inet *inet, size_t at)
 	return inet->ipv6 || at == ip + (size_t)(data[ip] & 0x0f) * 4;
 }
 
-/* Takes over once the transport header has been found. */
-static bool
-segment_init_payload(struct segments *segments)
-{
-	struct inet *inet = &segments->inet;
-
-	if (segments->size == 0 ||
-	    !inet_find_payload(segments->data, segments->len, inet) ||
-	    inet->payload + segments->size > FRAME_MAX ||
-	    segment_count(segments) > SEGMENTS_MAX)
-		return false;
-	segments->ipv4_sum = inet->ipv6 ? 0 : common_ipv4_sum(segments);
-	segments->pseudo_sum = common_pseudo_sum(segments);
-	return true;
-}
-
 bool
 segment_init(struct segments *segments, const uint8_t *data, size_t len,
     const struct virtio_net_hdr *header)
@@ -122,22 +106,19 @@ segment_init(struct segments *segments, const uint8_t *data, size_t len,
 	segments->size = header->gso_size;
 	if (!inet_find_ip(data, len, inet) ||
 	    !segment_set_protocol(inet, header->gso_type) ||
+	    segments->size == 0 ||
 	    (header->flags & VIRTIO_NET_HDR_F_NEEDS_CSUM) == 0)
 		return false;
 	if (!may_start_transport(data, inet, header->csum_start))
 		return false;
 	inet->transport = header->csum_start;
-	return segment_init_payload(segments);
-}
-
-bool
-segment_init_tcp(
-    struct segments *segments, const uint8_t *data, size_t len, size_t size)
-{
-	*segments = (struct segments){data, len, size};
-	return inet_find_whole(data, len, &segments->inet) &&
-	    segments->inet.protocol == INET_TCP &&
-	    segment_init_payload(segments);
+	if (!inet_find_payload(data, len, inet) ||
+	    inet->payload + segments->size > FRAME_MAX ||
+	    segment_count(segments) > SEGMENTS_MAX)
+		return false;
+	segments->ipv4_sum = inet->ipv6 ? 0 : common_ipv4_sum(segments);
+	segments->pseudo_sum = common_pseudo_sum(segments);
+	return true;
 }
 
 size_t
@@ -186,34 +167,31 @@ segment_ipv4(const struct segments *segments, size_t i, size_t len, uint8_t *ip)
 }
 
 /*
- * Sets the sequence number for "len" bytes of the payload from "offset". Only
- * the last bytes keep FIN and PSH, and only the first ones CWR.
+ * Sets the sequence number of frame i. Only the last frame keeps FIN and PSH,
+ * and only the first one CWR.
  */
 static void
-segment_tcp(
-    const struct segments *segments, size_t offset, size_t len, uint8_t *tcp)
+segment_tcp(const struct segments *segments, size_t i, uint8_t *tcp)
 {
 	const uint8_t *first = segments->data + segments->inet.transport;
 	uint8_t flags = first[INET_TCP_FLAGS];
 
-	if (segments->inet.payload + offset + len < segments->len)
+	if (segments->inet.payload + (i + 1) * segments->size < segments->len)
 		flags &= (uint8_t)~(INET_FIN | INET_PSH);
-	if (offset != 0)
+	if (i != 0)
 		flags &= (uint8_t)~INET_CWR;
 	tcp[INET_TCP_FLAGS] = flags;
 	be32enc(tcp + INET_TCP_SEQ,
-	    be32dec(first + INET_TCP_SEQ) + (uint32_t)offset);
+	    be32dec(first + INET_TCP_SEQ) + (uint32_t)(i * segments->size));
 }
 
-/* Like segment_cut_headers(); the bytes begin in frame i. */
-static void
-write_headers(const struct segments *segments, size_t i, size_t offset,
-    size_t len, uint8_t *out)
+const uint8_t *
+segment_write_headers(const struct segments *segments, size_t i, uint8_t *out)
 {
 	const struct inet *inet = &segments->inet;
+	size_t len = segment_len(segments, i);
 	uint8_t *transport = out + inet->transport;
-	uint16_t transport_len =
-	    (uint16_t)(inet->payload + len - inet->transport);
+	uint16_t transport_len = (uint16_t)(len - inet->transport);
 	uint16_t sum =
 	    checksum_fold(segments->pseudo_sum + htons(transport_len));
 
@@ -221,30 +199,13 @@ write_headers(const struct segments *segments, size_t i, size_t offset,
 	if (inet->ipv6)
 		inet_put_length(out, inet, transport_len);
 	else
-		segment_ipv4(segments, i, inet->payload + len - inet->ip,
-		    out + inet->ip);
+		segment_ipv4(segments, i, len - inet->ip, out + inet->ip);
 	if (inet->protocol == INET_TCP)
-		segment_tcp(segments, offset, len, transport);
+		segment_tcp(segments, i, transport);
 	else
 		be16enc(transport + INET_UDP_LEN, transport_len);
 	memcpy(transport + inet_checksum_offset(inet), &sum, sizeof(sum));
-}
-
-void
-segment_cut_headers(
-    const struct segments *segments, size_t offset, size_t len, uint8_t *out)
-{
-	write_headers(segments, offset / segments->size, offset, len, out);
-}
-
-const uint8_t *
-segment_write_headers(const struct segments *segments, size_t i, uint8_t *out)
-{
-	size_t headers = segments->inet.payload, offset = i * segments->size;
-
-	write_headers(
-	    segments, i, offset, segment_len(segments, i) - headers, out);
-	return segments->data + headers + offset;
+	return segments->data + inet->payload + i * segments->size;
 }
 
 void

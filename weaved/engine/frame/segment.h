@@ -16,7 +16,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/frame/frame.h"
 #include "weaved/engine/frame/inet.h"
 
 struct segments {
@@ -38,12 +37,6 @@ bool segment_wanted(const struct virtio_net_hdr *header);
  */
 bool segment_init(struct segments *segments, const uint8_t *data, size_t len,
     const struct virtio_net_hdr *header);
-/*
- * The same for TCP that inet_find_whole() accepts, with "size" bytes of payload
- * in each frame. Reads only the headers.
- */
-bool segment_init_tcp(
-    struct segments *segments, const uint8_t *data, size_t len, size_t size);
 /* Returns the number of frames, at least 1. */
 size_t segment_count(const struct segments *segments);
 /* Returns the length of frame i in bytes; i starts at 0. */
@@ -58,17 +51,6 @@ void segment_write(const struct segments *segments, size_t i, uint8_t *out);
  */
 const uint8_t *segment_write_headers(
     const struct segments *segments, size_t i, uint8_t *out);
-/* Writes such headers for any "len" bytes of a TCP payload, from "offset". */
-void segment_cut_headers(
-    const struct segments *segments, size_t offset, size_t len, uint8_t *out);
-
-/* Returns the length of a frame, or that of a super-frame's first segment. */
-static inline size_t
-segment_first_len(const struct frame *frame)
-{
-	return frame->segments != NULL ? segment_len(frame->segments, 0)
-				       : frame->len;
-}
 
 /*
  * Completes the checksum if the header says that it is missing. Returns false,

@@ -62,10 +62,6 @@ make_queues(
 	lane->backlog = backlog_new();
 	if (lane->backlog == NULL)
 		return false;
-	lane->reassembly = reassembly_new(&(struct reassembly_conf){lane->pool,
-	    &lane->overlay->counters, overlay_conn_deliver, lane->overlay});
-	if (lane->reassembly == NULL)
-		return false;
 	lane->coalesce = coalesce_new(joining);
 	return lane->coalesce != NULL;
 }
@@ -115,7 +111,6 @@ lane_free(struct lane *lane)
 	if (lane->tap_out.fd != -1)
 		close(lane->tap_out.fd);
 	coalesce_free(lane->coalesce);
-	reassembly_free(lane->reassembly);
 	backlog_free(lane->backlog);
 	fq_free(lane->local);
 	fq_free(lane->remote);

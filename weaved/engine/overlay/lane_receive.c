@@ -8,8 +8,7 @@
  * 2. split_packet() cuts each packet into datagrams. Consecutive datagrams of
  *    one peer collect in lane->batch.
  * 3. process_batch() decrypts them, and gives them to the peer's sleeve.
- *    lane->reassembly joins the pieces of super-frames. forward.c then relays
- *    each frame, or has it passed to lane_inject().
+ *    forward.c then relays each frame, or has it passed to lane_inject().
  * 4. With several lanes, the frame waits in lane->incoming until the lane has
  *    released the lock.
  * 5. Under load (lane->queueing), the frame waits in the fair queue
@@ -17,7 +16,7 @@
  * 6. lane->coalesce joins frames into super-frames, and lane_write() writes
  *    them to the TAP.
  *
- * In steps 4 and 5, a frame stays in its packet's buffer, and holds it.
+ * In steps 4 and 5, a frame stays in its packet's buffer.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -77,17 +76,6 @@ lane_write(void *arg, const struct iovec *iov, int count, size_t frames)
 	}
 }
 
-static void
-coalesce_frame(struct lane *lane, const struct lane_incoming *frame)
-{
-	if (frame->gso_size != 0)
-		coalesce_put_super(
-		    lane->coalesce, frame->data, frame->len, frame->gso_size);
-	else
-		coalesce_put(
-		    lane->coalesce, frame->data, frame->len, frame->partial);
-}
-
 void
 lane_deliver(struct lane *lane)
 {
@@ -100,10 +88,8 @@ lane_deliver(struct lane *lane)
 	    fq_next(lane->remote, &frame);
 	    i++) {
 		bytes += frame.len;
-		coalesce_frame(lane,
-		    &(struct lane_incoming){NULL, frame.data,
-			(uint32_t)frame.len, frame.header.gso_size,
-			frame.partial});
+		coalesce_put(
+		    lane->coalesce, frame.data, frame.len, frame.partial);
 	}
 	coalesce_flush(lane->coalesce);
 	fq_done(lane->remote);
@@ -117,32 +103,22 @@ static void
 queue_or_coalesce(struct lane *lane, const struct lane_incoming *frame)
 {
 	if (!lane->queueing || frame->packet == NULL) {
-		coalesce_frame(lane, frame);
+		coalesce_put(
+		    lane->coalesce, frame->data, frame->len, frame->partial);
 		return;
 	}
 	while (!fq_put_part(lane->remote, frame->packet,
 	    (size_t)(frame->data - frame->packet->buf), frame->len,
-	    frame->partial, frame->gso_size))
+	    frame->partial))
 		lane_deliver(lane);
 }
 
 void
 lane_inject_deferred(struct lane *lane)
 {
-	for (size_t i = 0; i < lane->nincoming; i++) {
+	for (size_t i = 0; i < lane->nincoming; i++)
 		queue_or_coalesce(lane, &lane->incoming[i]);
-		packet_put(lane->pool, lane->incoming[i].packet);
-	}
 	lane->nincoming = 0;
-}
-
-void
-lane_make_room(struct lane *lane)
-{
-	if (packet_pool_left(lane->pool) >= PACKETS_REMOTE_LOW)
-		return;
-	lane_inject_deferred(lane);
-	lane_deliver(lane);
 }
 
 /*
@@ -154,9 +130,7 @@ lane_inject(struct lane *lane, const struct frame *frame)
 {
 	const struct lane_incoming incoming = {
 	    packet_find(lane->pool, frame->data), frame->data,
-	    (uint32_t)frame->len,
-	    frame->segments != NULL ? (uint16_t)frame->segments->size : 0,
-	    frame->partial};
+	    (uint32_t)frame->len, frame->partial};
 
 	if (!lane->deferring || incoming.packet == NULL) {
 		queue_or_coalesce(lane, &incoming);
@@ -164,7 +138,6 @@ lane_inject(struct lane *lane, const struct frame *frame)
 	}
 	if (lane->nincoming == LANE_INCOMING)
 		lane_inject_deferred(lane);
-	incoming.packet->holders++;
 	lane->incoming[lane->nincoming++] = incoming;
 }
 
@@ -320,17 +293,6 @@ renew_buffer(struct lane *lane, struct packet **packet)
 	*packet = packet_get(lane->pool);
 }
 
-/* The rest of a super-frame may be lost, so its pieces do not wait for it. */
-static void
-deliver_pieces(struct lane *lane, uint64_t now)
-{
-	if (!reassembly_pending(lane->reassembly))
-		return;
-	now = lane_lock(lane, now);
-	reassembly_flush(lane->reassembly, now);
-	lane_unlock(lane, now);
-}
-
 void
 lane_end_receive(struct lane *lane, size_t count)
 {
@@ -358,7 +320,6 @@ lane_udp_readable(struct lane *lane, uint64_t now)
 	for (size_t i = 0; i < count; i++)
 		split_packet(lane, lane->in[i], &lane->from[i], now);
 	process_batch(lane, now);
-	deliver_pieces(lane, now);
 	adapt_rx_budget(lane, count);
 	lane_end_receive(lane, count);
 	now = lane_lock(lane, now);

@@ -21,7 +21,6 @@ static void on_suspect(void *, enum cause, uint64_t);
 static bool on_probe(void *, uint64_t *, uint64_t);
 static void on_failed(void *, enum cause, uint64_t);
 static void on_frame(void *, struct frame *, uint64_t);
-static void on_piece(void *, const struct piece *, uint64_t);
 static uint64_t on_clock(void *, uint64_t);
 static bool on_trusts(void *, struct ipaddr);
 static bool on_may_answer(void *, struct endpoint);
@@ -39,7 +38,6 @@ const struct sleeve_ops overlay_sleeve_ops = {
     .silent = on_probe,
     .failed = on_failed,
     .frame = on_frame,
-    .piece = on_piece,
     .clock = on_clock,
     .trusts = on_trusts,
     .may_answer = on_may_answer,
@@ -149,7 +147,6 @@ make_sleeve(struct overlay *overlay, struct overlay_conn *conn,
 	conf.version = link->version;
 	conf.aegis = link->aegis;
 	conf.partial = link->has_key && link->partial;
-	conf.pieces = link->has_key && link->pieces;
 	sleeve = sleeve_new(&conf, &overlay_sleeve_ops, conn, &overlay->pool,
 	    &overlay->counters);
 	explicit_bzero(&conf, sizeof(conf));
@@ -451,55 +448,17 @@ on_failed(void *arg, enum cause cause, uint64_t now)
 }
 
 static void
-admit_frame(struct overlay_conn *conn, struct frame *frame, uint64_t now)
-{
-	if (conn->overlay->conf.ranged && !ranged_admit(conn, frame, now))
-		overlay_drop(conn->overlay, DROP_NOT_ITS_OWN);
-	else if (fallback_admit(conn, frame))
-		forward_remote(&conn->overlay->forward, conn->peer, frame, now);
-	else
-		overlay_drop(conn->overlay, DROP_UNKNOWN_PEER);
-}
-
-static void
 on_frame(void *arg, struct frame *frame, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
-	struct lane *lane = conn->overlay->lane;
 
-	lane->frames_in++;
-	fallback_count_frame(conn, now);
-	reassembly_flush_sender(lane->reassembly, conn->id, now);
-	admit_frame(conn, frame, now);
-}
-
-static void
-on_piece(void *arg, const struct piece *piece, uint64_t now)
-{
-	struct overlay_conn *conn = arg;
-	struct lane *lane = conn->overlay->lane;
-
-	lane->frames_in++;
-	fallback_count_frame(conn, now);
-	lane_make_room(lane);
-	reassembly_put(lane->reassembly, conn->id, piece, now);
-}
-
-/* Frames for the daemon itself have no TCP, whatever their MAC address says. */
-void
-overlay_conn_deliver(void *arg, uint32_t id, struct frame *frame, uint64_t now)
-{
-	struct overlay *overlay = arg;
-	struct overlay_conn *conn = overlay_conn_find(overlay, id);
-
-	if (conn == NULL || forward_is_outer_frame(frame) ||
-	    bench_is_frame(frame->data, frame->len)) {
-		overlay_drop(overlay, DROP_BAD_PACKET);
-		return;
-	}
-	frame->first = conn->peer;
-	frame->last = overlay->conf.peer_id;
-	admit_frame(conn, frame, now);
+	conn->overlay->lane->frames_in++;
+	if (conn->overlay->conf.ranged && !ranged_admit(conn, frame, now))
+		overlay_drop(conn->overlay, DROP_NOT_ITS_OWN);
+	else if (fallback_admit(conn, frame, now))
+		forward_remote(&conn->overlay->forward, conn->peer, frame, now);
+	else
+		overlay_drop(conn->overlay, DROP_UNKNOWN_PEER);
 }
 
 static uint64_t

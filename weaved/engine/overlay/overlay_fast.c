@@ -627,7 +627,6 @@ lane_miss_readable(struct lane *lane, uint64_t now)
 	now = lane_lock(lane, now);
 	for (size_t i = 0; i < count; i++)
 		recv_miss(overlay, lane->in[i], now);
-	reassembly_flush(lane->reassembly, now);
 	overlay_end_batch(overlay, now);
 	lane_unlock(lane, now);
 	lane_end_receive(lane, count);

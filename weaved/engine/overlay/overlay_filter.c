@@ -170,8 +170,7 @@ bool
 overlay_handle_oversize(
     struct overlay *overlay, const struct frame *frame, uint64_t now)
 {
-	bool above_setting =
-	    segment_first_len(frame) > overlay->conf.mtu + FRAME_ETHERNET;
+	bool above_setting = frame->len > overlay->conf.mtu + FRAME_ETHERNET;
 	enum frame_sizing sizing = frame_sizing(frame);
 	struct packet *copy, *out;
 

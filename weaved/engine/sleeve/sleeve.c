@@ -16,7 +16,7 @@
  * A received datagram passes sleeve_receive(), which drops forgeries and
  * replays, and sleeve_receive_frames(), which splits it into frames. Special
  * frames (heartbeats, pings and tests) end in sleeve_special(). Pods' frames go
- * to ops->frame(), and pieces of super-frames to ops->piece().
+ * to ops->frame().
  */
 #include <sys/endian.h>
 
@@ -361,44 +361,6 @@ sleeve_pass_frame(struct sleeve *sleeve, struct frame *frame,
 		first->data = NULL;
 }
 
-static void
-sleeve_pass_piece(struct sleeve *sleeve, const struct sleeve_frame *in,
-    uint8_t ecn, uint64_t now)
-{
-	const struct piece piece = {
-	    .frame = (uint32_t)(in->last >> SLEEVE_PIECE_OFFSET_BITS),
-	    .offset = (uint16_t)in->last,
-	    .ecn = ecn,
-	    .data = in->data,
-	    .len = in->len};
-
-	sleeve->frame_received = true;
-	sleeve->ops->piece(sleeve->arg, &piece, now);
-}
-
-/* "in" is what sleeve_datagram_next() has just removed from the datagram. */
-static void
-sleeve_receive_frame(struct sleeve *sleeve, const struct sleeve_frame *in,
-    const struct sleeve_datagram *datagram, struct train *train, uint64_t now)
-{
-	struct frame frame = {.data = in->data,
-	    .len = in->len,
-	    .first = in->first,
-	    .last = in->last,
-	    .partial = sleeve->conf.partial};
-	uint8_t *writable = datagram->data - in->len; /* as in->data */
-
-	frame_decode(&frame);
-	if (frame.class == FRAME_SPECIAL)
-		sleeve_special(sleeve, in, datagram, now);
-	else if (!ecn_decapsulate(writable, in->len, datagram->ecn))
-		sleeve_drop(sleeve, DROP_CONGESTED);
-	else if (frame.class != FRAME_BAD)
-		sleeve_pass_frame(sleeve, &frame, train, now);
-	else if (frame.len != 0) /* empty frames are only padding */
-		sleeve_drop(sleeve, DROP_SHORT_FRAME);
-}
-
 /* Handles the frames of a datagram that has been accepted. */
 static void
 sleeve_receive_frames(struct sleeve *sleeve, struct sleeve_datagram *datagram,
@@ -408,10 +370,22 @@ sleeve_receive_frames(struct sleeve *sleeve, struct sleeve_datagram *datagram,
 	int more;
 
 	while ((more = sleeve_datagram_next(datagram, &in)) == 1) {
-		if (in.first == SLEEVE_PIECE && sleeve->conf.pieces)
-			sleeve_pass_piece(sleeve, &in, datagram->ecn, now);
-		else
-			sleeve_receive_frame(sleeve, &in, datagram, train, now);
+		struct frame frame = {.data = in.data,
+		    .len = in.len,
+		    .first = in.first,
+		    .last = in.last,
+		    .partial = sleeve->conf.partial};
+		uint8_t *writable = datagram->data - in.len; /* as in.data */
+
+		frame_decode(&frame);
+		if (frame.class == FRAME_SPECIAL)
+			sleeve_special(sleeve, &in, datagram, now);
+		else if (!ecn_decapsulate(writable, in.len, datagram->ecn))
+			sleeve_drop(sleeve, DROP_CONGESTED);
+		else if (frame.class != FRAME_BAD)
+			sleeve_pass_frame(sleeve, &frame, train, now);
+		else if (frame.len != 0) /* empty frames are only padding */
+			sleeve_drop(sleeve, DROP_SHORT_FRAME);
 	}
 	if (more == -1)
 		sleeve_bad_packet(sleeve);

@@ -18,7 +18,6 @@
 #include "weaved/engine/frame/counters.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/frame/packet.h"
-#include "weaved/engine/frame/pieces.h"
 #include "weaved/engine/sleeve/rtt_estimate.h"
 #include "weaved/engine/sleeve/pmtu.h"
 #include "weaved/engine/sleeve/sleeve_cipher.h"
@@ -62,7 +61,6 @@ struct sleeve_conf {
 	 * frames in both directions may have partial checksums (csum_partial.h)
 	 */
 	bool partial;
-	bool pieces; /* and super-frames may travel in pieces (pieces.h) */
 	uint8_t key[CIPHER_KEY_LEN]; /* key for version 2 */
 	/*
 	 * For version 3: the key of the side that dialled, then the
@@ -132,8 +130,6 @@ struct sleeve_ops {
 	 * frame->last are unchecked.
 	 */
 	void (*frame)(void *arg, struct frame *frame, uint64_t now);
-	/* Handles a received piece or head. Needed only for conf.pieces. */
-	void (*piece)(void *arg, const struct piece *piece, uint64_t now);
 	/* Returns the time in microseconds. Needed only for conf.pings. */
 	uint64_t (*clock)(void *arg, uint64_t now);
 	bool (*trusts)(void *arg, struct ipaddr addr);

@@ -95,7 +95,6 @@ struct sleeve {
 		unsigned frames; /* frames in the datagram being filled */
 	} path[PATHS];
 	enum sleeve_path last_ipv4_path;
-	uint32_t next_frame; /* number of the next frame that goes in pieces */
 	/* counts the identifications that we have given to pods' packets */
 	uint32_t next_ip_id;
 	/* limits our ICMPv6 errors; see common/ratelimit.h */

@@ -4,12 +4,10 @@
  *   plain:     name(6)  frames
  *   encrypted: name(6)  seqdf(8)  tag(16)  sealed frames
  *   frame:     first peer(6)  last peer(6)  u16 length  Ethernet frame
- *   piece:     zeros(6)  u32 frame  u16 offset  u16 length  bytes
  *
  * "name" is the name of the peer that sends the datagram. "seqdf" is a sequence
  * number with the DF flag in bit 63. The frame enters the mesh at the first
- * peer and leaves it at the last peer. A piece (pieces.h) takes the place of a
- * frame, and is always from the sender to the receiver of its datagram.
+ * peer and leaves it at the last peer.
  *
  * A struct packet collects several datagrams before it is sent. Each datagram
  * begins with room for its header, which is written last.
@@ -27,8 +25,6 @@
 #define SLEEVE_PLAIN_HEADER 6
 #define SLEEVE_SEALED_HEADER 30
 #define SLEEVE_FRAME_HEADER 14
-#define SLEEVE_PIECE 0 /* "first peer" of a piece; no peer has this ID */
-#define SLEEVE_PIECE_OFFSET_BITS 16 /* in its "last peer" */
 /* bit of the field seqdf that is set for packets with DF */
 #define SLEEVE_DF (UINT64_C(1) << 63)
 

@@ -521,8 +521,6 @@ TEST(aegis_needs_both_sides)
 		ATF_CHECK_EQ(both, net.nodes[1].aegis);
 		ATF_CHECK_EQ(both, net.nodes[0].partial);
 		ATF_CHECK_EQ(both, net.nodes[1].partial);
-		ATF_CHECK_EQ(both, net.nodes[0].pieces);
-		ATF_CHECK_EQ(both, net.nodes[1].pieces);
 		ATF_CHECK(memcmp(net.nodes[0].udp_keys, net.nodes[1].udp_keys,
 			      sizeof(net.nodes[0].udp_keys)) == 0);
 		expect_version(i / 4 < 2 ? 3 : 2);
@@ -551,8 +549,8 @@ TEST(cleared_feature_flag_fails_handshake)
 
 			ATF_REQUIRE(len > 0);
 			if (i == which % 2) {
-				ATF_CHECK_EQ(HELLO_AEGIS | HELLO_DELTA |
-					HELLO_PARTIAL | HELLO_PIECES,
+				ATF_CHECK_EQ(
+				    HELLO_AEGIS | HELLO_DELTA | HELLO_PARTIAL,
 				    *flag);
 				*flag &= (uint8_t)~offer;
 			}

@@ -311,9 +311,9 @@ TEST(packet_is_freed_after_last_frame)
 	for (size_t i = 0; i < PARTS; i++) {
 		packet->buf[100 * i + 50] = (uint8_t)i;
 		ATF_REQUIRE(
-		    fq_put_part(world.fq, packet, 100 * i, 60, i % 2 != 0, 0));
+		    fq_put_part(world.fq, packet, 100 * i, 60, i % 2 != 0));
 	}
-	ATF_CHECK(!fq_put_part(world.fq, packet, 0, 60, false, 0));
+	ATF_CHECK(!fq_put_part(world.fq, packet, 0, 60, false));
 	packet_put(world.pool, packet);
 	for (size_t i = 0; i < PARTS; i++) {
 		ATF_CHECK_EQ(left, packet_pool_left(world.pool));

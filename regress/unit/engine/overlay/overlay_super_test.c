@@ -100,25 +100,6 @@ OVERLAY_TEST(super_frames_are_cut_and_joined,
 	}
 }
 
-OVERLAY_TEST(pieces_fill_the_datagrams,
-    "a super-frame needs fewer datagrams than it has segments")
-{
-	struct inet_frame tcp = {
-	    .flags = 0x18, .fragment = 0x4000, .options = 3, .payload = 40000};
-	uint64_t packets;
-
-	world.partial = world.pieces = true;
-	super_start(true, NULL);
-	for (int ipv6 = 0; ipv6 < 2; ipv6++) {
-		tcp.ipv6 = ipv6;
-		packets = describe(1, 2).packets_sent;
-		super_check(&tcp, 1304, 1);
-		ATF_CHECK_EQ(packets + 29, describe(1, 2).packets_sent);
-	}
-	super_check(
-	    &(struct inet_frame){.udp = true, .payload = 9000}, 1000, 1);
-}
-
 /*
  * Connects node 1 to node 2 and node 2 to node 3. "first" and "second" say
  * which of the two connections may have partial checksums.
@@ -176,33 +157,6 @@ OVERLAY_TEST(relay_completes_partial_checksums,
 				ATF_CHECK(inet_frame_valid(p, lens[i]));
 		}
 	}
-}
-
-/* Node 1 still believes that the pod is at node 2. */
-OVERLAY_TEST(pieces_for_a_pod_that_has_moved_are_passed_on,
-    "the receiver floods them like any frame")
-{
-	static uint8_t super[INET_FRAME_MAX], got[2 * INET_FRAME_MAX];
-	struct inet_frame whole = {.flags = 0x10, .payload = 20000};
-	struct virtio_net_hdr header = inet_frame_header(&whole, 1000);
-	size_t len = inet_frame_make(super, &whole), lens[64], writes;
-	uint8_t frame[2000], *p = got;
-
-	world.pieces = true;
-	line_start(true, NULL, true);
-	/* The pod's frame from its new place does not get to node 1. */
-	make_ipv4(frame, 2, 3, 40, false);
-	memcpy(frame, (uint8_t[]){2, 0, 0, 0, 0, 4}, 6);
-	tap_send(2, got, make_ipv4(got, 4, 0, 40, false));
-	converge();
-	tap_send(3, frame, FRAME_ETHERNET + 40);
-	converge();
-	tap_drain();
-	tap_send_super(1, &header, super, len);
-	converge();
-	ATF_REQUIRE_EQ(20, tap_get_cut(3, got, lens, &writes));
-	for (size_t i = 0; i < 20; p += lens[i++])
-		ATF_CHECK(inet_frame_valid(p, lens[i]));
 }
 
 /*
