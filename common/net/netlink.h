@@ -177,6 +177,9 @@ int netlink_add_route(
  */
 int netlink_list_routes(struct netlink *netlink,
     void (*found)(void *arg, const struct netlink_route *route), void *arg);
+/* The same for the routes of the type "local" in the table "local". */
+int netlink_list_local_routes(struct netlink *netlink,
+    void (*found)(void *arg, const struct netlink_route *route), void *arg);
 
 struct nlmsghdr;
 

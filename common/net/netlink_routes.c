@@ -11,6 +11,7 @@
 struct list {
 	void (*found)(void *, const struct netlink_route *);
 	void *arg;
+	uint8_t type; /* of the wanted routes */
 };
 
 static uint8_t
@@ -68,7 +69,7 @@ parse_route(struct nlmsghdr *hdr, void *arg)
 	if (hdr->nlmsg_type != RTM_NEWROUTE ||
 	    nlmsg_parse(hdr, sizeof(*head), in, RTA_MAX, NULL) != 0 ||
 	    (head->rtm_family != AF_INET && head->rtm_family != AF_INET6) ||
-	    head->rtm_type != RTN_UNICAST)
+	    head->rtm_type != list->type)
 		return;
 	route.dst.family = head->rtm_family;
 	route.dst.len = head->rtm_dst_len;
@@ -96,9 +97,33 @@ netlink_list_routes(struct netlink *netlink,
     void (*found)(void *, const struct netlink_route *), void *arg)
 {
 	const struct rtmsg head = {.rtm_family = AF_UNSPEC};
-	struct list list = {.found = found, .arg = arg};
+	struct list list = {found, arg, RTN_UNICAST};
 
 	return netlink_dump_unbuffered(netlink,
 	    NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head), parse_route,
 	    &list);
+}
+
+/*
+ * The kernel applies the filter, so a host's other routes cost little. It would
+ * refuse the filter for all families at once if it has MPLS.
+ */
+int
+netlink_list_local_routes(struct netlink *netlink,
+    void (*found)(void *, const struct netlink_route *), void *arg)
+{
+	static const uint8_t families[] = {AF_INET, AF_INET6};
+	struct list list = {found, arg, RTN_LOCAL};
+
+	for (size_t i = 0; i < sizeof(families); i++) {
+		const struct rtmsg head = {.rtm_family = families[i],
+		    .rtm_table = RT_TABLE_LOCAL,
+		    .rtm_type = RTN_LOCAL};
+
+		if (netlink_dump_unbuffered(netlink,
+			NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head),
+			parse_route, &list) == -1)
+			return -1;
+	}
+	return 0;
 }

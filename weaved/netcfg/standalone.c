@@ -10,6 +10,7 @@
 bool
 netcfg_drop_leaks(const struct settings *set, const struct imsg_next_boot *seen)
 {
+	static struct range_routes routes;
 	static struct leaks leaks;
 	char text[CAUSE_TEXT_MAX];
 	struct netlink *netlink;
@@ -23,8 +24,9 @@ netcfg_drop_leaks(const struct settings *set, const struct imsg_next_boot *seen)
 		return true;
 	leaks.masqueraded = leaks_were_masqueraded();
 	if ((netlink = netlink_open(-1)) != NULL)
-		leaks_read_routes(&leaks, netlink);
+		range_routes_read(&routes, netlink, set);
 	netlink_close(netlink);
+	leaks_take_routes(&leaks, &routes);
 	/* At a boot, the host has no routes yet. */
 	leaks_add_routes(&leaks, seen->routes, seen->nroutes);
 	if (rules_keep_only_leaks(&leaks, &why))

@@ -34,7 +34,6 @@ TEST(error_names_missing_kernel_option)
 {
 	static const char *const parts[][2] = {{"nat", "needs CONFIG_NFT_NAT "},
 	    {"ct", "needs CONFIG_NFT_CT "},
-	    {"fib", "needs CONFIG_NFT_FIB_INET "},
 	    {"limit", "needs CONFIG_NFT_LIMIT "},
 	    {"masq", "needs CONFIG_NFT_MASQ "}};
 	struct net *net = net_new(NET_PLAIN);
@@ -52,8 +51,8 @@ TEST(error_names_missing_kernel_option)
 		nft_add_hook(&batch, "a", "filter", NF_INET_FORWARD, 0);
 		nft_add_hook(&batch, "b", "nat", NF_INET_POST_ROUTING, 0);
 		nft_add_rule(&batch, "a", "ct state invalid drop");
-		nft_add_rule(&batch, "a",
-		    "ct state invalid udp dport { 1, 3 } fib saddr type local drop");
+		nft_add_rule(
+		    &batch, "a", "ct state invalid udp dport { 1, 3 } drop");
 		nft_add_rule(
 		    &batch, "a", "limit rate 1/second burst 2 packets drop");
 		nft_add_rule(&batch, "b", "masquerade fully-random");

@@ -43,11 +43,11 @@ static const char *const inet_rules[] = {
     "ct reply ip6 saddr 1::-fd00::7 ct reply ip6 saddr != 2::1-3::",
     "meta mark & 0 | 77 . ct original ip saddr @numbered",
     "meta mark & 0 | 1 . ct reply ip saddr != @numbered",
-    "ct state invalid,untracked ct direction original fib saddr type != local",
+    "ct state invalid,untracked ct direction original",
     "ct original ip saddr vmap @to",
-    "ip saddr 10.32.0.0/12 fib saddr . iif oif 0 drop",
+    "ip saddr 10.32.0.0/12 meta iifkind \"vrf\" drop",
     "ct original ip6 saddr @ranges ct reply ip saddr @a",
-    "udp dport 6784 @th,64,32 0x8000000 fib daddr type local notrack",
+    "udp dport 6784 @th,64,32 0x8000000 notrack",
     "meta mark 5 meta mark set 0 meta priority set oif map @class",
     "ct direction reply meta mark set meta mark | 0x1000",
     "meta l4proto tcp reject with tcp reset",
@@ -313,9 +313,8 @@ TEST(set_of_unknown_type_fails_the_transaction)
 	}
 }
 
-#define OWN(net)                            \
-	"ip daddr " net " ip saddr != " net \
-	" fib saddr type local masquerade fully-random\n"
+#define OWN(net) \
+	"ip daddr " net " ip saddr != " net " masquerade fully-random\n"
 #define NET(net)                                                         \
 	"ip saddr " net " ip daddr 224.0.0.0/3 return\n"                 \
 	"ip saddr != " net " ip daddr " net " masquerade fully-random\n" \

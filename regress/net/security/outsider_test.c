@@ -112,9 +112,25 @@ TEST(guard_drops_spoofed_packets_from_underlay)
 	net_run(host->ns,
 	    "ip route add 10.32.0.96/28 via 10.77.0.2 && "
 	    "ip route add fd00:32::10.32.0.96/124 via fd77::2");
-	ATF_CHECK(arrives(POD, db->address, db->ns));
-	ATF_CHECK(arrives(IP6, db_ip6, db->ns));
+	NET_WAIT(arrives(POD, db->address, db->ns));
+	NET_WAIT(arrives(IP6, db_ip6, db->ns));
 	ATF_CHECK(!arrives("10.32.0.95", db->address, db->ns));
+}
+
+TEST(only_the_most_specific_route_and_its_interface_admit_a_source)
+{
+	make();
+	start();
+	net_run(host->ns,
+	    "ip link add vpn up type veth peer name far && ip link set far up && "
+	    "ip route add default via 10.77.0.2 && "
+	    "ip route add 10.32.0.0/16 via 10.77.0.2 && "
+	    "ip route add 10.32.0.0/24 via 10.77.0.2 metric 100 && "
+	    "ip route add 10.32.0.96/28 dev vpn && "
+	    "ip route add 10.32.0.128/28 nexthop via 10.77.0.2 nexthop dev vpn");
+	NET_WAIT(arrives("10.32.0.129", db->address, db->ns));
+	ATF_CHECK(!arrives("10.32.0.95", db->address, db->ns));
+	ATF_CHECK(!arrives(POD, db->address, db->ns));
 }
 
 TEST(policies_drop_spoofed_packets_from_underlay)

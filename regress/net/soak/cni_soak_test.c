@@ -185,12 +185,15 @@ state_of(struct host *host)
 
 	ATF_REQUIRE(text != NULL);
 	snprintf(path, sizeof(path), "%s/state.txt", host->net->directory);
-	/* Leave out the sets that rules fill, whose elements last a minute. */
+	/*
+	 * Leave out the sets that rules fill, whose elements last a minute, and
+	 * those of the host's own addresses.
+	 */
 	net_run(host->ns,
 	    "{ ip -o link | sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/' | sort; "
 	    "ip rule; ip route; "
 	    "nft list ruleset | sed 's/counter packets.*//; s/handle.*//' | "
-	    "sed '/^\tset /{:a; N; /\\n\t}/!ba; /dynamic/d}'; "
+	    "sed '/^\tset /{:a; N; /\\n\t}/!ba; /dynamic\\|set host[46] /d}'; "
 	    "cd %s && find . | grep -v 'log$' | sort; } > %s",
 	    host->directory, path);
 	ATF_REQUIRE((f = fopen(path, "r")) != NULL);

@@ -6,31 +6,26 @@
  * An unreachable route for the range would not do: it cuts those answers, and
  * systemd-networkd deletes it. Nor may the rules turn conntrack on. Conntrack
  * would begin in the middle of an open login, and take the host for its client.
+ *
+ * The rules are also in force at boot, before the host has addresses and
+ * without a daemon. So they know the host's own packets only by their origin.
  */
 #include <sys/socket.h>
 
 #include <netinet/in.h>
 #include <string.h>
 
-#include "common/log.h"
-#include "common/sort.h"
 #include "weaved/ipc/lanes.h"
 #include "weaved/netcfg/firewall/leaks.h"
 #include "weaved/netcfg/firewall/recent.h"
 #include "weaved/netcfg/firewall/vxlan_filter.h"
+#include "weaved/netcfg/nft/subnets.h"
 #include "weaved/netcfg/nft/tables.h"
 
 /* An empty chain, by which the next daemon learns leaks.masqueraded. */
 #define MASQUERADED "masqueraded"
 /* Any segment of TCP but the first, which has SYN without ACK. */
 #define TCP_NOT_FIRST "meta l4proto tcp @th,104,8 & 0x12 != 0x02"
-
-struct route_search {
-	const struct leaks *leaks;
-	int bridge; /* its index, or 0 */
-	struct ipnet found[LEAKS_ROUTES_MAX];
-	size_t nfound, nread;
-};
 
 void
 leaks_configure(struct leaks *leaks, const struct settings *set)
@@ -50,110 +45,41 @@ leaks_configure(struct leaks *leaks, const struct settings *set)
 }
 
 static bool
-is_within(const struct ipnet *part, const struct ipnet *whole)
-{
-	return part->len >= whole->len && ipnet_contains(whole, part);
-}
-
-static bool
 is_in_range(const struct leaks *leaks, const struct ipnet *subnet)
 {
 	for (size_t i = 0; i < leaks->nranges; i++)
-		if (is_within(subnet, &leaks->range[i]))
+		if (subnets_nested(subnet, &leaks->range[i]))
 			return true;
 	return false;
 }
 
-/* The route may be in any table, because a host can route by source. */
-static void
-collect_route(void *arg, const struct netlink_route *route)
-{
-	struct route_search *search = arg;
-
-	search->nread++;
-	if (search->bridge != 0 && route->index == search->bridge)
-		return;
-	if (!is_in_range(search->leaks, &route->dst))
-		return;
-	if (search->nfound < LEAKS_ROUTES_MAX)
-		search->found[search->nfound++] = route->dst;
-	else
-		log_rarely(LOGLEVEL_WARNING,
-		    "more than %d routes lead into ipalloc-range, so packets for some are dropped; join them to larger ones",
-		    LEAKS_ROUTES_MAX);
-}
-
-/* Puts each subnet directly before those that it contains. */
-static int
-compare_subnets(const void *left, const void *right)
-{
-	const struct ipnet *a = left, *b = right;
-	const int order = memcmp(a->bytes, b->bytes, sizeof(a->bytes));
-
-	if (a->family != b->family)
-		return a->family - b->family;
-	return order != 0 ? order : a->len - b->len;
-}
-
-/* A set of intervals refuses overlaps. Returns how many subnets are left. */
-static size_t
-keep_outermost(struct ipnet *nets, size_t n)
-{
-	size_t kept = 0;
-
-	sort_array(nets, n, sizeof(*nets), compare_subnets);
-	for (size_t i = 0; i < n; i++)
-		if (kept == 0 || !is_within(&nets[i], &nets[kept - 1]))
-			nets[kept++] = nets[i];
-	return kept;
-}
-
 bool
-leaks_read_routes(struct leaks *leaks, struct netlink *netlink)
+leaks_take_routes(struct leaks *leaks, const struct range_routes *routes)
 {
-	static struct route_search search;
-	struct netlink_link bridge;
-	size_t n;
+	static struct ipnet found[RANGE_ROUTES_MAX];
+	size_t n = 0;
 
-	if (leaks->nranges == 0)
+	for (size_t i = 0; i < routes->n; i++)
+		if (routes->list[i].index != RANGE_ROUTE_BRIDGE &&
+		    is_in_range(leaks, &routes->list[i].dst))
+			found[n++] = routes->list[i].dst;
+	n = subnets_keep_outermost(found, n);
+	if (leaks->vrf == routes->vrf && leaks->nrouted == n &&
+	    memcmp(leaks->routed, found, n * sizeof(found[0])) == 0)
 		return false;
-	if (netlink_get_link(netlink, leaks->bridge, &bridge) == -1)
-		bridge = (struct netlink_link){0};
-	search.leaks = leaks;
-	search.bridge = bridge.index;
-	search.nfound = search.nread = 0;
-	if (netlink_list_routes(netlink, collect_route, &search) == -1)
-		return false;
-	leaks->routes_read = search.nread;
-	n = keep_outermost(search.found, search.nfound);
-	if (leaks->vrf == bridge.master && leaks->nrouted == n &&
-	    memcmp(leaks->routed, search.found, n * sizeof(struct ipnet)) == 0)
-		return false;
-	leaks->vrf = bridge.master;
+	leaks->vrf = routes->vrf;
 	leaks->nrouted = n;
-	memcpy(leaks->routed, search.found, n * sizeof(struct ipnet));
+	memcpy(leaks->routed, found, n * sizeof(found[0]));
 	return true;
 }
 
 void
 leaks_add_routes(struct leaks *leaks, const struct ipnet *routes, size_t n)
 {
-	for (size_t i = 0; i < n && leaks->nrouted < LEAKS_ROUTES_MAX; i++)
+	for (size_t i = 0; i < n && leaks->nrouted < RANGE_ROUTES_MAX; i++)
 		if (is_in_range(leaks, &routes[i]))
 			leaks->routed[leaks->nrouted++] = routes[i];
-	leaks->nrouted = keep_outermost(leaks->routed, leaks->nrouted);
-}
-
-static void
-add_subnet(struct nft_batch *batch, const char *set, const struct ipnet *net)
-{
-	struct nft_key first = {0}, last;
-
-	nft_key_add(&first, net->bytes, ipnet_size(net));
-	last = first;
-	for (size_t bit = net->len; bit < 8 * ipnet_size(net); bit++)
-		last.data[bit / 8] |= (uint8_t)(0x80 >> bit % 8);
-	nft_add_range(batch, set, &first, &last);
+	leaks->nrouted = subnets_keep_outermost(leaks->routed, leaks->nrouted);
 }
 
 /*
@@ -171,8 +97,6 @@ write_mesh(struct nft_batch *batch, uint16_t port)
 	    batch, "mesh", "meta l4proto tcp th dport %u accept", port);
 	nft_add_rule(batch, "mesh", "udp dport %u th sport %u-65535 accept",
 	    port, LANE_PORT_FIRST);
-	nft_add_rule(batch, "mesh", MATCH_VXLAN " accept", port + 1u);
-	nft_add_rule(batch, "mesh", "meta l4proto %d accept", IPPROTO_ESP);
 }
 
 static void
@@ -183,12 +107,16 @@ accept_other_paths(
 	/* The packet passes this hook again, with its real interface. */
 	if (leaks->vrf != 0)
 		nft_add_rule(batch, chain, "oif %d accept", leaks->vrf);
-	/* br_netfilter also shows us the frames that stay on another bridge. */
-	nft_add_rule(batch, chain, "iif 0 fib saddr type != local accept");
-	nft_add_rule(batch, chain, "fib saddr type local %s",
-	    leaks->own ? "jump mesh" : "accept");
+	nft_add_rule(batch, chain, MATCH_BRIDGED " accept");
+	nft_add_rule(
+	    batch, chain, "iif 0 %s", leaks->own ? "jump mesh" : "accept");
+	/* The fast path's packets have their tunnel as incoming interface. */
+	nft_add_rule(batch, chain, MATCH_VXLAN " iifname != \"%s\" accept",
+	    leaks->port + 1u, leaks->bridge);
+	nft_add_rule(batch, chain, "meta l4proto %d iifname != \"%s\" accept",
+	    IPPROTO_ESP, leaks->bridge);
 	if (!leaks->forwarded)
-		nft_add_rule(batch, chain, "fib saddr type != local accept");
+		nft_add_rule(batch, chain, "iif != 0 accept");
 }
 
 /*
@@ -219,9 +147,8 @@ write_family(struct nft_batch *batch, const struct leaks *leaks,
 
 	nft_add_set(batch, routed, ipv6 ? "ipv6_addr" : "ipv4_addr",
 	    NFT_SET_INTERVAL, 0);
-	for (size_t i = 0; i < leaks->nrouted; i++)
-		if (leaks->routed[i].family == range->family)
-			add_subnet(batch, routed, &leaks->routed[i]);
+	subnets_write(
+	    batch, routed, range->family, leaks->routed, leaks->nrouted);
 	ipnet_format(range, net);
 	nft_add_chain(batch, chain);
 	nft_add_rule(batch, "leaks", "%s daddr %s goto %s", ip, net, chain);

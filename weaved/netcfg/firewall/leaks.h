@@ -6,11 +6,16 @@
 #define NETCFG_FIREWALL_LEAKS_H
 
 #include "common/finding.h"
-#include "common/net/netlink.h"
 #include "weaved/ipc/settings.h"
+#include "weaved/netcfg/firewall/range_routes.h"
 #include "weaved/netcfg/nft/nft.h"
 
-#define LEAKS_ROUTES_MAX 4096 /* routes into the range that are exceptions */
+/*
+ * In postrouting, matches the frames that br_netfilter shows on their way
+ * across a bridge. Like the host's own packets they have no incoming interface
+ * there, but only they have an Ethernet header.
+ */
+#define MATCH_BRIDGED "iif 0 ether type { ip, vlan, ip6 }"
 
 struct leaks {
 	char bridge[16];
@@ -24,16 +29,15 @@ struct leaks {
 	bool masqueraded; /* connections to pods may have passed this host */
 	bool holds_answers; /* drop them, too, while an address goes */
 	/* parts of the range with a route by another interface; disjoint */
-	struct ipnet routed[LEAKS_ROUTES_MAX];
+	struct ipnet routed[RANGE_ROUTES_MAX];
 	size_t nrouted;
-	size_t routes_read; /* by the last leaks_read_routes() */
 };
 
 /* Takes over the settings, and keeps all else. */
 void leaks_configure(struct leaks *leaks, const struct settings *set);
 /* Returns true if the exceptions have changed, so that the rules must, too. */
-bool leaks_read_routes(struct leaks *leaks, struct netlink *netlink);
-/* Adds further exceptions, until the next leaks_read_routes(). */
+bool leaks_take_routes(struct leaks *leaks, const struct range_routes *routes);
+/* Adds further exceptions, until the next leaks_take_routes(). */
 void leaks_add_routes(
     struct leaks *leaks, const struct ipnet *routes, size_t n);
 /* Adds the chains to a table of the family inet. */

@@ -10,7 +10,7 @@
  *                                 masqueraded
  *    leaks         with a range   see leaks.c
  *    hidden        plain hosts    see entry.c
- *    sources       "protected"    drops packets with a forged pod address
+ *    sources       "protected"    see sources.c
  *    prerouting,   "fast"         exempt VXLAN from conntrack
  *    output
  *    vxlan_*       "esp_only"     see vxlan_filter.c
@@ -29,13 +29,13 @@
 
 #include "common/addr.h"
 #include "weaved/netcfg/firewall/entry.h"
-#include "weaved/netcfg/firewall/recent.h"
 #include "weaved/netcfg/firewall/rules.h"
+#include "weaved/netcfg/firewall/sources.h"
 #include "weaved/netcfg/firewall/vxlan_filter.h"
+#include "weaved/netcfg/nft/host_sets.h"
 #include "weaved/netcfg/nft/tables.h"
 
 #define PRIORITY_RAW (-300) /* before conntrack */
-#define PRIORITY_SOURCES (-90) /* after DNAT */
 #define PRIORITY_COPY 1 /* after the original, which remembers what it drops */
 #define PRIORITY_SRCNAT 100
 
@@ -102,51 +102,6 @@ write_forward(struct nft_batch *batch, const struct rules *rules)
 }
 
 /*
- * Drops packets from outside the mesh that have a pod's address as their
- * source, because policies and pods trust that address. The host's routes
- * decide what is outside, so a host that routes a part of the range through
- * another interface still gets packets from there. The hook is not "forward",
- * because IPVS bypasses that. Packets to the host itself are exempt if pods are
- * not masqueraded, because those pods reach it through the underlay.
- */
-static void
-write_sources(struct nft_batch *batch, const struct rules *rules)
-{
-	struct ipnet nets[2];
-	size_t n = ip6map_expand(
-	    &rules->ip6map, rules->protected.addr, rules->protected.len, nets);
-	char net[IPNET_STRLEN];
-
-	/* The mesh is cut if these come from a peer, so the status says so. */
-	recent_write_drop(batch, "drop_peer", "saddr");
-	nft_add_chain(batch, "drop_source");
-	nft_add_rule(batch, "drop_source",
-	    "meta l4proto { tcp, udp } th dport %u fib daddr type local goto drop_peer",
-	    rules->leaks->port);
-	nft_add_rule(batch, "drop_source", "drop");
-	nft_add_hook(
-	    batch, "sources", "filter", NF_INET_PRE_ROUTING, PRIORITY_SOURCES);
-	write_exempt(batch, rules, "sources", "daddr", "fib daddr type local");
-	for (size_t i = 0; i < n; i++) {
-		bool ipv6 = nets[i].family == AF_INET6;
-		bool masqueraded =
-		    rules_masquerade(rules) && (!ipv6 || rules->masquerade6);
-
-		ipnet_clear_host_bits(&nets[i]);
-		/*
-		 * "fib saddr . iif oif 0": no route to the source leads through
-		 * the interface on which the packet came in.
-		 */
-		nft_add_rule(batch, "sources",
-		    "iifname != \"%s\" %s saddr %s %sfib saddr . iif oif 0 "
-		    "counter goto drop_source",
-		    rules->bridge, ipv6 ? "ip6" : "ip",
-		    ipnet_format(&nets[i], net),
-		    masqueraded ? "" : "fib daddr type != local ");
-	}
-}
-
-/*
  * Exempts the fast path's packets from conntrack. Their source port differs for
  * each connection of pods, so each would cost two more entries.
  */
@@ -155,8 +110,9 @@ write_untracked(struct nft_batch *batch, const struct rules *rules)
 {
 	nft_add_hook(
 	    batch, "prerouting", "filter", NF_INET_PRE_ROUTING, PRIORITY_RAW);
-	nft_add_rule(batch, "prerouting",
-	    MATCH_VXLAN " fib daddr type local notrack", rules->vxlan_port);
+	for (size_t i = 0; i < HOST_FAMILIES; i++)
+		nft_add_rule(batch, "prerouting", MATCH_VXLAN " %s notrack",
+		    rules->vxlan_port, host_match[i].to);
 	nft_add_hook(
 	    batch, "output", "filter", NF_INET_LOCAL_OUT, PRIORITY_RAW);
 	nft_add_rule(
@@ -223,9 +179,8 @@ masquerade_own(struct nft_batch *batch, const struct ipnet *subnet)
 
 	ipnet_format(subnet, net);
 	nft_add_rule(batch, "postrouting",
-	    "%s daddr %s %s saddr != %s %sfib saddr type local "
-	    "masquerade fully-random",
-	    ip, net, ip, net, ipv6 ? "ip6 saddr != fe80::/10 " : "");
+	    "iif 0 %s daddr %s %s saddr != %s %smasquerade fully-random", ip,
+	    net, ip, net, ipv6 ? "ip6 saddr != fe80::/10 " : "");
 }
 
 /* Writes the rules for one subnet; write_masquerading() gives the reasons. */
@@ -253,17 +208,6 @@ masquerade_subnet(
 	nft_add_rule(batch, "postrouting",
 	    "%s saddr %s %s daddr != %s masquerade fully-random", ip, net, ip,
 	    net);
-}
-
-/*
- * Exempts bridged packets from masquerading, such as those for a pod that
- * routes. Unlike routed ones they have no input interface in this hook.
- */
-static void
-write_bridged(struct nft_batch *batch, const char *bridge)
-{
-	nft_add_rule(batch, "postrouting",
-	    "iif 0 oifname \"%s\" fib saddr type != local return", bridge);
 }
 
 /*
@@ -310,7 +254,10 @@ write_masquerading(struct nft_batch *batch, const struct rules *rules)
 
 	nft_add_hook(
 	    batch, "postrouting", "nat", NF_INET_POST_ROUTING, PRIORITY_SRCNAT);
-	write_bridged(batch, rules->bridge);
+	/*
+	 * Bridged frames keep their source, also those for a pod that routes.
+	 */
+	nft_add_rule(batch, "postrouting", MATCH_BRIDGED " return");
 	if (rules->local != NULL && !ip6map->only)
 		write_local(batch, rules, false);
 	if (rules->local != NULL && ip6map->prefix.family != 0)
@@ -318,8 +265,8 @@ write_masquerading(struct nft_batch *batch, const struct rules *rules)
 	for (size_t i = 0; i < n; i++)
 		masquerade_own(batch, &nets[i]);
 	snprintf(outward, sizeof(outward), "oifname != \"%s\"", rules->bridge);
-	snprintf(inward, sizeof(inward),
-	    "oifname \"%s\" fib saddr type != local", rules->bridge);
+	snprintf(
+	    inward, sizeof(inward), "iif != 0 oifname \"%s\"", rules->bridge);
 	/* What is not masqueraded need not be dropped as invalid. */
 	write_exempt(batch, rules, "leaving", "daddr", "");
 	/*
@@ -358,8 +305,10 @@ rules_apply(const struct rules *rules)
 	write_forward(&batch, rules);
 	leaks_write(&batch, rules->leaks, 0);
 	entry_write(&batch, rules, 0);
+	if (rules->protected.len != 0 || rules->fast)
+		host_sets_add(&batch);
 	if (rules->protected.len != 0)
-		write_sources(&batch, rules);
+		sources_write(&batch, rules, rules_masquerade(rules));
 	if (rules->fast)
 		write_untracked(&batch, rules);
 	if (rules->esp_only)
@@ -369,6 +318,18 @@ rules_apply(const struct rules *rules)
 	if (rules->no_policies)
 		nft_add_chain(&batch, "no_policies");
 	return table_commit(&batch, TABLE_MAIN);
+}
+
+void
+rules_follow_routes(const struct rules *rules)
+{
+	struct nft_batch batch;
+
+	if (rules->protected.len == 0)
+		return;
+	table_begin_change(&batch, TABLE_MAIN);
+	sources_follow_routes(&batch, rules);
+	table_patch(&batch, TABLE_MAIN);
 }
 
 bool

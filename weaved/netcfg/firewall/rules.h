@@ -29,6 +29,7 @@ struct rules {
 	 * for none
 	 */
 	struct subnet protected;
+	const struct range_routes *routes; /* only needed with "protected" */
 	const struct leaks *leaks;
 	bool kubernetes;
 	struct endpoint dns; /* our name server; port 0 if there is none */
@@ -41,7 +42,9 @@ struct rules {
 bool rules_name_ok(const char *bridge);
 /* Replaces TABLE_MAIN. On failure, changes nothing and returns false. */
 bool rules_apply(const struct rules *rules);
-/* The same for TABLE_COPY. */
+/* Changes TABLE_MAIN after only rules->routes have changed. */
+void rules_follow_routes(const struct rules *rules);
+/* Like rules_apply(), for TABLE_COPY. */
 void rules_apply_copy(const struct rules *rules);
 /* Like rules_apply(), for a host on which no daemon serves the bridge. */
 bool rules_keep_only_leaks(const struct leaks *leaks, struct reason *why);

@@ -61,7 +61,6 @@ static const struct {
     {"nat hook", "NFT_NAT"},
     {"ct ", "NFT_CT"},
     {" notrack", "NFT_CT"},
-    {"fib ", "NFT_FIB_INET"},
     {"limit rate ", "NFT_LIMIT"},
     {"masquerade ", "NFT_MASQ"},
     {"xt ct ", "NFT_COMPAT"},

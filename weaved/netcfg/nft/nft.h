@@ -27,7 +27,7 @@
 
 struct nlmsghdr;
 
-#define NFT_FEATURES 14 /* optional kernel features of nftables */
+#define NFT_FEATURES 13 /* optional kernel features of nftables */
 
 /* The changes of one transaction. Only the functions below use the fields. */
 struct nft_batch {

@@ -8,7 +8,6 @@
 
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_conntrack_tuple_common.h>
-#include <linux/rtnetlink.h>
 #include <linux/xfrm.h>
 
 /* source and key of fields in the link, network and transport header */
@@ -24,6 +23,7 @@ const struct field nft_fields[] = {
     {"oif", META, NFT_META_OIF, 0, 4, NATIVE},
     {"iifname", META, NFT_META_IIFNAME, 0, 16, NAME},
     {"oifname", META, NFT_META_OIFNAME, 0, 16, NAME},
+    {"meta iifkind", META, NFT_META_IIFKIND, 0, 16, NAME},
     {"meta l4proto", META, NFT_META_L4PROTO, 0, 1, .type = "inet_proto"},
     {"meta mark", META, NFT_META_MARK, 0, 4, NATIVE},
     {"meta nfproto", META, NFT_META_NFPROTO, 0, 1},
@@ -73,13 +73,6 @@ const struct field nft_fields[] = {
     {"rt ip6 nexthop", ROUTE, NFT_RT_NEXTHOP6, 0, 16, ADDRESS, ETHERTYPE_IPV6},
     {"ipsec in reqid", IPSEC, NFT_XFRM_KEY_REQID, XFRM_POLICY_IN, 4, NATIVE},
     {"ipsec out reqid", IPSEC, NFT_XFRM_KEY_REQID, XFRM_POLICY_OUT, 4, NATIVE},
-    {"fib saddr type", FIB, NFTA_FIB_F_SADDR, 0, 4, NATIVE},
-    {"fib daddr type", FIB, NFTA_FIB_F_DADDR, 0, 4, NATIVE},
-    /* 0 unless the route to the source leaves by the incoming interface */
-    {"fib daddr . iif oif", FIB, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF, 0, 4,
-	NATIVE},
-    {"fib saddr . iif oif", FIB, NFTA_FIB_F_SADDR | NFTA_FIB_F_IIF, 0, 4,
-	NATIVE},
 };
 
 const size_t nft_nfields = sizeof(nft_fields) / sizeof(nft_fields[0]);
@@ -111,7 +104,6 @@ static const struct {
     {"dnat", IPS_DST_NAT},
     {"original", IP_CT_DIR_ORIGINAL},
     {"reply", IP_CT_DIR_REPLY},
-    {"local", RTN_LOCAL},
 };
 
 bool

@@ -17,7 +17,6 @@ enum source {
 	PACKET,
 	CT,
 	ROUTE,
-	FIB,
 	IPSEC
 };
 

@@ -289,14 +289,6 @@ load_field(struct rule *rule, const struct field *field, uint32_t to)
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_RT_KEY, field->key);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_RT_DREG, to);
 		break;
-	case FIB:
-		expr = add_expr(rule, "fib");
-		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_FLAGS, field->key);
-		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_RESULT,
-		    field->key & NFTA_FIB_F_IIF ? NFT_FIB_RESULT_OIF
-						: NFT_FIB_RESULT_ADDRTYPE);
-		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_DREG, to);
-		break;
 	case IPSEC:
 		expr = add_expr(rule, "xfrm");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_XFRM_KEY, field->key);

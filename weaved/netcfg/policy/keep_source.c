@@ -9,6 +9,7 @@
  */
 #include <sys/socket.h>
 
+#include "weaved/netcfg/nft/host_sets.h"
 #include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/keep_source.h"
 #include "weaved/privsep/child.h"
@@ -38,8 +39,8 @@ write_family(struct nft_batch *batch, const char *bridge, struct ipnet pods)
 	    NFT_SET_TIMEOUT | NFT_SET_EVAL, RECENT_CLIENTS_MAX);
 	nft_add_rule(batch, "before",
 	    "ct state new iifname \"%s\" %s saddr %s %s daddr != %s "
-	    "fib daddr type != local ct label set " FROM_POD,
-	    bridge, ip, net, ip, net);
+	    "%s ct label set " FROM_POD,
+	    bridge, ip, net, ip, net, host_match[ipv6].not_to);
 	nft_add_rule(batch, "after",
 	    "ct state new ct label & " FROM_POD " != 0 %s daddr %s "
 	    "update @%s { %s saddr . %s saddr timeout 10s } "
@@ -57,6 +58,7 @@ write_table(void)
 	struct nft_batch batch;
 
 	table_begin_new(&batch, TABLE_SERVICE_CLIENTS);
+	host_sets_add(&batch);
 	nft_add_hook(&batch, "before", "filter", NF_INET_PRE_ROUTING,
 	    PRIORITY_BEFORE_DNAT);
 	nft_add_hook(&batch, "after", "filter", NF_INET_POST_ROUTING,

@@ -47,6 +47,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
+#include "weaved/netcfg/nft/host_sets.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/ruleset.h"
 #include "weaved/netcfg/policy/ruleset_forms.h"
@@ -112,13 +113,21 @@ write_neighbours(
 	    batch, chain, "ip protocol igmp ip daddr 224.0.0.0/4 %s", verdict);
 }
 
+static void
+write_from_host(struct nft_batch *batch, const char *chain, const char *verdict)
+{
+	for (size_t i = 0; i < HOST_FAMILIES; i++)
+		nft_add_rule(
+		    batch, chain, "%s %s", host_match[i].from, verdict);
+}
+
 /* Makes the chain "stateless", with the rules for both families. */
 static void
 begin_stateless(struct nft_batch *batch)
 {
 	nft_add_chain(batch, "stateless");
 	nft_add_rule(batch, "stateless", "ct state related accept");
-	nft_add_rule(batch, "stateless", "fib saddr type local accept");
+	write_from_host(batch, "stateless", "accept");
 	/*
 	 * The chain "link" lets UDP and TCP skip its four rules. A set lookup
 	 * would cost as much as those rules.
@@ -209,6 +218,7 @@ void
 ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	ruleset_replace(batch, conf);
+	host_sets_add(batch);
 	for (enum form form = 0; form < FORMS; form++)
 		if (has_form(conf, form))
 			write_sets(batch, form);
@@ -221,7 +231,7 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_rule(batch, "deny", IS_TO " drop");
 	nft_add_chain(batch, "refuse");
 	nft_add_rule(batch, "refuse", RULESET_IS_FROM " goto deny");
-	nft_add_rule(batch, "refuse", "fib saddr type local return");
+	write_from_host(batch, "refuse", "return");
 	begin_stateless(batch);
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	    form++) {
@@ -277,8 +287,10 @@ ruleset_enforce(struct nft_batch *batch, const struct ruleset_conf *conf)
 	 * A packet to the host keeps its priority, because IPVS may pass it on.
 	 */
 	nft_add_hook(batch, "senders", "filter", NF_INET_PRE_ROUTING, PRIORITY);
-	nft_add_rule(batch, "senders",
-	    RULESET_IS_FROM " fib daddr type != local jump sent");
+	nft_add_rule(batch, "senders", "meta priority 0 accept");
+	for (size_t i = 0; i < HOST_FAMILIES; i++)
+		nft_add_rule(batch, "senders", RULESET_IS_FROM " %s jump sent",
+		    host_match[i].not_to);
 }
 
 /*
@@ -289,8 +301,9 @@ ruleset_enforce(struct nft_batch *batch, const struct ruleset_conf *conf)
 void
 ruleset_exempt_node(struct nft_batch *batch)
 {
-	nft_insert_rule(
-	    batch, "refuse", "iif != 0 fib daddr type local return");
+	for (size_t i = 0; i < HOST_FAMILIES; i++)
+		nft_insert_rule(
+		    batch, "refuse", "iif != 0 %s return", host_match[i].to);
 }
 
 /* Packets to this host do not pass the hook of the chain "enforce". */
@@ -322,9 +335,10 @@ void
 ruleset_block_all(struct nft_batch *batch, const char *bridge)
 {
 	nft_replace_table(batch);
+	host_sets_add(batch);
 	nft_add_chain(batch, "closed");
 	nft_add_rule(batch, "closed", "ct state established,related return");
-	nft_add_rule(batch, "closed", "fib saddr type local return");
+	write_from_host(batch, "closed", "return");
 	write_neighbours(batch, "closed", "return");
 	nft_add_rule(batch, "closed", "counter drop");
 	nft_add_hook(

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/netcfg/nft/host_sets.h"
 #include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/netcfg/policy/ruleset_sets.h"
 
@@ -267,6 +268,7 @@ ruleset_match(const struct mirror *mirror, const struct policy_rule *rule,
 {
 	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
 	const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+	const struct host_match *host = &host_match[form == FORM_IP6];
 	char peer[32], name[NAME_SIZE];
 
 	match[0] = '\0';
@@ -282,10 +284,8 @@ ruleset_match(const struct mirror *mirror, const struct policy_rule *rule,
 		append(
 		    match, NUMBERED "%s @peers%s ", rule->peers, peer, suffix);
 	if (rule->except != 0)
-		append(match,
-		    NUMBERED "%s != @peers%s fib saddr type != local "
-			     "fib daddr type != local ",
-		    rule->except, peer, suffix);
+		append(match, NUMBERED "%s != @peers%s %s %s ", rule->except,
+		    peer, suffix, host->not_from, host->not_to);
 	if (rule->servers != 0)
 		append(match,
 		    NUMBERED
