@@ -4,8 +4,9 @@
  *
  * A NodePort may send such a packet back into the overlay. If the packet came
  * across the bridge, br_netfilter would bridge it after DNAT, and a bridge
- * sends nothing back by the same port. So tc filters on the TAP redirect the IP
- * packets for the bridge's MAC address straight to the host, which routes them.
+ * sends nothing back by the same port. So a tc filter on the TAP redirects the
+ * IP packets for the bridge's MAC address straight to the host, which routes
+ * them.
  *
  * The bridge then learns other hosts' MAC addresses only from ARP and neighbour
  * discovery, which a busy TCP connection suppresses. scope_ingress_refresh()
@@ -14,37 +15,23 @@
 #include <sys/endian.h>
 #include <sys/socket.h>
 
-#include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/ip.h>
 #include <linux/neighbour.h>
-#include <linux/pkt_cls.h>
-#include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
-#include <linux/tc_act/tc_mirred.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/array.h"
 #include "common/net/netlink_message.h"
+#include "weaved/netcfg/links/tc_filter.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 
-#define PARENT TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS)
-#define KEYS 2 /* words that a filter compares */
+#define FILTER_PRIORITY 82
 #define NEIGHBOURS_MAX 65536
 #define ARP_ANNOUNCE_BEST 2 /* the sender is an address of the outgoing link */
 #define DISCOVERY_HOP_LIMIT 255 /* required by RFC 4861 */
-/* The IPv6 header's word with payload length, next header and hop limit. */
-#define IP6_SECOND_WORD 4
-#define FIRST_ACTION 1 /* attribute type; tc numbers a filter's actions */
-
-/* The filters' priorities. */
-enum filter {
-	FILTER_DISCOVERY = 83,
-	FILTER_IPV6,
-	FILTER_IPV4,
-	FILTER_END
-};
+#define NEXT_HEADER_AND_HOP_LIMIT (ETH_HLEN + 6) /* offset in the frame */
 
 struct neighbours {
 	int bridge;
@@ -75,57 +62,34 @@ configure_bridge(struct netlink *netlink, int bridge)
 	return netlink_request(netlink, msg);
 }
 
-static struct nl_msg *
-filter_message(int type, int flags, int tap, enum filter filter)
-{
-	const struct tcmsg head = {.tcm_ifindex = tap,
-	    .tcm_parent = PARENT,
-	    .tcm_info = TC_H_MAKE((uint32_t)filter << 16,
-		htons(filter == FILTER_IPV4 ? ETH_P_IP : ETH_P_IPV6))};
-	struct nl_msg *msg = NETLINK_MESSAGE(type, flags, head);
-
-	netlink_put_string(msg, TCA_KIND, "u32");
-	return msg;
-}
-
-static void
-put_redirect(struct nl_msg *msg, int to)
-{
-	const struct tc_mirred redirect = {.action = TC_ACT_STOLEN,
-	    .eaction = TCA_INGRESS_REDIR,
-	    .ifindex = (uint32_t)to};
-	struct nlattr *actions = netlink_nest(msg, TCA_U32_ACT);
-	struct nlattr *action = netlink_nest(msg, FIRST_ACTION);
-	struct nlattr *options;
-
-	netlink_put_string(msg, TCA_ACT_KIND, "mirred");
-	options = netlink_nest(msg, TCA_ACT_OPTIONS);
-	netlink_put(msg, TCA_MIRRED_PARMS, &redirect, sizeof(redirect));
-	netlink_end(msg, options);
-	netlink_end(msg, action);
-	netlink_end(msg, actions);
-}
-
-/* Redirects matching frames to the link "to", or lets them pass if it is 0. */
+/*
+ * Matches IP without a VLAN tag for the bridge's MAC address, but not neighbour
+ * discovery. A jump's numbers say how many instructions it skips if its test is
+ * true, and if it is false.
+ */
 static int
-add_filter(struct netlink *netlink, int tap, enum filter filter,
-    const struct tc_u32_key keys[KEYS], int to)
+add_filter(struct netlink *netlink, const struct netlink_link *bridge, int tap)
 {
-	const struct tc_u32_sel head = {
-	    .flags = TC_U32_TERMINAL, .nkeys = KEYS};
-	uint8_t selector[sizeof(head) + KEYS * sizeof(*keys)];
-	struct nl_msg *msg = filter_message(
-	    RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL, tap, filter);
-	struct nlattr *options;
+	const struct sock_filter program[] = {
+	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ, be32dec(bridge->mac), 0, 10),
+	    BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 4),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ, be16dec(bridge->mac + 4), 0, 8),
+	    BPF_STMT(BPF_LD | BPF_ABS, SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ, 0, 0, 6),
+	    BPF_STMT(BPF_LD | BPF_ABS, SKF_AD_OFF + SKF_AD_PROTOCOL),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ, ETH_P_IP, 3, 0),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ, ETH_P_IPV6, 0, 3),
+	    BPF_STMT(BPF_LD | BPF_H | BPF_ABS, NEXT_HEADER_AND_HOP_LIMIT),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ,
+		IPPROTO_ICMPV6 << 8 | DISCOVERY_HOP_LIMIT, 1, 0),
+	    BPF_STMT(BPF_RET, TC_FILTER_MATCH),
+	    BPF_STMT(BPF_RET, TC_FILTER_NO_MATCH),
+	};
 
-	memcpy(selector, &head, sizeof(head));
-	memcpy(selector + sizeof(head), keys, KEYS * sizeof(*keys));
-	options = netlink_nest(msg, TCA_OPTIONS);
-	netlink_put(msg, TCA_U32_SEL, selector, sizeof(selector));
-	if (to != 0)
-		put_redirect(msg, to);
-	netlink_end(msg, options);
-	return netlink_request(netlink, msg);
+	return tc_filter_set(netlink, tap,
+	    &(struct tc_filter){FILTER_PRIORITY, program,
+		sizeof(program) / sizeof(program[0]), bridge->index});
 }
 
 /*
@@ -136,43 +100,16 @@ int
 scope_ingress_setup(struct netlink *netlink, const struct netlink_link *bridge,
     const struct netlink_link *tap)
 {
-	const struct tcmsg qdisc = {.tcm_ifindex = tap->index,
-	    .tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0),
-	    .tcm_parent = TC_H_CLSACT};
-	/*
-	 * Each key is mask, value and offset from the IP header. "discovery"
-	 * matches ICMPv6 with hop limit 255; "ours" the bridge's MAC address as
-	 * destination. Keys are aligned words, so the first key of "ours"
-	 * begins two bytes before the frame.
-	 */
-	const struct tc_u32_key discovery[KEYS] = {{htonl(0xffff),
-	    htonl(IPPROTO_ICMPV6 << 8 | DISCOVERY_HOP_LIMIT), IP6_SECOND_WORD}};
-	const struct tc_u32_key ours[KEYS] = {
-	    {htonl(0xffff), htonl(be16dec(bridge->mac)), -ETH_HLEN - 2},
-	    {UINT32_MAX, htonl(be32dec(bridge->mac + 2)), -ETH_HLEN + 2}};
-	struct nl_msg *msg = NETLINK_MESSAGE(RTM_NEWQDISC, NLM_F_CREATE, qdisc);
-
-	netlink_put_string(msg, TCA_KIND, "clsact");
-	if ((netlink_request(netlink, msg) == -1 && errno != EEXIST) ||
-	    configure_bridge(netlink, bridge->index) == -1 ||
+	if (configure_bridge(netlink, bridge->index) == -1 ||
 	    netlink_set_mac(netlink, tap->index, bridge->mac) == -1)
 		return -1;
-	scope_ingress_remove(netlink, tap->index);
-	if (add_filter(netlink, tap->index, FILTER_DISCOVERY, discovery, 0) ==
-		-1 ||
-	    add_filter(netlink, tap->index, FILTER_IPV6, ours, bridge->index) ==
-		-1)
-		return -1;
-	return add_filter(
-	    netlink, tap->index, FILTER_IPV4, ours, bridge->index);
+	return add_filter(netlink, bridge, tap->index);
 }
 
 void
 scope_ingress_remove(struct netlink *netlink, int tap)
 {
-	for (enum filter i = FILTER_DISCOVERY; i < FILTER_END; i++)
-		netlink_request(
-		    netlink, filter_message(RTM_DELTFILTER, 0, tap, i));
+	tc_filter_remove_all(netlink, tap);
 }
 
 static void

@@ -212,7 +212,8 @@ set_up_links(void)
 		scope.tap = tap.index;
 	else
 		set_failure(&scope.links_error,
-		    "add a tc filter (u32 and mirred)", strerror(errno));
+		    "add a tc filter, which needs CONFIG_NET_CLS_BPF and CONFIG_NET_ACT_MIRRED",
+		    strerror(errno));
 }
 
 static void
