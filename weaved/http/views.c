@@ -165,6 +165,12 @@ view_local_fault(const struct report *report)
 		return "weaved has not created its TAP device yet";
 	if (report_warning(report, CAUSE_SCOPE_NO_PODS) != NULL)
 		return "encryption-scope is not in force, so new pods are refused";
+	if (report_warning(report, CAUSE_GUARD_FAILED) != NULL)
+		return "the guard is not in force, so new pods may be refused; "
+		       "see weavectl status";
+	if (report_warning(report, CAUSE_RULES_REFUSED) != NULL)
+		return "the kernel refused the firewall rules for pods; see "
+		       "weavectl status";
 	if (policies == NULL)
 		return NULL;
 	/*
