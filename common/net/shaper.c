@@ -22,7 +22,14 @@
 #define QUEUES_A_SECOND 20 /* queue limit: 50 ms of traffic, ... */
 #define QUEUE_FRAMES 32 /* ... but at least this many frames */
 #define FRAME_EXTRA 18 /* Ethernet header and a VLAN tag */
-#define INGRESS TC_H_MAKE(TC_H_INGRESS, 0)
+/* The qdiscs "ingress" and "clsact" both take this for their own. */
+#define FILTERS TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS)
+
+struct list {
+	struct netlink *netlink;
+	void (*found)(void *, int, uint64_t);
+	void *arg;
+};
 
 static struct nl_msg *
 tc_message(int type, struct tcmsg head, const char *kind)
@@ -76,7 +83,7 @@ shaper_limit_ingress(struct netlink *netlink, const struct netlink_link *port,
 static int
 make_ifb(struct netlink *netlink, const char *name)
 {
-	struct nl_msg *msg = netlink_new_link_message(name, IFF_UP);
+	struct nl_msg *msg = netlink_new_link_message(name, 0);
 	struct nlattr *info = netlink_nest(msg, IFLA_LINKINFO);
 
 	netlink_put_string(msg, IFLA_INFO_KIND, "ifb");
@@ -95,15 +102,15 @@ add_redirect(struct netlink *netlink, int port, int ifb)
 	struct nlattr *options, *actions, *action, *action_options;
 	struct nl_msg *msg = tc_message(RTM_NEWQDISC,
 	    (struct tcmsg){.tcm_ifindex = port,
-		.tcm_handle = INGRESS,
+		.tcm_handle = TC_H_MAKE(TC_H_INGRESS, 0),
 		.tcm_parent = TC_H_INGRESS},
 	    "ingress");
 
-	if (netlink_request(netlink, msg) == -1)
+	if (netlink_request(netlink, msg) == -1 && errno != EEXIST)
 		return -1;
 	msg = tc_message(RTM_NEWTFILTER,
 	    (struct tcmsg){.tcm_ifindex = port,
-		.tcm_parent = INGRESS,
+		.tcm_parent = FILTERS,
 		.tcm_info = htons(ETH_P_ALL)},
 	    "u32");
 	options = netlink_nest(msg, TCA_OPTIONS);
@@ -120,6 +127,7 @@ add_redirect(struct netlink *netlink, int port, int ifb)
 	return netlink_request(netlink, msg);
 }
 
+/* The device goes up last, because netcfg reads the limit at that event. */
 int
 shaper_limit_egress(struct netlink *netlink, const struct netlink_link *port,
     struct shaper_limit limit)
@@ -132,9 +140,64 @@ shaper_limit_egress(struct netlink *netlink, const struct netlink_link *port,
 	snprintf(name, sizeof(name), PREFIX "%u", (unsigned)port->index);
 	if (make_ifb(netlink, name) == -1 ||
 	    netlink_get_link(netlink, name, &ifb) == -1 ||
-	    add_tbf(netlink, ifb.index, port->mtu, limit) == -1)
+	    add_tbf(netlink, ifb.index, port->mtu, limit) == -1 ||
+	    netlink_set_up(netlink, ifb.index) == -1)
 		return -1;
 	return add_redirect(netlink, port->index, ifb.index);
+}
+
+/* Returns the index of the port that an ifb device of ours is for, or 0. */
+static int
+port_of(const struct netlink_link *link)
+{
+	if (strcmp(link->kind, "ifb") != 0 ||
+	    strncmp(link->name, PREFIX, strlen(PREFIX)) != 0)
+		return 0;
+	return (int)strtonum(link->name + strlen(PREFIX), 1, INT32_MAX, NULL);
+}
+
+/* Returns the rate of a TBF qdisc in bytes per second, or 0 for other kinds. */
+static uint64_t
+rate_of(struct nlmsghdr *hdr)
+{
+	struct nlattr *in[TCA_MAX + 1], *options[TCA_TBF_MAX + 1];
+	struct tc_tbf_qopt bucket = {0};
+
+	if (nlmsg_parse(hdr, sizeof(struct tcmsg), in, TCA_MAX, NULL) != 0 ||
+	    in[TCA_KIND] == NULL || nla_strcmp(in[TCA_KIND], "tbf") != 0 ||
+	    in[TCA_OPTIONS] == NULL ||
+	    nla_parse_nested(options, TCA_TBF_MAX, in[TCA_OPTIONS], NULL) != 0)
+		return 0;
+	if (options[TCA_TBF_RATE64] != NULL)
+		return nla_get_u64(options[TCA_TBF_RATE64]);
+	nla_memcpy(&bucket, options[TCA_TBF_PARMS], sizeof(bucket));
+	return bucket.rate.rate;
+}
+
+static void
+list_qdisc(struct nlmsghdr *hdr, void *arg)
+{
+	const struct list *list = arg;
+	const struct tcmsg *head = nlmsg_data(hdr);
+	const uint64_t rate = rate_of(hdr);
+	struct netlink_link link;
+
+	if (rate != 0 &&
+	    netlink_get_link_by_index(list->netlink, NETLINK_NSID_NONE,
+		head->tcm_ifindex, &link) == 0 &&
+	    port_of(&link) != 0)
+		list->found(list->arg, port_of(&link), rate);
+}
+
+int
+shaper_list_egress(
+    struct netlink *netlink, void (*found)(void *, int, uint64_t), void *arg)
+{
+	const struct tcmsg head = {0};
+
+	return netlink_dump(netlink,
+	    NETLINK_MESSAGE(RTM_GETQDISC, NLM_F_DUMP, head), list_qdisc,
+	    &(struct list){netlink, found, arg});
 }
 
 void
@@ -152,13 +215,9 @@ shaper_remove(struct netlink *netlink, int port)
 static void
 sweep_link(void *netlink, const struct netlink_link *link)
 {
+	const int index = port_of(link);
 	struct netlink_link port;
-	int index;
 
-	if (strcmp(link->kind, "ifb") != 0 ||
-	    strncmp(link->name, PREFIX, strlen(PREFIX)) != 0)
-		return;
-	index = (int)strtonum(link->name + strlen(PREFIX), 1, INT32_MAX, NULL);
 	if (index != 0 &&
 	    netlink_get_link_by_index(
 		netlink, NETLINK_NSID_NONE, index, &port) == -1 &&

@@ -24,6 +24,9 @@ int shaper_limit_ingress(struct netlink *netlink,
     const struct netlink_link *port, struct shaper_limit limit);
 int shaper_limit_egress(struct netlink *netlink,
     const struct netlink_link *port, struct shaper_limit limit);
+/* Lists the ports that have a limit on what they send, in bytes per second. */
+int shaper_list_egress(struct netlink *netlink,
+    void (*found)(void *arg, int port, uint64_t rate), void *arg);
 /* Removes the ifb device of the port with this index, if it has one. */
 void shaper_remove(struct netlink *netlink, int port);
 /* Removes the ifb devices of ports that no longer exist. Lists all links. */

@@ -142,6 +142,8 @@ family_word(uint8_t family)
 	switch (family) {
 	case NFPROTO_BRIDGE:
 		return "bridge";
+	case NFPROTO_NETDEV:
+		return "netdev";
 	case NFPROTO_INET:
 		return "inet";
 	default:

@@ -42,6 +42,10 @@ def enter_namespaces():
         sys.exit(f'isolated.py: unshare: {os.strerror(ctypes.get_errno())}')
     run('mount', '--make-rprivate', '/')
     socket.sethostname('machine')
+    # The version of Linux that regress/shims/old_kernel imitates.
+    if 'NET_KERNEL' in os.environ:
+        with open('/proc/sys/kernel/domainname', 'w') as name:
+            name.write(os.environ['NET_KERNEL'])
 
 
 def hide_folders():

@@ -4,6 +4,7 @@
 #include "common/vis.h"
 #include "weaved/netcfg/endpoints.h"
 #include "weaved/netcfg/guard/guard.h"
+#include "weaved/netcfg/policers.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/netcfg/scope/scope.h"
 #include "weaved/privsep/child.h"
@@ -94,8 +95,15 @@ handle_endpoint(void *arg, struct imsg *imsg)
 static void
 handle_guard(void *arg, struct imsg *imsg)
 {
+	const struct ctl_guard_ask *ask = imsg->data;
+	struct reason why;
+
 	ruleset_sync_ports_changed();
-	guard_answer(attachments.control, imsg->hdr.id, imsg->data);
+	if (policers_admit((int)ask->port, &why))
+		guard_answer(attachments.control, imsg->hdr.id, ask);
+	else
+		pipe_send(attachments.control, IMSG_END, imsg->hdr.id, -1, &why,
+		    sizeof(why));
 }
 
 static const struct dispatch_entry control_table[] = {

@@ -10,6 +10,7 @@
 #include "weaved/netcfg/guard/table.h"
 #include "weaved/netcfg/links/links.h"
 #include "weaved/netcfg/lost_reports.h"
+#include "weaved/netcfg/nft/port_hooks.h"
 #include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/privsep/child.h"
@@ -219,8 +220,9 @@ poll_firewall_drops(void)
 void
 lost_reports_poll(void)
 {
+	const enum table_id guard = port_hooks_guard_table();
 	const uint64_t guard_dropped = denied_sum_counters(
-	    NFPROTO_BRIDGE, table_name(TABLE_GUARD), GUARD_LOST);
+	    table_list[guard].family, table_name(guard), GUARD_LOST);
 	struct netlink_link tap = {0};
 
 	netlink_get_link(links_netlink(), lost.conf->tap, &tap);

@@ -25,6 +25,7 @@
 #include "common/net/port_label.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/netns.h"
+#include "regress/lib/hosts/old_kernel.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/stretched.h"
 #include "regress/lib/traffic/cleartext.h"
@@ -116,6 +117,7 @@ net_new(enum net_cipher cipher)
 	/* iptables-legacy fails while another test holds the machine's lock. */
 	snprintf(lock, sizeof(lock), "%s/xtables.lock", net->directory);
 	setenv("XTABLES_LOCKFILE", lock, 1);
+	old_kernel_imitate_chosen();
 	net_owner = getpid();
 	on_exit(net_clean, net);
 	signal(SIGPIPE, SIG_IGN);

@@ -1,19 +1,48 @@
 #include <limits.h>
 #include <sched.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/old_kernel.h"
 
-void
-old_kernel_imitate(const char *version)
+static void
+use_programs(void)
 {
 	static char build[PATH_MAX];
 
-	ATF_REQUIRE(unshare(CLONE_NEWUTS) == 0);
-	ATF_REQUIRE(setdomainname(version, strlen(version)) == 0);
 	net_set_build(NULL);
 	strlcpy(build, net_program("old_kernel"), sizeof(build));
 	net_set_build(build);
+}
+
+void
+old_kernel_imitate(const char *version)
+{
+	ATF_REQUIRE(unshare(CLONE_NEWUTS) == 0);
+	ATF_REQUIRE(setdomainname(version, strlen(version)) == 0);
+	use_programs();
+}
+
+void
+old_kernel_imitate_chosen(void)
+{
+	if (getenv("NET_KERNEL") != NULL)
+		use_programs();
+}
+
+bool
+old_kernel_lacks_bridges(void)
+{
+	char version[HOST_NAME_MAX + 1] = "";
+
+	ATF_REQUIRE(getdomainname(version, sizeof(version) - 1) == 0);
+	return strstr(version, "-nobridge") != NULL;
+}
+
+const char *
+old_kernel_port_family(void)
+{
+	return old_kernel_lacks_bridges() ? "netdev" : "bridge";
 }

@@ -5,11 +5,13 @@
 #include <unistd.h>
 
 #include "common/net/port_label.h"
+#include "regress/lib/hosts/old_kernel.h"
 #include "regress/lib/kube/probe.h"
 #include "regress/lib/kube/random_cluster.h"
 #include "regress/lib/kube/random_life.h"
 #include "regress/lib/kube/random_policies.h"
 #include "weaved/netcfg/guard/table.h"
+#include "weaved/netcfg/nft/port_hooks.h"
 #include "weaved/netcfg/nft/tables.h"
 
 #define PODS 6 /* pod i is on node i % RANDOM_NODES */
@@ -185,6 +187,8 @@ attach(size_t i)
 static void
 write_guard(unsigned node)
 {
+	struct netlink *host = netlink_open(it.nodes[node]->self.ns);
+	struct netlink_link port;
 	struct nft_batch batch;
 	struct reason why;
 
@@ -192,7 +196,7 @@ write_guard(unsigned node)
 	ATF_REQUIRE(nft_open());
 	net_leave(it.net);
 	tables_name("weave");
-	table_begin_new(&batch, TABLE_GUARD);
+	table_begin_new(&batch, port_hooks_guard_table());
 	guard_table_make(&batch, &(struct settings){0});
 	for (size_t i = node; it.guarded[node] && i < PODS; i += 2)
 		for (size_t j = 0; j < it.pods[i].nlinks; j++) {
@@ -203,10 +207,13 @@ write_guard(unsigned node)
 			remember(&record, i, OWN);
 			if (it.pods[i].second)
 				remember(&record, i, SECOND);
-			guard_table_change(
-			    &batch, it.pods[i].ports[j], &record, true);
+			ATF_REQUIRE(
+			    netlink_get_link_by_index(host, NETLINK_NSID_NONE,
+				it.pods[i].ports[j], &port) == 0);
+			guard_table_change(&batch, &port, &record, true);
 		}
 	ATF_REQUIRE(nft_commit(&batch, &why));
+	netlink_close(host);
 }
 
 static void
@@ -281,6 +288,8 @@ probe_once(uint32_t seed)
 		i, true, probe.destination, probe.protocol, probe.port) &&
 	    random_cluster_admits(
 		j, false, probe.source, probe.protocol, probe.port);
+	if (to > SECOND && old_kernel_lacks_bridges())
+		allowed &= !random_cluster_isolates(j);
 	if (routed) {
 		probe.to_mac = it.bridges[i % 2].mac;
 		allowed &= to != FLOATING || i % 2 != j % 2 ||

@@ -16,15 +16,29 @@
 
 static struct host *node;
 
+static const char *
+family_of(enum table_id id)
+{
+	if (table_list[id].family == NFPROTO_INET)
+		return "inet";
+	return table_list[id].family == NFPROTO_BRIDGE ? "bridge" : "netdev";
+}
+
+/* A kernel has the tables for ports in only one family. */
+static bool
+is_used(enum table_id id)
+{
+	return table_list[id].family == NFPROTO_INET ||
+	    strcmp(family_of(id), old_kernel_port_family()) == 0;
+}
+
 /* Returns "FAMILY NAME", until the next call. */
 static const char *
 nft_name(enum table_id id)
 {
 	static char text[80];
 
-	snprintf(text, sizeof(text), "%s %.60s",
-	    table_list[id].family == NFPROTO_BRIDGE ? "bridge" : "inet",
-	    table_name(id));
+	snprintf(text, sizeof(text), "%s %.60s", family_of(id), table_name(id));
 	return text;
 }
 
@@ -39,7 +53,8 @@ static bool
 all_exist(void)
 {
 	for (enum table_id id = 0; id < TABLES; id++)
-		if (id != TABLE_POLICY_1 && id != TABLE_POLICY_2 && !exists(id))
+		if (id != TABLE_POLICY_1 && id != TABLE_POLICY_2 &&
+		    exists(id) != is_used(id))
 			return false;
 	return exists(TABLE_POLICY_1) != exists(TABLE_POLICY_2);
 }
@@ -89,6 +104,8 @@ static void
 check_repairs(void)
 {
 	for (enum table_id id = 0; id < TABLES; id++) {
+		if (!is_used(id))
+			continue;
 		printf("%s\n", nft_name(id));
 		net_try(node->ns, "nft delete table %s", nft_name(id));
 		await_rules();
@@ -103,6 +120,13 @@ check_refusals(void)
 	for (enum table_id id = 0; id < TABLES; id++) {
 		FILE *owner;
 
+		/*
+		 * Those two have one name, so the status cannot tell them
+		 * apart.
+		 */
+		if (!is_used(id) ||
+		    (id == TABLE_HOST_REPORTS && !is_used(TABLE_MULTICAST)))
+			continue;
 		printf("%s\n", nft_name(id));
 		host_stop(node);
 		owner = table_own(node->net, node->ns, nft_name(id));
@@ -135,5 +159,17 @@ TEST(each_refused_table_is_named_and_comes_back)
 TEST(each_refused_table_is_named_and_comes_back_before_6_9)
 {
 	start("6.1");
+	check_refusals();
+}
+
+TEST(each_table_survives_deletion_and_flush_without_bridge_family)
+{
+	start(KERNEL_AZURE);
+	check_repairs();
+}
+
+TEST(each_refused_table_is_named_and_comes_back_without_bridge_family)
+{
+	start(KERNEL_WSL2);
 	check_refusals();
 }

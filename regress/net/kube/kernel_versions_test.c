@@ -63,6 +63,7 @@ static void
 start(void)
 {
 	host_start(node);
+	NET_WAIT(!says(node, "status", cause_words(CAUSE_SCOPE_NO_PODS)));
 	client = add_pod("client");
 	server = add_pod("server");
 	NET_WAIT(pod_pings(client, server, 56));

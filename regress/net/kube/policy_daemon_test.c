@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/hosts/old_kernel.h"
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/pair.h"
@@ -164,8 +165,9 @@ TEST(refused_bridge_table_is_reported)
 {
 	static const char warning[] = "broadcasts, multicasts";
 	struct pair pair = pair_new(NET_ENCRYPTED);
-	FILE *owner = table_own(
-	    pair.net, pair.a->ns, "bridge weaved-weave-network-ports");
+	FILE *owner = table_own(pair.net, pair.a->ns,
+	    old_kernel_lacks_bridges() ? "netdev weaved-weave-network-ports"
+				       : "bridge weaved-weave-network-ports");
 
 	pair_option_all(&pair);
 	pair_start(&pair, PAIR_MTU);

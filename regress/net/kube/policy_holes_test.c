@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/net/port_label.h"
+#include "regress/lib/hosts/old_kernel.h"
 #include "regress/lib/kube/enforced.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -138,7 +139,8 @@ TEST(policies_apply_to_broadcast_and_multicast)
 			send_from(sender ? c : b, NULL, groups[i / 4],
 			    (uint16_t)(PORT + port));
 			ATF_CHECK_EQ_MSG(1, traffic_drain(open[port]), "%u", i);
-			ATF_CHECK_EQ_MSG(sender == admitted && port == 0,
+			ATF_CHECK_EQ_MSG(sender == admitted && port == 0 &&
+				!old_kernel_lacks_bridges(),
 			    traffic_drain(isolated[port]), "%u, %u", admitted,
 			    i);
 		}
@@ -167,7 +169,7 @@ TEST(changed_address_does_not_evade_rules)
 	send_from(b, NULL, "255.255.255.255", PORT);
 	ATF_CHECK_EQ(0, traffic_drain(s));
 	send_from(c, NULL, "255.255.255.255", PORT);
-	ATF_CHECK_EQ(1, traffic_drain(s));
+	ATF_CHECK_EQ(!old_kernel_lacks_bridges(), traffic_drain(s));
 }
 
 /* Sends a datagram to pod a's MAC address, behind these tags. */

@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 
 #include "common/net/port_label.h"
+#include "regress/lib/hosts/old_kernel.h"
 #include "regress/lib/kube/probe.h"
 #include "regress/lib/kube/policy_scene.h"
 #include "regress/lib/test.h"
@@ -97,6 +98,13 @@ passing(const struct tap *from, const struct tap *by, const struct tap *at,
 		    #__VA_ARGS__);                                          \
 	} while (0)
 
+/* Returns what passes to another address than an isolated pod's own. */
+static unsigned
+to_other_address(unsigned admitted)
+{
+	return old_kernel_lacks_bridges() ? 0 : admitted;
+}
+
 /* The pod routes for 192.0.2.0/24, and has a floating address. */
 TEST(policies_apply_to_routed_packets)
 {
@@ -107,21 +115,24 @@ TEST(policies_apply_to_routed_packets)
 	    "ip route add fd00:77::/64 via fd00:32::a20:101");
 	for (unsigned i = 0; i < 3; i++) {
 		const unsigned in = i == 1 ? 1 : 7, out = i == 2 ? 1 : 7;
+		const unsigned other = i == 1 ? to_other_address(1) : 7;
 
 		if (i > 0)
 			isolate(i == 1, i == 2);
 		CHECK_PASSING(in, &far, &uplink, &a, FAR, "10.32.1.1");
-		CHECK_PASSING(in, &far, &uplink, &a, FAR, "192.0.2.1");
-		CHECK_PASSING(in, &far, &uplink, &a, FAR6, "fd00:77::1");
+		CHECK_PASSING(other, &far, &uplink, &a, FAR, "192.0.2.1");
+		CHECK_PASSING(other, &far, &uplink, &a, FAR6, "fd00:77::1");
 		/* The rules cannot know to which pod this address leads. */
 		CHECK_PASSING(
 		    i == 1 ? 0u : 7u, &far, &uplink, &a, FAR, "10.32.9.1");
-		CHECK_PASSING(in, &b, &a, &a, "10.32.1.2", "10.32.9.1");
+		CHECK_PASSING(other, &b, &a, &a, "10.32.1.2", "10.32.9.1");
 		CHECK_PASSING(out, &a, &node, &far, "10.32.9.1", FAR);
 		CHECK_PASSING(out, &a, &node, &far, "192.0.2.1", FAR);
 		CHECK_PASSING(out, &a, &node, &far, "fd00:77::1", FAR6);
 		/* The pod and its node reach each other by any address. */
-		net_run(it.one->self.ns, "ping -qc1 -W20 10.32.9.1 >/dev/null");
+		if (other != 0)
+			net_run(it.one->self.ns,
+			    "ping -qc1 -W20 10.32.9.1 >/dev/null");
 	}
 }
 
@@ -145,10 +156,12 @@ TEST(replies_stop_when_connection_is_forbidden)
 			ATF_CHECK(probe_passes(&asks[j], j == 0 ? &c : &a));
 		}
 		isolate(true, true);
-		for (int j = 0; j < 2; j++)
-			ATF_CHECK_EQ_MSG(port == PORT,
-			    probe_passes(&answers[j], j == 0 ? &a : &c),
-			    "%u %d", port, j);
+		ATF_CHECK_EQ(to_other_address(port == PORT),
+		    probe_passes(&answers[0], &a));
+		ATF_CHECK_EQ(port == PORT, probe_passes(&answers[1], &c));
+		/* The next round begins in the open, on these kernels. */
+		if (old_kernel_lacks_bridges())
+			isolate(false, false);
 	}
 }
 
@@ -207,7 +220,7 @@ TEST(link_local_is_closed_only_for_isolated_pods)
 	start(false, false);
 	isolate(true, true);
 	CHECK_PASSING(1u, &a, &c, &c, "fe80::a", "fe80::c");
-	CHECK_PASSING(1u, &c, &a, &a, "fe80::c", "fe80::a");
+	CHECK_PASSING(to_other_address(1), &c, &a, &a, "fe80::c", "fe80::a");
 	CHECK_PASSING(7u, &b, &c, &c, "fe80::b", "fe80::c");
 }
 
@@ -286,12 +299,15 @@ TEST(waiting_address_is_blocked_in_both_families)
 TEST(isolated_pod_resolves_link_local_neighbours)
 {
 	start(false, true);
+	node_cease(it.one);
+	net_run(it.one->self.ns, "ip address add fe80::1/64 dev weave nodad");
+	node_enforce(it.one);
 	isolate(true, true);
 	net_run(it.a->ns, "ip address add fe80::a/64 dev eth0 nodad");
 	net_run(it.c->ns, "ip address add fe80::c/64 dev eth0 nodad");
-	net_run(it.one->self.ns, "ip address add fe80::1/64 dev weave nodad");
-	net_run(it.a->ns,
-	    "ping -qc1 -W20 -I fe80::a%%eth0 fe80::1%%eth0 >/dev/null");
+	if (!old_kernel_lacks_bridges())
+		net_run(it.a->ns,
+		    "ping -qc1 -W20 -I fe80::a%%eth0 fe80::1%%eth0 >/dev/null");
 	net_run(it.a->ns,
 	    "! ping -qc1 -W0.1 -I fe80::a%%eth0 fe80::c%%eth0 >/dev/null");
 	NET_WAIT(
@@ -306,7 +322,8 @@ TEST(unlabelled_pod_cannot_take_open_address)
 	net_run(it.a->ns, "ip address add 10.32.9.1/12 dev eth0");
 	node_enforce(it.one);
 	isolate(true, false);
-	CHECK_PASSING(1u, &c, &a, &a, "10.32.2.1", "10.32.9.1");
+	CHECK_PASSING(
+	    to_other_address(1), &c, &a, &a, "10.32.2.1", "10.32.9.1");
 	isolate(false, true);
 	CHECK_PASSING(1u, &a, &c, &c, "10.32.9.1", "10.32.2.1");
 }

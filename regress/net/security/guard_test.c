@@ -592,10 +592,13 @@ TEST(no_pod_starts_without_table)
 	    .container = "c",
 	    .ifname = "eth0",
 	    .conf = CNI_CONF};
+	char table[64];
 	FILE *owner;
 
 	call.host = host = guarded_host(net_new(NET_ENCRYPTED), 1);
-	owner = table_own(host->net, host->ns, TABLE);
+	snprintf(table, sizeof(table), "%s weaved-guard-weave",
+	    old_kernel_port_family());
+	owner = table_own(host->net, host->ns, table);
 	host_start(host);
 	call.netns = cni_netns(new_pod("")->ns);
 	ATF_CHECK_EQ(11, cni_run(&call)->code); /* try again later */

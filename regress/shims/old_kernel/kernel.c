@@ -1,7 +1,10 @@
 /*
  * Makes the kernel look older to the programs that are linked with this file;
  * compatibility.md has the differences. The version is the domain name of
- * the UTS namespace, because the daemon's children inherit no environment.
+ * the UTS namespace, because the daemon's children inherit no environment. A
+ * suffix such as "-nofib" takes a part of the kernel away; see lacking_part().
+ * Tests that run netcfg's code themselves have this file, too; without a
+ * version, they see the real one.
  *
  * Most requests are changed into ones that no kernel knows, so the real kernel
  * refuses or ignores them as the old one does.
@@ -13,6 +16,7 @@
 #include <sys/syscall.h>
 #include <sys/utsname.h>
 
+#include <ctype.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -26,6 +30,7 @@
 
 #include <linux/bpf.h>
 #include <linux/if_tun.h>
+#include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
@@ -39,6 +44,8 @@
 #define CREATE_RULESET 444
 #define TUNNEL_KEY_SIZE 44 /* since Linux 6.0 */
 
+#define UNKNOWN_FAMILY 4
+
 #define REAL(name) ((__typeof__(&(name)))dlsym(RTLD_NEXT, #name))
 
 static struct utsname kernel;
@@ -47,7 +54,9 @@ __attribute__((constructor)) static void
 read_version(void)
 {
 	REAL(uname)(&kernel);
-	memcpy(kernel.release, kernel.domainname, sizeof(kernel.release));
+	if (isdigit((unsigned char)kernel.domainname[0]))
+		memcpy(
+		    kernel.release, kernel.domainname, sizeof(kernel.release));
 }
 
 static bool
@@ -87,6 +96,39 @@ age_attribute(uint16_t message, struct rtattr *attr)
 		attr->rta_type = CTA_UNSPEC;
 }
 
+static bool
+lacks(const char *suffix)
+{
+	return strstr(kernel.release, suffix) != NULL;
+}
+
+/* Gives the expression or the classifier an unknown name. */
+static void
+misspell(struct nlmsghdr *hdr, const char *name)
+{
+	char *found;
+
+	while ((found = memmem(hdr, hdr->nlmsg_len, name, strlen(name) + 1)) !=
+	    NULL)
+		found[0] = 'z';
+}
+
+static void
+lacking_part(struct nlmsghdr *hdr)
+{
+	struct nfgenmsg *head = NLMSG_DATA(hdr);
+
+	if (hdr->nlmsg_type == RTM_NEWTFILTER && lacks("-nou32"))
+		misspell(hdr, "u32");
+	if (NFNL_SUBSYS_ID(hdr->nlmsg_type) != NFNL_SUBSYS_NFTABLES)
+		return;
+	if (lacks("-nofib"))
+		misspell(hdr, "fib");
+	if ((head->nfgen_family == NFPROTO_BRIDGE && lacks("-nobridge")) ||
+	    (head->nfgen_family == NFPROTO_NETDEV && lacks("-nonetdev")))
+		head->nfgen_family = UNKNOWN_FAMILY;
+}
+
 static void
 age_message(struct nlmsghdr *hdr)
 {
@@ -94,6 +136,7 @@ age_message(struct nlmsghdr *hdr)
 	struct rtattr *attr = (void *)(head + 1);
 	int left = (int)NLMSG_PAYLOAD(hdr, sizeof(*head));
 
+	lacking_part(hdr);
 	if (hdr->nlmsg_type == RTM_GETMULTICAST &&
 	    head->nfgen_family == AF_INET && before("6.14"))
 		hdr->nlmsg_type = UINT16_MAX;

@@ -16,6 +16,8 @@
 #include <string.h>
 
 #include "weaved/netcfg/guard/table.h"
+#include "weaved/netcfg/nft/port_hooks.h"
+#include "weaved/netcfg/nft/tables.h"
 
 /* Must be included after the C library's network headers. */
 #include <linux/netfilter_bridge.h>
@@ -83,6 +85,10 @@ struct set {
 	const char *name;
 	const char *type;
 };
+
+/* This runs before br_netfilter. */
+static const struct port_hook sources = {
+    "sources", PORT_INGRESS, NF_BR_PRI_NAT_DST_BRIDGED};
 
 /* The sets that netcfg fills. */
 static const struct set granted[] = {
@@ -438,9 +444,8 @@ add_guarded_chain(struct nft_batch *batch)
 static void
 add_hook(struct nft_batch *batch)
 {
-	/* This runs before br_netfilter. Most frames need only one rule. */
-	nft_add_hook(batch, "sources", "filter", NF_BR_PRE_ROUTING,
-	    NF_BR_PRI_NAT_DST_BRIDGED);
+	port_hooks_add_chain(batch, &sources, NF_BR_PRE_ROUTING);
+	/* Most frames need only one rule. */
 	nft_add_rule(batch, "sources",
 	    "ether type ip ip protocol != 1 " TO_UNICAST " " OWN_IPV4
 	    " accept");
@@ -498,7 +503,7 @@ write_address(struct nft_batch *batch, struct nft_element element,
 }
 
 void
-guard_table_change(struct nft_batch *batch, int index,
+guard_table_change(struct nft_batch *batch, const struct netlink_link *port,
     const struct port_label *label, bool add)
 {
 	const uint8_t *mac = label->mac;
@@ -511,7 +516,8 @@ guard_table_change(struct nft_batch *batch, int index,
 		mac[3], mac[4], mac[5]}};
 	struct nft_element element = {0};
 
-	nft_key_add(&element.key, &index, sizeof(index));
+	port_hooks_set(batch, &sources, port->index, add ? port->name : NULL);
+	nft_key_add(&element.key, &port->index, sizeof(port->index));
 	write_element(batch, "ports", &element, add);
 	if (!label->has_mac)
 		return;
@@ -551,14 +557,15 @@ read_claimed(const struct nft_element *element, void *arg)
 }
 
 bool
-guard_table_read(const char *table, const struct guard_table_ops *ops)
+guard_table_read(const struct guard_table_ops *ops)
 {
+	const enum table_id id = port_hooks_guard_table();
+	const uint8_t family = table_list[id].family;
+	const char *table = table_name(id);
 	struct guard_table_ops copy = *ops;
 
 	return nft_each_element(
-		   NFPROTO_BRIDGE, table, "claimed4", read_claimed, &copy) &&
-	    nft_each_element(
-		NFPROTO_BRIDGE, table, "claimed6", read_claimed, &copy) &&
-	    nft_each_element(
-		NFPROTO_BRIDGE, table, "refused", read_refused, &copy);
+		   family, table, "claimed4", read_claimed, &copy) &&
+	    nft_each_element(family, table, "claimed6", read_claimed, &copy) &&
+	    nft_each_element(family, table, "refused", read_refused, &copy);
 }

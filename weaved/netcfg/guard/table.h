@@ -7,6 +7,7 @@
 
 #include "common/ctl.h"
 #include "common/ctl_policy.h"
+#include "common/net/netlink.h"
 #include "common/net/port_label.h"
 #include "weaved/ipc/settings.h"
 #include "weaved/netcfg/nft/nft.h"
@@ -33,9 +34,9 @@ void guard_table_clear(struct nft_batch *batch);
  * Guards a port, or undoes that for the same label. If the label has no MAC
  * address, the port can send nothing.
  */
-void guard_table_change(struct nft_batch *batch, int index,
-    const struct port_label *label, bool add);
+void guard_table_change(struct nft_batch *batch,
+    const struct netlink_link *port, const struct port_label *label, bool add);
 /* Returns false if the table is missing. */
-bool guard_table_read(const char *table, const struct guard_table_ops *ops);
+bool guard_table_read(const struct guard_table_ops *ops);
 
 #endif

@@ -58,6 +58,7 @@ static const struct {
 } features[NFT_FEATURES] = {
     {"inet table", "NF_TABLES_INET"},
     {"bridge table", "NF_TABLES_BRIDGE"},
+    {"device hook", "NETFILTER_EGRESS"},
     {"nat hook", "NFT_NAT"},
     {"ct ", "NFT_CT"},
     {" notrack", "NFT_CT"},

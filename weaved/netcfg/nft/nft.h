@@ -27,7 +27,7 @@
 
 struct nlmsghdr;
 
-#define NFT_FEATURES 13 /* optional kernel features of nftables */
+#define NFT_FEATURES 14 /* optional kernel features of nftables */
 
 /* The changes of one transaction. Only the functions below use the fields. */
 struct nft_batch {
@@ -126,6 +126,9 @@ void nft_add_chain(struct nft_batch *batch, const char *chain);
 /* Makes a "filter", "nat" or "route" chain that accepts by default. */
 void nft_add_hook(struct nft_batch *batch, const char *chain, const char *type,
     uint32_t hook, int priority);
+/* Makes such a "filter" chain for one device, in the family netdev. */
+void nft_add_device_hook(struct nft_batch *batch, const char *chain,
+    const char *device, uint32_t hook, int priority);
 void nft_flush_chain(struct nft_batch *batch, const char *chain);
 void nft_delete_chain(struct nft_batch *batch, const char *chain);
 

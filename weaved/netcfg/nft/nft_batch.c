@@ -289,9 +289,10 @@ nft_add_chain(struct nft_batch *batch, const char *chain)
 	put_named(batch, NFT_MSG_NEWCHAIN, NFTA_CHAIN_NAME, chain);
 }
 
-void
-nft_add_hook(struct nft_batch *batch, const char *name, const char *type,
-    uint32_t hook, int priority)
+/* "device" may be NULL. */
+static void
+put_hook(struct nft_batch *batch, const char *name, const char *type,
+    const char *device, uint32_t hook, int priority)
 {
 	struct nftnl_chain *chain = nftnl_chain_alloc();
 
@@ -302,12 +303,30 @@ nft_add_hook(struct nft_batch *batch, const char *name, const char *type,
 	nftnl_chain_set_u32(chain, NFTNL_CHAIN_POLICY, NF_ACCEPT);
 	check_alloc(
 	    batch, nftnl_chain_set_str(chain, NFTNL_CHAIN_TYPE, type) == 0);
+	if (device != NULL)
+		check_alloc(batch,
+		    nftnl_chain_set_str(chain, NFTNL_CHAIN_DEV, device) == 0);
 	nft_add_chain(batch, name);
 	if (batch->failure.cause == CAUSE_NONE)
 		nftnl_chain_nlmsg_build_payload(last_message(batch), chain);
 	nftnl_chain_free(chain);
+}
+
+void
+nft_add_hook(struct nft_batch *batch, const char *name, const char *type,
+    uint32_t hook, int priority)
+{
+	put_hook(batch, name, type, NULL, hook, priority);
 	if (strcmp(type, "nat") == 0)
 		nft_record_features(batch, "nat hook");
+}
+
+void
+nft_add_device_hook(struct nft_batch *batch, const char *name,
+    const char *device, uint32_t hook, int priority)
+{
+	put_hook(batch, name, "filter", device, hook, priority);
+	nft_record_features(batch, "device hook");
 }
 
 void

@@ -316,7 +316,8 @@ require_network(struct rule *rule, uint16_t network)
 	if (network == 0 || network == rule->network)
 		return;
 	rule->network = network;
-	if (rule->batch->family == NFPROTO_BRIDGE) {
+	if (rule->batch->family == NFPROTO_BRIDGE ||
+	    rule->batch->family == NFPROTO_NETDEV) {
 		load_meta(rule, NFT_META_PROTOCOL);
 		add_compare(rule, NFT_CMP_EQ, &type, sizeof(type));
 	} else {

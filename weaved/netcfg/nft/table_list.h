@@ -9,9 +9,11 @@
 /* After a flush, the tables are restored in this order. */
 enum table_id {
 	TABLE_GUARD,
+	TABLE_GUARD_NETDEV,
 	TABLE_POLICY_1,
 	TABLE_POLICY_2,
 	TABLE_PORTS,
+	TABLE_PORTS_NETDEV,
 	TABLE_SCOPE,
 	TABLE_MAIN,
 	TABLE_COPY,
@@ -20,6 +22,7 @@ enum table_id {
 	TABLE_FLOWS,
 	TABLE_MULTICAST,
 	TABLE_HOST_REPORTS,
+	TABLE_POLICERS,
 	TABLES
 };
 

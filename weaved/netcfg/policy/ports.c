@@ -16,6 +16,10 @@
  *   frames   forward     marks a packet by its output port
  *   routed   output      drops a RULESET_ROUTED packet to a port in "ingress"
  *
+ * Without nftables for bridges (nft/port_hooks.h), "frames" runs only after the
+ * policies, and also for routed packets. So it drops what it would have to
+ * mark.
+ *
  * The head of ruleset.c follows a packet through both tables. A "sandbox" is a
  * pod's network namespace, which can have several ports.
  */
@@ -31,16 +35,22 @@
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
 #include "weaved/netcfg/links/link_cache.h"
+#include "weaved/netcfg/nft/port_hooks.h"
 #include "weaved/netcfg/nft/tables.h"
 #include "weaved/netcfg/policy/ports.h"
 
 /* before br_netfilter passes the frame to the rules of ruleset.c */
 #define PRIORITY (-200)
 #define NOT_IP "ether type != { ip, arp, ip6 }"
+#define TAG_0 "ether type { vlan, 0x88a8 } @ll,112,16 & 0xfff == 0"
+
+static const struct port_hook senders = {"senders", PORT_INGRESS, PRIORITY};
+static const struct port_hook frames = {"frames", PORT_EGRESS, PRIORITY};
 
 /* What the kernel's table has for a port. */
 struct entry {
 	int index;
+	char name[IF_NAMESIZE];
 	/* 1 if the port is isolated in that direction */
 	uint16_t ingress, egress;
 	uint32_t nown;
@@ -52,6 +62,7 @@ struct entry {
 struct veth_port {
 	int index;
 	int peer, nsid; /* the other end, see struct netlink_link */
+	char name[IF_NAMESIZE];
 	struct policy_port reported;
 	/* the next port into the same namespace; they form a ring */
 	size_t sibling;
@@ -87,10 +98,12 @@ collect_port(void *arg, const struct netlink_link *link)
 
 	if (link->master != scan->bridge || strcmp(link->kind, "veth") != 0)
 		return;
-	if ((port = ARRAY_APPEND(scan->ports, scan->n, SIZE_MAX)) != NULL)
-		*port = (struct veth_port){link->index, link->peer, link->nsid};
-	else
+	if ((port = ARRAY_APPEND(scan->ports, scan->n, SIZE_MAX)) == NULL) {
 		scan->incomplete = true;
+		return;
+	}
+	*port = (struct veth_port){link->index, link->peer, link->nsid};
+	strlcpy(port->name, link->name, sizeof(port->name));
 }
 
 static const struct veth_port *
@@ -288,6 +301,31 @@ write_own(struct nft_batch *batch, const char *chain, const char *port_field,
 	    port_field, addr_field);
 }
 
+/* Ends the chain "frames", and makes "routed". */
+static void
+write_marking(struct nft_batch *batch)
+{
+	nft_add_rule(batch, "frames", "meta priority set oif map @receiver");
+
+	nft_add_hook(batch, "routed", "filter", NF_BR_LOCAL_OUT, PRIORITY);
+	nft_add_rule(
+	    batch, "routed", "meta priority != " RULESET_ROUTED " accept");
+	nft_add_rule(batch, "routed", "meta priority set 0");
+	write_own(batch, "routed", "oif", "daddr");
+	nft_add_rule(batch, "routed", "oif @ingress drop");
+}
+
+/* Takes the place of write_marking(). "frames" does not know the input port. */
+static void
+write_dropping(struct nft_batch *batch)
+{
+	nft_add_rule(batch, "senders", TAG_0 " drop");
+	nft_add_rule(batch, "frames", "oif != @ingress accept");
+	nft_add_rule(batch, "frames", "ether type arp accept");
+	ruleset_neighbours(batch, "frames", "accept");
+	nft_add_rule(batch, "frames", "counter drop");
+}
+
 /*
  * The rules must match on our ports, because they see the frames of all
  * bridges.
@@ -304,7 +342,7 @@ write_rules(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_set(batch, "sender", "iface_index : classid", 0, 0);
 	nft_add_set(batch, "receiver", "iface_index : classid", 0, 0);
 
-	nft_add_hook(batch, "senders", "filter", NF_BR_PRE_ROUTING, PRIORITY);
+	port_hooks_add_chain(batch, &senders, NF_BR_PRE_ROUTING);
 	write_own(batch, "senders", "iif", "saddr");
 	/*
 	 * Mark the frame of an isolated port. If it is not IP, remove the mark
@@ -325,10 +363,9 @@ write_rules(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_rule(batch, "tagged", "oif @ports drop");
 	nft_add_chain(batch, "not_ip");
 	nft_add_rule(batch, "not_ip", "oif @ingress drop");
-	nft_add_rule(batch, "not_ip",
-	    "ether type { vlan, 0x88a8 } @ll,112,16 & 0xfff == 0 jump tagged");
+	nft_add_rule(batch, "not_ip", TAG_0 " jump tagged");
 
-	nft_add_hook(batch, "frames", "filter", NF_BR_FORWARD, PRIORITY);
+	port_hooks_add_chain(batch, &frames, NF_BR_FORWARD);
 	write_own(batch, "frames", "oif", "daddr");
 	nft_add_rule(batch, "frames", NOT_IP " goto not_ip");
 	/*
@@ -336,14 +373,10 @@ write_rules(struct nft_batch *batch, const struct ruleset_conf *conf)
 	 * this host. It must not be bridged to a pod.
 	 */
 	nft_add_rule(batch, "frames", RULESET_IS_FROM " drop");
-	nft_add_rule(batch, "frames", "meta priority set oif map @receiver");
-
-	nft_add_hook(batch, "routed", "filter", NF_BR_LOCAL_OUT, PRIORITY);
-	nft_add_rule(
-	    batch, "routed", "meta priority != " RULESET_ROUTED " accept");
-	nft_add_rule(batch, "routed", "meta priority set 0");
-	write_own(batch, "routed", "oif", "daddr");
-	nft_add_rule(batch, "routed", "oif @ingress drop");
+	if (port_hooks_needed())
+		write_dropping(batch);
+	else
+		write_marking(batch);
 }
 
 static void
@@ -363,8 +396,11 @@ write_entry(struct nft_batch *batch, const struct ruleset_conf *conf,
 {
 	const uint32_t to = POLICY_PORT_KEY(entry->index);
 	const uint32_t from = to | RULESET_FROM;
+	const char *name = add ? entry->name : NULL;
 	struct nft_element port = {0}, own;
 
+	port_hooks_set(batch, &senders, entry->index, name);
+	port_hooks_set(batch, &frames, entry->index, name);
 	nft_key_add(&port.key, &entry->index, sizeof(entry->index));
 	write_element(batch, "ports", port, add);
 	for (size_t i = 0; i < entry->nown; i++) {
@@ -436,6 +472,7 @@ fill_entry(
 	const struct veth_port *from = port;
 
 	entry->index = port->index;
+	strlcpy(entry->name, port->name, sizeof(entry->name));
 	entry->ingress = pod.ingress != 0;
 	entry->egress = pod.egress != 0;
 	do {
@@ -448,6 +485,7 @@ fill_entry(
 void
 ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 {
+	const enum table_id id = port_hooks_policy_table();
 	const size_t n = table.last.n;
 	struct entry *entries = calloc(n + 1, sizeof(*entries));
 	struct nft_batch batch;
@@ -458,7 +496,7 @@ ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 	for (size_t i = 0; i < n; i++)
 		fill_entry(&entries[i], &table.last.ports[i], chains);
 	if (table.in_sync && !whole) {
-		table_begin_change(&batch, TABLE_PORTS);
+		table_begin_change(&batch, id);
 		write_differing(
 		    &batch, conf, table.entries, table.n, entries, n, false);
 		write_differing(
@@ -466,21 +504,36 @@ ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 		table.in_sync = nft_commit(&batch, &why);
 	}
 	if (!table.in_sync || whole) {
-		table_begin_change(&batch, TABLE_PORTS);
+		table_begin_change(&batch, id);
 		write_rules(&batch, conf);
 		write_differing(&batch, conf, entries, n, NULL, 0, true);
-		table.in_sync = table_commit(&batch, TABLE_PORTS);
+		table.in_sync = table_commit(&batch, id);
 	}
 	free(table.entries);
 	table.entries = entries;
 	table.n = n;
 }
 
+static bool
+has_table(void)
+{
+	const enum table_id id = port_hooks_policy_table();
+
+	return nft_has_chain(table_list[id].family, table_name(id), "frames");
+}
+
 void
 ports_inherit(void)
 {
-	table.in_sync =
-	    nft_has_chain(NFPROTO_BRIDGE, table_name(TABLE_PORTS), "senders");
+	table.in_sync = has_table();
+}
+
+bool
+ports_adopt(void)
+{
+	const enum table_id id = port_hooks_policy_table();
+
+	return !has_table() || nft_adopt(table_list[id].family, table_name(id));
 }
 
 void
@@ -489,5 +542,5 @@ ports_remove(void)
 	free(table.last.ports);
 	free(table.entries);
 	memset(&table, 0, sizeof(table));
-	table_remove(TABLE_PORTS);
+	table_remove(port_hooks_policy_table());
 }

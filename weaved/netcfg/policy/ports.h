@@ -1,6 +1,5 @@
 /*
- * The ports of the bridge, and a table of the family "bridge" that ties packets
- * to them.
+ * The ports of the bridge, and a table that ties packets to them.
  *
  * A policy isolates a pod's ports, whatever addresses its packets have. But
  * only the table of ruleset.c can see connections, and it cannot see ports.
@@ -47,6 +46,8 @@ void ports_write(
  * it. Otherwise ports_write() will make a new one.
  */
 void ports_inherit(void);
+/* Becomes the owner of that table. Returns false if the kernel refuses. */
+bool ports_adopt(void);
 /* Removes the table, and forgets the ports. */
 void ports_remove(void);
 

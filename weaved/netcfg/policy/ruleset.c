@@ -97,12 +97,11 @@ write_refuse(struct nft_batch *batch, enum form form)
 }
 
 /*
- * Accepts what neighbours need: neighbour discovery, MLD and IGMP. These
- * packets stay on the link, because no routed packet has the hop limit 255, and
- * MLD and IGMP are sent to groups.
+ * These packets stay on the link, because no routed packet has the hop limit
+ * 255, and MLD and IGMP are sent to groups.
  */
-static void
-write_neighbours(
+void
+ruleset_neighbours(
     struct nft_batch *batch, const char *chain, const char *verdict)
 {
 	nft_add_rule(
@@ -135,7 +134,7 @@ begin_stateless(struct nft_batch *batch)
 	nft_add_chain(batch, "link");
 	nft_add_rule(batch, "stateless",
 	    "meta l4proto != 17 meta l4proto != 6 jump link");
-	write_neighbours(batch, "link", "accept");
+	ruleset_neighbours(batch, "link", "accept");
 	/*
 	 * Drop neighbour discovery that a host has routed, because anybody may
 	 * have sent it.
@@ -173,7 +172,7 @@ write_port_chains(struct nft_batch *batch)
 	nft_add_rule(batch, "replies", "meta priority vmap @egress_to");
 	nft_add_chain(batch, "ports");
 	nft_add_rule(batch, "ports", "ct state related return");
-	write_neighbours(batch, "ports", "return");
+	ruleset_neighbours(batch, "ports", "return");
 	nft_add_rule(batch, "ports", "meta priority @waiting_from jump refuse");
 	nft_add_rule(batch, "ports", "meta priority @waiting_to jump refuse");
 	nft_add_rule(batch, "ports", "ct direction != original goto replies");
@@ -227,7 +226,7 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_chain(batch, "record");
 	nft_add_chain(batch, "excess");
 	nft_add_chain(batch, "deny");
-	write_neighbours(batch, "deny", "return");
+	ruleset_neighbours(batch, "deny", "return");
 	nft_add_rule(batch, "deny", IS_TO " drop");
 	nft_add_chain(batch, "refuse");
 	nft_add_rule(batch, "refuse", RULESET_IS_FROM " goto deny");
@@ -316,7 +315,7 @@ ruleset_enforce_node(struct nft_batch *batch, const struct ruleset_conf *conf)
 	    batch, RULESET_NODE, "iifname != \"%s\" accept", conf->bridge);
 	nft_add_rule(batch, RULESET_NODE, "ct state related accept");
 	nft_add_rule(batch, RULESET_NODE, "ct direction != original accept");
-	write_neighbours(batch, RULESET_NODE, "accept");
+	ruleset_neighbours(batch, RULESET_NODE, "accept");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	    form++) {
 		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
@@ -339,7 +338,7 @@ ruleset_block_all(struct nft_batch *batch, const char *bridge)
 	nft_add_chain(batch, "closed");
 	nft_add_rule(batch, "closed", "ct state established,related return");
 	write_from_host(batch, "closed", "return");
-	write_neighbours(batch, "closed", "return");
+	ruleset_neighbours(batch, "closed", "return");
 	nft_add_rule(batch, "closed", "counter drop");
 	nft_add_hook(
 	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
