@@ -34,6 +34,8 @@ struct netlink_link {
 	uint32_t mtu;
 	bool hairpin; /* the link is a port of a bridge, in hairpin mode */
 	bool forwards; /* the link is a port of a bridge, in state forwarding */
+	/* the link is a bridge whose own options for br_netfilter are off */
+	bool skips_firewall;
 	/* how often the carrier came up; for a veth, both ends were up */
 	uint32_t carrier_ups;
 	uint32_t tx_dropped; /* frames; wraps around */

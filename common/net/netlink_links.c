@@ -25,6 +25,23 @@ copy_string(char *to, size_t size, const struct nlattr *from)
 		nla_strlcpy(to, from, size);
 }
 
+static bool
+is_zero(const struct nlattr *option)
+{
+	return option != NULL && nla_get_u8(option) == 0;
+}
+
+/* A kernel that was built without br_netfilter lacks these options. */
+static bool
+bridge_skips_firewall(struct nlattr *data)
+{
+	struct nlattr *in[IFLA_BR_MAX + 1];
+
+	return nla_parse_nested(in, IFLA_BR_MAX, data, NULL) == 0 &&
+	    (is_zero(in[IFLA_BR_NF_CALL_IPTABLES]) ||
+		is_zero(in[IFLA_BR_NF_CALL_IP6TABLES]));
+}
+
 static void
 parse_linkinfo(struct nlattr *info, struct netlink_link *link)
 {
@@ -33,6 +50,9 @@ parse_linkinfo(struct nlattr *info, struct netlink_link *link)
 	if (nla_parse_nested(in, IFLA_INFO_MAX, info, NULL) != 0)
 		return;
 	copy_string(link->kind, sizeof(link->kind), in[IFLA_INFO_KIND]);
+	if (strcmp(link->kind, "bridge") == 0 && in[IFLA_INFO_DATA] != NULL)
+		link->skips_firewall =
+		    bridge_skips_firewall(in[IFLA_INFO_DATA]);
 	if (in[IFLA_INFO_SLAVE_DATA] == NULL ||
 	    in[IFLA_INFO_SLAVE_KIND] == NULL ||
 	    strcmp(nla_get_string(in[IFLA_INFO_SLAVE_KIND]), "bridge") != 0)

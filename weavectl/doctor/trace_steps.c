@@ -423,18 +423,23 @@ step_guard(struct trace *trace, struct doctor_check *check)
 	}
 }
 
-/*
- * Adds a line only if the daemon warns of a firewall. Frames between pods pass
- * the firewall only with br_netfilter.
- */
+/* br_netfilter must be loaded, and turned on for all bridges or for ours. */
+static bool
+firewall_sees_frames(const struct trace *trace)
+{
+	return sysctl_is_on("net/bridge/bridge-nf-call-iptables") ||
+	    (!trace->bridge.skips_firewall &&
+		access("/proc/sys/net/bridge", F_OK) == 0);
+}
+
+/* Adds a line only if the daemon warns of a firewall. */
 static void
 step_firewall(struct trace *trace, struct doctor_check *check)
 {
 	static const enum cause causes[] = {CAUSE_FIREWALLD, CAUSE_CHAIN_DROPS,
 	    CAUSE_IPTABLES_DROPS, CAUSE_WEAVE_FILTER};
 
-	if (trace->inside &&
-	    !sysctl_is_on("net/bridge/bridge-nf-call-iptables"))
+	if (trace->inside && !firewall_sees_frames(trace))
 		return;
 	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
 		doctor_apply_warning(trace->report, causes[i], check);

@@ -1,7 +1,6 @@
 /*
  * The kernel's settings in /proc/sys, and which of them harm pods. weaved
- * changes only those settings that protect pods and host: it turns off
- * accept_ra on its own links, and turns on what network policies need. Others
+ * changes only accept_ra, which it turns off on its own links. Other settings
  * may be intended, so log and status show the command that changes them.
  *
  * poll_host() does the checks every POLL_S seconds, from the first
@@ -22,11 +21,10 @@
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"
 #define FORWARDING6 "/proc/sys/net/ipv6/conf/all/forwarding"
 /*
- * Setting of br_netfilter. If it is on, firewall rules also see packets that a
- * bridge forwards.
+ * Exists while br_netfilter is loaded. If it is on, firewall rules also see the
+ * packets that any bridge forwards. On a node, netcfg turns that on for ours.
  */
 #define BRIDGED "/proc/sys/net/bridge/bridge-nf-call-iptables"
-#define BRIDGED6 "/proc/sys/net/bridge/bridge-nf-call-ip6tables"
 #define LEGACY_TABLES "/proc/self/net/ip_tables_names"
 /*
  * interval for reading these settings of the kernel, s; the kernel does not
@@ -42,10 +40,6 @@ static struct {
 	struct reason drop;
 	bool exposed; /* the host has an address on the bridge */
 	bool has_pods;
-	/*
-	 * whether packets between pods bypass the firewall rules, as last sent
-	 * to the netcfg process
-	 */
 	struct event *timer;
 } sysctls;
 
@@ -67,23 +61,15 @@ is_on(const char *path, bool missing)
 	return on;
 }
 
-/* Returns true if the setting is on now. */
 static bool
-switch_on(const char *path)
+has_br_netfilter(void)
 {
-	int file;
-	bool done;
+	int file = open(BRIDGED, O_RDONLY | O_CLOEXEC);
 
-	if (is_on(path, false))
-		return true;
-	if ((file = open(path, O_WRONLY | O_CLOEXEC)) == -1)
+	if (file == -1)
 		return false;
-	done = write(file, "1", 1) == 1;
 	close(file);
-	if (done)
-		log_info(
-		    "changed %s to 1, because network policies need it", path);
-	return done;
+	return true;
 }
 
 /*
@@ -123,18 +109,21 @@ forwards_ipv6(void)
 }
 
 /*
- * Unless the settings BRIDGED and BRIDGED6 are on, firewall rules do not see
- * packets between two pods of this host.
+ * Without br_netfilter, neither kube-proxy's rules nor those of the policies
+ * see packets between two pods of this host.
  */
 static void
-enable_bridge_nf(void)
+warn_if_bypassed(void)
 {
-	static struct finding_slot bypass;
-	bool wanted = settings_want_policies(&parent.conf->set);
-	bool bypassed = wanted && (!switch_on(BRIDGED) || !switch_on(BRIDGED6));
+	static struct finding_slot services, policies;
+	const bool missing = parent.conf->set.kubernetes && !has_br_netfilter();
+	const bool bypassed =
+	    missing && settings_want_policies(&parent.conf->set);
 
 	finding_set(
-	    &bypass, bypassed ? REASON(POLICIES_BYPASSED) : REASON(NONE));
+	    &services, missing ? REASON(NOT_BRIDGED, BRIDGED) : REASON(NONE));
+	finding_set(
+	    &policies, bypassed ? REASON(POLICIES_BYPASSED) : REASON(NONE));
 	spawn_publish(parent.procs[PROC_NETCFG], IMSG_NETCFG_BYPASSED,
 	    &(struct imsg_bypassed){bypassed}, sizeof(struct imsg_bypassed));
 }
@@ -202,19 +191,14 @@ warn_if_not_forwarding(void)
 					   : REASON(NONE));
 }
 
-/* Warns if the firewall misses the pods' packets, or drops them. */
+/* Warns if the firewall drops the pods' packets. */
 static void
 warn_of_firewall(void)
 {
-	static struct finding_slot not_bridged, drop;
-	struct reason warning = {0};
-	bool sees_pods;
-
-	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
-		reason_set(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
-	finding_set(&not_bridged, &warning);
-	sees_pods = is_gateway() || is_on(BRIDGED, false) ||
+	static struct finding_slot drop;
+	const bool sees_pods = is_gateway() || is_on(BRIDGED, false) ||
 	    (sysctls.exposed && is_on(FORWARDING, false));
+
 	finding_set(&drop, sees_pods ? &sysctls.drop : REASON(NONE));
 }
 
@@ -225,7 +209,7 @@ poll_host(evutil_socket_t fd, short what, void *arg)
 	const struct timeval later = {POLL_S, 0};
 
 	evtimer_add(sysctls.timer, &later);
-	enable_bridge_nf();
+	warn_if_bypassed();
 	detect_legacy();
 	if (parent.engine_started)
 		parent_warn_stale(false);

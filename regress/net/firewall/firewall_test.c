@@ -200,30 +200,22 @@ TEST(mangle_table_is_reported_but_not_changed)
 /* The kernel's settings that a node needs. */
 TEST(missing_kernel_settings_are_reported)
 {
-	static const char off[] =
-	    "sysctl -qw net.bridge.bridge-nf-call-iptables=0 "
-	    "net.bridge.bridge-nf-call-ip6tables=0 net.ipv4.ip_forward=0";
 	struct net *net = net_new(NET_PLAIN);
 	struct kubeapi *api = kubeapi_new(net_host(net));
 	struct host *host = net_host(net);
-	char text[CAUSE_TEXT_MAX];
 
 	/* The advice writes there, and must leave the machine's files alone. */
 	ATF_REQUIRE(mount("tmpfs", "/etc/sysctl.d", "tmpfs", 0, NULL) == 0);
-	net_run(host->ns, "%s net.ipv6.conf.default.disable_ipv6=0", off);
+	net_run(host->ns,
+	    "sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.default.disable_ipv6=0");
 	kubeapi_option(api, host);
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "ipalloc-range", "10.32.0.0/24,fd00:32::/64");
 	host_start(host);
 	NET_WAIT(host_has_cause(host, CAUSE_NO_FORWARDING6));
-	ATF_CHECK_EQ(3, cure(host));
+	ATF_CHECK_EQ(2, cure(host));
 	net_run(
 	    host->ns, "[ $(grep -c forward /etc/sysctl.d/weaved.conf) = 2 ]");
-	/* This warning needs a daemon that cannot write the settings itself. */
-	net_run(host->ns, "%s; %s", off,
-	    strstr(reason_text(REASON(POLICIES_BYPASSED), text), "run: ") + 5);
-	net_run(
-	    host->ns, "! grep 0 /proc/sys/net/bridge/bridge-nf-call-ip*tables");
 }
 
 /* Rules of Weave Net that appear while the daemon runs. */

@@ -134,20 +134,47 @@ TEST(reload_switches_enforcement)
 	NET_WAIT(pod_pings(pair.x, pair.y, 56));
 }
 
-/*
- * The daemon turns on the kernel setting that lets firewall rules see packets
- * between pods of one host. If it cannot, it warns.
- */
-TEST(bridge_netfilter_is_enabled_or_reported)
+#define SYSCTLS_OFF                                        \
+	"sysctl -qw net.bridge.bridge-nf-call-iptables=0 " \
+	"net.bridge.bridge-nf-call-ip6tables=0"
+#define BRIDGE_CALLS_FIREWALL \
+	"ip -d link show weave | grep -q 'nf_call_iptables 1 nf_call_ip6tables 1'"
+
+/* The sysctls are the operator's, and also concern the bridges of others. */
+TEST(policies_hold_between_local_pods_with_the_sysctls_off)
 {
-	static const char setting[] = "net.bridge.bridge-nf-call-iptables";
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	struct takeover kube;
+	struct node node;
+	struct pod *other;
+
+	pair_option_all(&pair);
+	net_run(pair.a->ns, SYSCTLS_OFF);
+	pair_start(&pair, PAIR_MTU);
+	other = net_pod(pair.a, PAIR_MTU);
+	NET_WAIT(pod_pings(other, pair.x, 56));
+	node = kube_take_over(pair.a, &kube);
+	isolate_alone(&node, pair.x);
+	ATF_CHECK(!pod_pings(other, pair.x, 56));
+	net_run(pair.a->ns,
+	    "! grep 1 /proc/sys/net/bridge/bridge-nf-call-ip*tables");
+
+	net_run(
+	    pair.a->ns, "ip link set weave type bridge nf_call_ip6tables 0");
+	NET_WAIT(net_try(pair.a->ns, BRIDGE_CALLS_FIREWALL) == 0);
+	net_run(pair.a->ns, "ip link delete weave");
+	NET_WAIT(net_try(pair.a->ns, BRIDGE_CALLS_FIREWALL) == 0);
+}
+
+TEST(missing_br_netfilter_is_reported)
+{
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
 	pair_option_all(&pair);
-	net_run(pair.a->ns, "sysctl -qw %s=0", setting);
+	net_run(pair.a->ns, SYSCTLS_OFF);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(net_try(pair.a->ns, "test $(sysctl -n %s) = 1", setting) == 0);
 	ATF_CHECK(!host_has_cause(pair.a, CAUSE_POLICIES_BYPASSED));
+	ATF_CHECK(!host_has_cause(pair.a, CAUSE_NOT_BRIDGED));
 	host_stop(pair.a);
 	net_enter(pair.a->ns);
 	ATF_REQUIRE(

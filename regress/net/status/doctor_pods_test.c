@@ -185,6 +185,10 @@ TEST(forward_drop_is_named)
 	WELL(it.a, "db");
 	net_run(it.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=1");
 	BROKEN(it.a, "db", "firewall", "drops forwarded packets");
+	net_run(it.a->ns,
+	    "ip link set weave type bridge nf_call_iptables 1 nf_call_ip6tables 1 && "
+	    "sysctl -qw net.bridge.bridge-nf-call-iptables=0");
+	BROKEN(it.a, "db", "firewall", "drops forwarded packets");
 }
 
 TEST(doctor_names_fault_between_hosts)

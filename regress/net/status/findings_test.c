@@ -607,7 +607,6 @@ attachment_fails(bool on)
  * The table.
  */
 
-#define SYSCTL(name) {"sysctl -qw " name "=0", "sysctl -qw " name "=1"}
 #define EXPOSE "ctl expose 10.32.0.1/16 && "
 #define ADD_POD "ip link add pod mtu 1376 master weave up type veth && "
 #define NFT(table, chains)                              \
@@ -650,7 +649,7 @@ static const struct fault faults[] = {
 	.shell = {EXPOSE ADD_POD "sysctl -qw net.ipv4.ip_forward=0",
 	    "sysctl -qw net.ipv4.ip_forward=1"}},
     {"not_bridged", CAUSE_NOT_BRIDGED, NODE,
-	.shell = SYSCTL("net.bridge.bridge-nf-call-iptables")},
+	.change = sysctls_are_hidden, .stopped = true},
     {"firewalld", CAUSE_FIREWALLD, ALONE,
 	.shell = NFT("inet firewalld", "chain filter_FWD_public { reject; }; "
 	    "chain filter_FORWARD_ZONES { goto filter_FWD_public; };")},

@@ -63,13 +63,13 @@ TEST(ipv6_may_be_forwarded_for_all_links_or_for_the_bridge)
 	ATF_CHECK_EQ(0, set("force_forwarding", "1"));
 }
 
-TEST(node_needs_the_firewall_on_its_bridge)
+TEST(node_needs_br_netfilter_but_not_its_sysctl)
 {
-	ATF_CHECK_EQ(0, set(BRIDGED, "0"));
+	ATF_CHECK_EQ(0, set("ip_forward", "1"));
 	conf.set.kubernetes = true;
-	set(BRIDGED, "0");
+	set("ip_forward", "1");
 	ATF_CHECK(found(CAUSE_NOT_BRIDGED));
-	ATF_CHECK_EQ(0, set(BRIDGED, "1"));
+	ATF_CHECK_EQ(0, set(BRIDGED, "0"));
 }
 
 TEST(running_netcfg_is_notified_once_of_the_legacy_table)

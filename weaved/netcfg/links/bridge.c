@@ -7,8 +7,9 @@
 
 #include "common/net/netlink_message.h"
 
-int
-bridge_stop_snooping(struct netlink *netlink, int bridge)
+/* Sets an option of the bridge that has one byte. */
+static int
+set_option(struct netlink *netlink, int bridge, int option, uint8_t value)
 {
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, bridge);
@@ -16,10 +17,24 @@ bridge_stop_snooping(struct netlink *netlink, int bridge)
 
 	netlink_put_string(msg, IFLA_INFO_KIND, "bridge");
 	data = netlink_nest(msg, IFLA_INFO_DATA);
-	NETLINK_PUT(msg, IFLA_BR_MCAST_SNOOPING, uint8_t, 0);
+	NETLINK_PUT(msg, option, uint8_t, value);
 	netlink_end(msg, data);
 	netlink_end(msg, info);
 	return netlink_request(netlink, msg);
+}
+
+int
+bridge_stop_snooping(struct netlink *netlink, int bridge)
+{
+	return set_option(netlink, bridge, IFLA_BR_MCAST_SNOOPING, 0);
+}
+
+int
+bridge_call_firewall(struct netlink *netlink, int bridge)
+{
+	if (set_option(netlink, bridge, IFLA_BR_NF_CALL_IPTABLES, 1) == -1)
+		return -1;
+	return set_option(netlink, bridge, IFLA_BR_NF_CALL_IP6TABLES, 1);
 }
 
 /*

@@ -15,6 +15,11 @@
  */
 int bridge_stop_snooping(struct netlink *netlink, int bridge);
 /*
+ * Makes br_netfilter show the bridge's packets to the firewall, whatever the
+ * sysctls for all bridges say. The module may be loaded later.
+ */
+int bridge_call_firewall(struct netlink *netlink, int bridge);
+/*
  * Adds the route that the kernel makes for this address of the bridge. Fails
  * if the subnet has a route with that metric, even by another link, or if the
  * bridge lacks the address.

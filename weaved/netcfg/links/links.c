@@ -401,10 +401,26 @@ take_ports_to_attach(bool bridge_is_new)
 	return to_attach;
 }
 
-/* Corrects the bridge's MAC address and MTU, and sets the bridge up. */
+/*
+ * On a node, Services and network policies need the firewall between pods.
+ * Elsewhere the operator's sysctls decide.
+ */
+static bool
+call_firewall(const struct netlink_link *bridge, char *error)
+{
+	if (!child_settings()->kubernetes || !bridge->skips_firewall)
+		return true;
+	return bridge_call_firewall(links.netlink, bridge->index) == 0 ||
+	    fail(error, "cannot turn on br_netfilter for bridge %s: %s",
+		bridge->name, strerror(errno));
+}
+
+/* Corrects the bridge's options, MAC address and MTU, and sets it up. */
 static bool
 configure_bridge(struct netlink_link *bridge, bool is_new, char *error)
 {
+	if (!call_firewall(bridge, error))
+		return false;
 	if (!is_new) {
 		warn_if_down(bridge);
 		if (is_still_up(bridge) && mac_is_peer_id(bridge) &&
