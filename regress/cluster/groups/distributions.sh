@@ -6,14 +6,18 @@ group_distributions() {
 	echo k3s cluster_cidr kubeadm external_address chained_bandwidth start_closed
 }
 
+chart_finds() {		# range
+	prints "addresses from $1" helm install weaved "$chart" --dry-run=server ||
+	    fail "the chart does not find the cluster's range"
+}
+
 # Replaces the cluster by one of two nodes with these ranges.
 other_cluster() {	# pods services
 	nodes down
 	PODS=$1 SERVICES=$2 nodes up 2 "$build/weaved-image.tar"
 	eventually 60 prints / kubectl get node node1 -o 'jsonpath={.spec.podCIDR}'
 	dns=${2%.*}.10
-	prints "probably: --set range=$1" helm install weaved "$chart" ||
-	    fail "Helm does not name the cluster's range"
+	chart_finds "$1"
 }
 
 step_k3s() {
@@ -47,9 +51,8 @@ step_kubeadm() {
 	# The CoreDNS of conda-forge is too old for these lines of kubeadm's.
 	system get configmap coredns -o json | sed 's/ *disable [a-z]* cluster.local\\n//g' |
 	    system replace -f - >/dev/null
-	prints 'range=10\.244\.0\.0/16' helm install weaved "$chart" ||
-	    fail "Helm does not name the range of kubeadm"
-	install_chart --set range=10.244.0.0/16
+	chart_finds 10.244.0.0/16
+	range='' install_chart
 	rolled_out
 	system rollout status deployment coredns --timeout 4m
 	eventually 90 kubectl weave status

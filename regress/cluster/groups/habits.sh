@@ -12,7 +12,8 @@ step_habits() {
 	PODS=10.42.0.0/16 SERVICES=10.43.0.0/16 dns=10.43.0.10
 	nodes down
 	PODS=$PODS SERVICES=$SERVICES nodes up 2 "$build/weaved-image.tar"
-	helm install weaved "$chart" --set range=$PODS,resources.limits.memory=512Mi >/dev/null
+	eventually 60 prints / kubectl get node node1 -o 'jsonpath={.spec.podCIDR}'
+	helm install weaved "$chart" --set mtu=1300,resources.limits.memory=512Mi >/dev/null
 	rolled_out
 	start_dns
 	kubectl get nodes -o 'jsonpath={..containerRuntimeVersion}{"\n"}'
@@ -26,8 +27,8 @@ step_habits() {
 	kubectl create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "broken",
 	    "labels": {"kubernetes.io/os": "linux"}}, "status": {"conditions": [{"type": "Ready", "status": "False"}],
 	    "allocatable": {"cpu": "99", "memory": "999Gi", "pods": "110"}}}' >/dev/null
-	prints "would reset range .$PODS.*--reset-then-reuse-values" "${bare[@]}" ||
-	    fail "the upgrade has forgotten the range"
+	prints "would reset mtu .1300.*--reset-then-reuse-values" "${bare[@]}" ||
+	    fail "the upgrade has forgotten the MTU"
 	! "${bare[@]}" --reset-then-reuse-values --set settings.mtu=many || fail "the check has passed"
 	eventually 30 prints 'the check refused the last upgrade: weaved: ' kubectl weave status
 	prints 'helm rollback weaved REVISION -n kube-system' "${bare[@]}" --reset-then-reuse-values --set podLabels.new=x ||

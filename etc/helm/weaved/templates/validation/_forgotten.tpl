@@ -63,9 +63,7 @@ reads the earlier values from the installed DaemonSet.
   {{- $vitalOption := print `(^|[ =]|--|-o)(` (join "|" .vital) ")[ =]" }}
   {{- range .container.env }}
     {{- $value := toString .value }}
-    {{- if and (eq .name "IPALLOC_RANGE") (ne $value (include "weaved.defaultRange" .)) }}
-      {{- $_ := set $.had "range" .value }}
-    {{- else if eq .name "WEAVE_MTU" }}
+    {{- if eq .name "WEAVE_MTU" }}
       {{- $_ := set $.had "mtu" .value }}
     {{- else if and (eq .name "EXPECT_NPC") (eq $value "0") }}
       {{- $_ := set $.had "policies" "false" }}

@@ -3,7 +3,7 @@
   {{- $cluster := include "weaved.cluster" . | fromJson }}
   {{- $networks := $cluster.networks | default dict }}
   {{- $step := toString .Values.fromFlannel }}
-  {{- $given := get .Values.settings "ipalloc-range" | default .Values.range | include "weaved.value" }}
+  {{- $given := get .Values.settings "ipalloc-range" | default .Values.range | default (include "weaved.installedRange" $cluster) | include "weaved.value" }}
   {{- $bits := regexFind `[0-9]+\.[0-9.]+/[0-9]+` $given | include "weaved.bits" }}
   {{- if eq (toString $networks.name) "Flannel" }}
     {{- if or (not $given) (include "weaved.overlaps" (dict "bits" $bits "subnets" $networks.podCIDRs)) }}
