@@ -7,7 +7,7 @@ set -u
 export LC_ALL=C
 
 cd "$(dirname "$0")/../.." || exit 2
-pages="README.md CHANGES.md SECURITY.md regress/README.md regress/cluster/README.md regress/net/sizes/README.md $(echo docs/*.md docs/*/*.md)"
+pages="README.md CHANGES.md SECURITY.md regress/README.md regress/cluster/README.md regress/laptop/README.md regress/net/sizes/README.md $(echo docs/*.md docs/*/*.md)"
 failed=0
 
 wrong() {
