@@ -31,6 +31,9 @@
 #include "weaved/parent/password/previous.h"
 #include "weaved/privsep/child.h"
 
+#define REDATE_MS 10000
+#define AHEAD_SECONDS 60 /* by which a password's date may be in the future */
+
 #define HOUR_MS 3600000
 
 static struct {
@@ -59,6 +62,7 @@ static struct {
 	 * have been written again since we read it.
 	 */
 	struct state_password_date dates[PASSWORD_KINDS];
+	struct event *redate; /* lets these follow the clock */
 	struct reason not_used; /* why the source's password is not in use */
 } passwords;
 
@@ -398,24 +402,49 @@ passwords_source(void)
 }
 
 /*
+ * The date of a file says nothing if systemd or a kubelet writes it anew at
+ * each start.
+ */
+static bool
+has_dated_file(enum password_kind kind)
+{
+	return keyring_source(keyrings[kind])->origin == PASSWORD_FILE &&
+	    !parent.conf->set.kubernetes;
+}
+
+/*
  * Returns when the password's file was written, or else when this host first
- * used the password. The date of a file says nothing if systemd or a kubelet
- * writes it anew at each start.
+ * used the password.
  */
 static struct state_password_date
 date_of(enum password_kind kind)
 {
 	const struct keyring *keyring = keyrings[kind];
-	const struct password_source *source = keyring_source(keyring);
 	const struct password *password = keyring_slot(keyring, 0).password;
 	struct stat st;
 
-	if (source->origin != PASSWORD_FILE || parent.conf->set.kubernetes)
+	if (!has_dated_file(kind))
 		return password_dates_get(parent.state,
 		    kind == PASSWORD_HARDENED, password->bytes, password->len);
-	if (stat(source->path, &st) != 0 || st.st_mtime < 0)
+	if (stat(keyring_source(keyring)->path, &st) != 0 || st.st_mtime < 0)
 		return (struct state_password_date){0};
 	return (struct state_password_date){(uint64_t)st.st_mtime};
+}
+
+static void
+redate(evutil_socket_t fd, short what, void *arg)
+{
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
+		if (keyrings[i] != NULL && !has_dated_file(i))
+			passwords.dates[i] = date_of(i);
+	event_after(passwords.redate, REDATE_MS);
+}
+
+void
+passwords_follow_clock(void)
+{
+	passwords.redate = timer_new(parent.base, redate, NULL);
+	event_after(passwords.redate, REDATE_MS);
 }
 
 void
@@ -424,7 +453,9 @@ passwords_describe(enum password_kind kind, struct ctl_password *row)
 	memset(row, 0, sizeof(*row));
 	if (keyrings[kind] == NULL)
 		return;
-	row->written = passwords.dates[kind].since;
+	/* A date in the future is that of a wrong clock, and so unknown. */
+	if (passwords.dates[kind].since < (uint64_t)time(NULL) + AHEAD_SECONDS)
+		row->written = passwords.dates[kind].since;
 	row->may_be_older = passwords.dates[kind].first != 0;
 	row->hardened = kind == PASSWORD_HARDENED;
 	strlcpy(row->source, keyring_source(keyrings[kind])->path,

@@ -58,6 +58,8 @@ void passwords_files(const char *paths[PASSWORD_KINDS + 1]);
 const char *passwords_source(void);
 /* Leaves row->source empty if there is no password of this kind. */
 void passwords_describe(enum password_kind kind, struct ctl_password *row);
+/* Keeps that date right if the clock is set. Needs the event loop. */
+void passwords_follow_clock(void);
 /* Sends the engine the passwords' serials, if it has started. */
 void passwords_announce(void);
 

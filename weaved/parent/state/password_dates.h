@@ -9,7 +9,8 @@
 
 /*
  * Returns the date of this password. One that this host has not used before
- * gets the present time.
+ * gets the present time. Call this every few seconds, so that the file follows
+ * the clock.
  */
 struct state_password_date password_dates_get(
     struct state *state, bool hardened, const void *password, size_t len);

@@ -126,6 +126,10 @@ struct state_password_dates {
 		uint32_t fingerprint;
 		uint32_t first; /* 1 if no earlier password is known */
 	} lists[2][STATE_PASSWORD_DATES_KEPT];
+	/* The file of 0.11.0 ends here. The rest is about the latest boot. */
+	char boot_id[40];
+	int64_t booted; /* its time, by the clock that has made its dates */
+	uint32_t dated[2]; /* how many entries of each list it has made */
 };
 /* Returns false, and zeros, if there is no complete file. */
 bool state_load_password_dates(

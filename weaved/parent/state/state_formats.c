@@ -402,13 +402,15 @@ state_load_password_dates(
     const struct state *state, struct state_password_dates *dates)
 {
 	FILE *file = state_fopen(state, STATE_FILE_PASSWORD_DATES);
-	const bool complete =
-	    file != NULL && fread(dates, sizeof(*dates), 1, file) == 1;
+	const size_t len =
+	    file != NULL ? fread(dates, 1, sizeof(*dates), file) : 0;
+	const bool complete = len == sizeof(*dates) ||
+	    len == offsetof(struct state_password_dates, boot_id);
+	const size_t kept = complete ? len : 0;
 
 	if (file != NULL)
 		fclose(file);
-	if (!complete)
-		memset(dates, 0, sizeof(*dates));
+	memset((char *)dates + kept, 0, sizeof(*dates) - kept);
 	return complete;
 }
 
