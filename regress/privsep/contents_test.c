@@ -125,7 +125,7 @@ static const struct {
     {PROC_KUBE, POLICY_RESULT, "any serial and errno are valid"},
     {PROC_KUBE, POLICY_STATE, "it has only booleans and counters"},
     {PROC_KUBE, POLICY_DENIED, "any addresses, port and counters are valid"},
-    {PROC_KUBE, POLICY_FLOW_LOG_END, "it has a counter and a boolean"},
+    {PROC_KUBE, POLICY_FLOW_LOG_END, "it has counters and a boolean"},
     {PROC_KUBE, IMSG_LEARN_OVER_BUDGET,
 	"any address is valid, and the list is bounded"},
     {PROC_CONTROL, IMSG_FLOWS_COPY, "it is passed on unread"},

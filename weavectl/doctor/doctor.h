@@ -16,13 +16,14 @@
 #include "common/addr.h"
 #include "common/ipnet.h"
 #include "common/net/netlink.h"
+#include "common/net/probe_ttl.h"
 #include "common/output/findings.h"
 
 /* The parts of CTL_SHOW that doctor_find() needs. */
 #define DOCTOR_PARTS (FINDINGS_PARTS | CTL_SHOW_PEERS | CTL_SHOW_TARGETS)
 #define DOCTOR_PROBE_MS 2000 /* time limit for all tests of one peer, ms */
 /* discard port; even a refusal proves that a pod has the address */
-#define DOCTOR_DISCARD 9
+#define DOCTOR_DISCARD PROBE_PORT
 #define DOCTOR_MASQUERADE                                                       \
 	"let weaved masquerade (weavectl ip expose; for IPv6 also the setting " \
 	"masquerade-ipv6), or route the pods' range back to this host"

@@ -382,6 +382,8 @@ struct policy_denied {
 enum policy_flow_log_kind {
 	POLICY_FLOW_LOG_PASSED,
 	POLICY_FLOW_LOG_REFUSED,
+	/* These have passed, but are only for the trail; see flow_log.c. */
+	POLICY_FLOW_LOG_TRAIL_ONLY,
 	/*
 	 * Packets that the flow log could not record. An address that is not a
 	 * pod's is replaced by the address of the other end, and the port is
@@ -399,6 +401,7 @@ struct policy_flow_log {
 struct policy_flow_log_end {
 	/* packets that were not recorded, and whose pods are unknown */
 	uint64_t lost;
+	uint64_t lost_trail_only; /* the same for those only of the trail */
 	uint64_t recording; /* 0 if the kernel has refused the table */
 };
 

@@ -1,7 +1,11 @@
 /*
- * Writes kube's trail of flows to the log. Its lines get no prefix, so they
- * must not be able to pass for the other lines, none of which begins with "{".
+ * Writes kube's trail of flows to the log. These lines get no
+ * prefix, so they must not be able to pass for the other lines, none of which
+ * begins with "{". kube keeps its own rate limits. Those here are twice as
+ * high, for a faulty kube.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
 #include "common/log.h"
@@ -12,40 +16,37 @@
 #include "weaved/ipc/trail.h"
 
 static bool
-is_trail_line(const char *text, size_t len)
+is_bare_line(const char *text, size_t len)
 {
 	for (size_t i = 0; i < len; i++)
 		if (text[i] < ' ' || text[i] > '~')
 			return false;
-	return len > 0 && len < LOG_LINE_MAX && text[0] == '{';
+	return len > 0 && text[0] == '{';
 }
 
-/* kube keeps its own limit. This one is twice as high, for a faulty kube. */
-static bool
-has_room(void)
-{
-	static uint64_t ratelimit;
-
-	return ratelimit_take(&ratelimit, TRAIL_LINE_MS / 2,
-	    TRAIL_BURST * TRAIL_LINE_MS, proc_now());
-}
-
+/* Tells kube what was not written, so that a later line counts it. */
 void
 parent_handle_trail(void *kube, struct imsg *imsg)
 {
+	static uint64_t ratelimit;
 	char *text = imsg->data, *const limit = text + imsg->len, *end;
+	uint64_t lost = 0;
 
 	for (; text < limit; text = end + 1) {
 		end = memchr(text, '\n', (size_t)(limit - text));
-		if (end == NULL || !is_trail_line(text, (size_t)(end - text))) {
+		if (end == NULL || end - text >= LOG_LINE_MAX ||
+		    !is_bare_line(text, (size_t)(end - text))) {
 			spawn_protocol_error(kube);
 			return;
 		}
 		*end = '\0';
-		if (has_room())
-			logging_write_bare(text);
-		else
-			log_rarely(LOGLEVEL_WARNING,
-			    "left out lines of the trail of flows, because there were too many");
+		if (!ratelimit_take(&ratelimit, TRAIL_LINE_MS / 2,
+			TRAIL_BURST * TRAIL_LINE_MS, proc_now()) ||
+		    !logging_write_bare(text))
+			lost += imsg->hdr.id;
 	}
+	if (lost > 0)
+		spawn_send(kube, IMSG_TRAIL_LOST, 0, -1,
+		    &(uint32_t){(uint32_t)MIN(lost, UINT32_MAX)},
+		    sizeof(uint32_t));
 }

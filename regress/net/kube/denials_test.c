@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/tenants.h"
@@ -31,6 +32,7 @@ begin(void)
 	tenants_pod(api, target = net_pod(node, 1376), "bank", "target");
 	tenants_pod(api, web = net_pod(node, 1376), "shop", "web");
 	tenants_pod(api, db = net_pod(node, 1376), "shop", "db");
+	NET_WAIT(net_try(node->ns, "nft list tables | grep -q flows") == 0);
 	NET_WAIT(net_pings_all(net));
 	tenants_policy(api, "bank", "target", "'policyTypes':['Ingress']");
 	tenants_policy(api, "shop", "db", "'policyTypes':['Ingress']");
@@ -151,4 +153,59 @@ TEST(compliance_lists_the_namespaces_without_default_deny)
 	    says(node, "config compliance", "for ingress:\n  evil\n  shop\n"));
 	ATF_CHECK(
 	    says(node, "config compliance", "for egress:\n  bank\n  evil\n"));
+}
+
+static void
+send_marked(uint16_t port, size_t len)
+{
+	static const char data[100];
+	struct sockaddr_in at = {
+	    AF_INET, htons(port), {inet_addr(scanner->address)}};
+	const int s = traffic_socket(web->net, web->ns, AF_INET, SOCK_DGRAM, 0);
+
+	ATF_REQUIRE(
+	    setsockopt(s, IPPROTO_IP, IP_TTL, &(int){170}, sizeof(int)) == 0);
+	ATF_REQUIRE(sendto(s, data, len, 0, (void *)&at, sizeof(at)) > 0);
+	close(s);
+}
+
+TEST(neither_the_ttl_of_doctor_nor_icmp_keeps_a_pod_out_of_the_trail)
+{
+	begin();
+	send_marked(7001, 1);
+	send_marked(7002, 100);
+	NET_WAIT(says(node, "policy flows", "7002/udp"));
+	ATF_CHECK(!says(node, "policy flows", "7001/udp"));
+	NET_WAIT(host_log_has(node, "\"Port\":7001,") &&
+	    host_log_has(node, "\"Port\":7002,") &&
+	    host_log_has(node, "\"Protocol\":\"icmp\""));
+}
+
+TEST(probes_beyond_the_kernels_table_are_counted)
+{
+	begin();
+	/* The pings of the four pods have their lines. */
+	NET_WAIT(net_try(node->ns, "grep -c '\"icmp\"' %s | grep -qx 12",
+		     node->log) == 0);
+	for (uint16_t port = 10000; port < 10000 + SCAN; port++)
+		send_marked(port, 1);
+	NET_WAIT(
+	    net_try(node->ns,
+		"jq -R 'fromjson? | objects | select(.Port >= 10000 or .LeftOut) | "
+		".LeftOut // 1' %s | jq -s add | grep -qx %d",
+		node->log, SCAN) == 0);
+}
+
+TEST(pod_that_was_deleted_before_a_restart_keeps_its_name)
+{
+	begin();
+	send_to(web, scanner, 1, 0);
+	NET_WAIT(says(node, "policy flows", "shop/web"));
+	objects_delete(kubeapi_objects(api), "pods", "shop", "web");
+	NET_WAIT(net_try(node->ns, "grep -sq shop/web %s/state/recent-flows",
+		     node->directory) == 0);
+	host_kill(node, SIGKILL);
+	net_run(node->ns, "rm -f %s/state/flows", node->directory);
+	host_start(node);
+	NET_WAIT(says(node, "policy flows", "shop/web"));
 }

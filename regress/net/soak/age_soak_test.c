@@ -219,10 +219,10 @@ measure(struct host *node)
 	usage.series = number(node,
 	    "curl -s --noproxy '*' 127.0.0.1:6782/metrics | grep -c ^weave");
 	usage.files = number(node, "ls $s | grep -vc '\\.new$'");
-	usage.flows = number(node, "cat $s/flows $s/refusals | wc -c");
+	usage.flows = number(node, "cat $s/*flows $s/refusals | wc -c");
 	usage.state = number(node,
 	    "cat $(ls -d $s/* | "
-	    "grep -v '/flows\\|/refusals\\|\\.new$') | wc -c");
+	    "grep -v 'flows$\\|/refusals\\|\\.new$') | wc -c");
 	usage.written = number(node, "sed -n 's/^wchar: //p' /proc/$p/io") -
 	    number(node, "grep . $h/log | wc -c");
 	usage.gossip =

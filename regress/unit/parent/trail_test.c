@@ -1,4 +1,6 @@
 /* What the parent writes of kube's trail. The test plays the children. */
+#include <sys/stat.h>
+
 #include <stdlib.h>
 
 #include "regress/unit/parent/children_fixture.h"
@@ -11,7 +13,7 @@ kube_sends(const char *text)
 	char *copy = strdup(text);
 
 	parent_handle_trail(parent.procs[PROC_KUBE],
-	    &(struct imsg){{.type = IMSG_TRAIL}, copy, strlen(text)});
+	    &(struct imsg){{.type = IMSG_TRAIL, .id = 3}, copy, strlen(text)});
 	free(copy);
 }
 
@@ -43,4 +45,13 @@ TEST(line_that_could_pass_for_another_is_a_protocol_error)
 		ATF_CHECK_EQ_MSG(1, take(&killed), "%zu", i);
 	}
 	ATF_CHECK(!atf_utils_grep_file("^2027-01-01T|stopping|[{]", "log"));
+}
+
+TEST(kube_learns_how_many_flows_the_dropped_lines_stood_for)
+{
+	log_to_file();
+	for (int i = 0; i < 100000 && sent[IMSG_TRAIL_LOST].count == 0; i++)
+		kube_sends("{}\n");
+	ATF_REQUIRE_EQ(1, sent[IMSG_TRAIL_LOST].count);
+	ATF_CHECK_EQ(3, *(uint32_t *)sent[IMSG_TRAIL_LOST].data);
 }

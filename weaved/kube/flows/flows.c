@@ -261,6 +261,13 @@ flow_outside(const struct flow *flow)
 	return DIRECTIONS;
 }
 
+bool
+flow_has_ports(uint8_t protocol)
+{
+	return protocol == IPPROTO_TCP || protocol == IPPROTO_UDP ||
+	    protocol == IPPROTO_SCTP;
+}
+
 const char *
 flow_protocol_name(const struct flow *flow)
 {

@@ -29,6 +29,9 @@
 #define FLOWS_NAMED_DELETED_MAX 32 /* deleted nodes with ends of their own */
 /* how long a connection waits for the API server to list a pod at its ends */
 #define FLOWS_WAIT_SECONDS 60
+#define FLOWS_WAITING_MAX 4096 /* most connections that do so */
+/* how long an ended pod counts as the holder of its free address */
+#define FLOWS_ENDED_SECONDS 120
 
 enum end_kind {
 	END_WORKLOAD,
@@ -87,6 +90,7 @@ struct waiting {
 	struct policy_denied connection;
 	bool passed;
 	int64_t at;
+	bool trail_only; /* the record does not get it */
 };
 
 RB_HEAD(end_tree, end);
@@ -103,7 +107,7 @@ struct flows {
 	size_t bytes; /* total length of the ends' texts */
 	json_t *used; /* number of flows, by namespace */
 	/* pods that recently lost an address, because a job may end quickly */
-	struct {
+	struct ended_pod {
 		uint32_t addr;
 		bool ours;
 		int64_t at;
@@ -172,6 +176,8 @@ int64_t flows_shift_time(int64_t at, struct clock_step step);
 void flows_shift(struct flows *flows, struct clock_step step);
 /* Returns the side that has END_ADDRESSES, or DIRECTIONS. */
 enum direction flow_outside(const struct flow *flow);
+bool flow_has_ports(uint8_t protocol);
+/* Only for a protocol that has ports. */
 const char *flow_protocol_name(const struct flow *flow);
 
 /*
@@ -180,6 +186,9 @@ const char *flow_protocol_name(const struct flow *flow);
  */
 void flows_resolve(struct flows *flows, const struct policy_denied *connection,
     bool passed, int64_t now);
+/* The same for a connection that has passed, and is only for the trail. */
+void flows_resolve_trail_only(
+    struct flows *flows, const struct policy_denied *connection, int64_t now);
 /* Returns true for a multicast or broadcast. Its listeners are not recorded. */
 bool flows_is_to_group(const struct flows *flows, const struct flow *flow);
 /*
@@ -201,6 +210,14 @@ const char *flows_waiting_namespace(
 /* Call this before a pod loses its address. */
 void flows_pod_unclaimed(
     struct flows *flows, const struct pod *pod, int64_t now);
+/* Adds to the ring of ended pods. Takes over the reference to the end. */
+void flows_add_ended(struct flows *flows, struct ended_pod pod);
+/*
+ * Call this after the first poll. Counts a finished pod as just ended if a
+ * connection waits for its address, because it may have finished while no
+ * daemon ran.
+ */
+void flows_recall_finished(struct flows *flows, int64_t now);
 /* Call this when a node has gone. */
 void flows_node_ends(
     struct flows *flows, const struct node_addresses *node, int64_t now);

@@ -1,7 +1,7 @@
 /*
  * Nothing runs until the enforcer exists and the parent has sent the saved
- * file. From then on, tick() applies the setting, polls netcfg, and schedules a
- * save.
+ * files. From then on, tick() applies the setting, polls netcfg, and schedules
+ * a save.
  *
  * A poll: poll_netcfg() sets "polling", take_log() records each batch of
  * connections, and take_log_end() clears "polling" and answers the queries.
@@ -22,6 +22,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "weaved/kube/flows/flow_query.h"
+#include "weaved/kube/flows/recent.h"
 #include "weaved/kube/flows/recorder.h"
 #include "weaved/kube/flows/replicas.h"
 #include "weaved/kube/flows/trail.h"
@@ -36,6 +37,11 @@
  * the kernel remembers each connection for a minute.
  */
 #define SAVE_MS 30000
+#define KERNEL_SECONDS 60
+/* Interval for saving the file of recent.h, after a burst of saves. */
+#define RECENT_MS 5000
+#define RECENT_BURST 4
+#define RECENT_APPENDED_MAX (1u << 20) /* bytes */
 #define STEP_SECONDS 10 /* smaller changes of the wall clock are ignored */
 #define QUERIES_MAX 4
 /* Backlog of the pipe to control above which we send no bulk data. */
@@ -57,8 +63,12 @@ static struct {
 	struct flows *flows; /* NULL while the setting is off */
 	struct replicas *replicas; /* NULL while "flows" is NULL */
 	struct trail *trail; /* NULL while the setting flow-trail is off */
-	/* the parent's file; NULL until it has come, and emptied after use */
-	struct evbuffer *loaded;
+	/* the parent's files; NULL until they have come; emptied after use */
+	struct evbuffer *loaded, *loaded_recent;
+	size_t saved_ended; /* the number of the first pod that is not saved */
+	bool saved_waiting; /* the file has waiting connections */
+	int64_t read_at; /* see struct recent */
+	bool has_polled; /* this record has had the kernel's last minute */
 	struct event *timer;
 	bool connected; /* netcfg is connected */
 	bool polling; /* netcfg's answer is pending */
@@ -74,7 +84,9 @@ static struct {
 } recorder;
 
 static void on_file_loaded(struct evbuffer *);
+static void on_recent_loaded(struct evbuffer *);
 static bool print_file(FILE *, uint64_t);
+static bool print_recent(FILE *, uint64_t);
 static replicas_send send_to_node;
 static void tick(evutil_socket_t, short, void *);
 static void answer(struct query *, const char *);
@@ -87,11 +99,14 @@ recorder_init(struct pipe *const *control, void (*reconcile)(void))
 	/* replicas_save() decides when the file is replaced. */
 	static const struct file_format format = {on_file_loaded, print_file,
 	    .interval = SAVE_MS, .appended_max = SIZE_MAX};
+	static const struct file_format recent = {on_recent_loaded,
+	    print_recent, RECENT_MS, RECENT_BURST, RECENT_APPENDED_MAX};
 
 	recorder.reconcile = reconcile;
 	recorder.control = control;
 	recorder.timer = timer_new(child_base(), tick, NULL);
 	child_keep_file(STATE_FILE_FLOWS, &format);
+	child_keep_file(STATE_FILE_RECENT, &recent);
 }
 
 void
@@ -117,16 +132,39 @@ record_time(void)
 	recorder.booted = step.to - uptime;
 	if (recorder.replicas != NULL)
 		replicas_shift(recorder.replicas, step);
+	if (recorder.read_at != 0)
+		recorder.read_at = flows_shift_time(recorder.read_at, step);
 	return step.to;
+}
+
+static struct evbuffer *
+take_file(struct evbuffer *file)
+{
+	struct evbuffer *taken = evbuffer_new();
+
+	if (taken == NULL || evbuffer_add_buffer(taken, file) == -1)
+		fatalx("no memory for the record of flows");
+	event_after(recorder.timer, 0);
+	return taken;
 }
 
 static void
 on_file_loaded(struct evbuffer *file)
 {
-	if ((recorder.loaded = evbuffer_new()) == NULL ||
-	    evbuffer_add_buffer(recorder.loaded, file) == -1)
-		fatalx("no memory for the record of flows");
-	event_after(recorder.timer, 0);
+	recorder.loaded = take_file(file);
+}
+
+static void
+on_recent_loaded(struct evbuffer *file)
+{
+	recorder.loaded_recent = take_file(file);
+}
+
+static bool
+can_start(void)
+{
+	return recorder.enforcer != NULL && recorder.loaded != NULL &&
+	    recorder.loaded_recent != NULL;
 }
 
 /* Leaves the file empty if there is no record. */
@@ -137,10 +175,26 @@ print_file(FILE *out, uint64_t since)
 	    replicas_save(recorder.replicas, since == 0, record_time(), out);
 }
 
+static bool
+print_recent(FILE *out, uint64_t since)
+{
+	const int64_t now = record_time();
+
+	if (recorder.flows == NULL)
+		return true;
+	recent_print(recorder.flows, since == 0 ? 0 : recorder.saved_ended,
+	    (struct recent){recorder.read_at, trail_unreported(recorder.trail)},
+	    now, out);
+	recorder.saved_ended = recorder.flows->next_ended;
+	recorder.saved_waiting = recorder.flows->nwaiting > 0;
+	return since == 0;
+}
+
 static void
 pod_unclaimed(const struct pod *pod)
 {
 	flows_pod_unclaimed(recorder.flows, pod, record_time());
+	child_file_changed(STATE_FILE_RECENT);
 }
 
 static void
@@ -202,15 +256,35 @@ start_record(struct cluster *cluster)
 	child_file_replace(STATE_FILE_FLOWS);
 }
 
+static void
+load_recent(void)
+{
+	struct evbuffer *file = recorder.loaded_recent;
+	const struct recent recent = recent_parse(recorder.flows,
+	    (const char *)evbuffer_pullup(file, -1), evbuffer_get_length(file),
+	    record_time());
+
+	recorder.read_at = recent.read_at;
+	recorder.saved_ended = 0;
+	recorder.has_polled = false;
+	trail_lose(recorder.trail, recent.left_out, "");
+}
+
 _Static_assert(TRAIL_SEND_MAX <= IMSG_DATA_MAX, "a message fits");
 
 static bool
-send_trail(const char *text, size_t len)
+send_trail(const char *text, size_t len, uint32_t weight)
 {
 	if (child_is_congested())
 		return false;
-	child_send(IMSG_TRAIL, 0, text, len);
+	child_send(IMSG_TRAIL, weight, text, len);
 	return true;
+}
+
+void
+recorder_handle_trail_lost(void *arg, struct imsg *imsg)
+{
+	trail_lose(recorder.trail, *(const uint32_t *)imsg->data, "");
 }
 
 static void
@@ -222,8 +296,6 @@ apply_trail_setting(struct cluster *cluster)
 	} else if (recorder.trail == NULL &&
 	    (recorder.trail = trail_new(cluster, send_trail)) == NULL)
 		fatalx("no memory for the trail of flows");
-	if (recorder.flows != NULL)
-		recorder.flows->trail = recorder.trail;
 }
 
 /* Applies the setting "flows". Turning it off deletes the record. */
@@ -240,11 +312,17 @@ apply_setting(void)
 		recorder.replicas = NULL;
 		recorder.flows = NULL;
 		child_file_replace(STATE_FILE_FLOWS);
+		child_file_replace(STATE_FILE_RECENT);
 	}
-	if (on && recorder.flows == NULL)
-		start_record(cluster);
 	apply_trail_setting(cluster);
+	if (on && recorder.flows == NULL) {
+		start_record(cluster);
+		load_recent();
+	}
+	if (on)
+		recorder.flows->trail = recorder.trail;
 	evbuffer_drain(recorder.loaded, len);
+	evbuffer_drain(recorder.loaded_recent, SIZE_MAX);
 	cluster->on_unclaim = recorder.flows != NULL ? pod_unclaimed : NULL;
 	cluster->on_node_gone = recorder.flows != NULL ? node_ends : NULL;
 	if (cluster->wants_all != on) {
@@ -289,7 +367,7 @@ tick(evutil_socket_t fd, short what, void *arg)
 {
 	const int64_t now = record_time();
 
-	if (recorder.enforcer == NULL || recorder.loaded == NULL)
+	if (!can_start())
 		return;
 	apply_setting();
 	/* Begin to record as soon as the pods are known. */
@@ -298,6 +376,7 @@ tick(evutil_socket_t fd, short what, void *arg)
 	poll_netcfg();
 	if (recorder.trail != NULL)
 		trail_tick(recorder.trail, now);
+	recorder_flush();
 	/* Drop an upload that its client has abandoned. */
 	if (recorder.upload_idle) {
 		free(recorder.upload.file);
@@ -329,6 +408,9 @@ take_log(const struct policy_flow_log *logged, int64_t now)
 		if (logged->kind == POLICY_FLOW_LOG_LOST)
 			flows_count_lost(
 			    recorder.flows, &logged->list[i], true, now);
+		else if (logged->kind == POLICY_FLOW_LOG_TRAIL_ONLY)
+			flows_resolve_trail_only(
+			    recorder.flows, &logged->list[i], now);
 		else
 			flows_resolve(recorder.flows, &logged->list[i],
 			    logged->kind == POLICY_FLOW_LOG_PASSED, now);
@@ -349,7 +431,25 @@ void
 recorder_flush(void)
 {
 	if (recorder.trail != NULL)
-		trail_flush(recorder.trail);
+		trail_flush(recorder.trail, record_time());
+}
+
+/*
+ * The kernel has forgotten flows if the last daemon read it too long ago, or
+ * before the boot. Their number is unknown, so count one.
+ */
+static void
+end_first_poll(int64_t now)
+{
+	if (recorder.read_at != 0 &&
+	    (llabs(now - recorder.read_at) > KERNEL_SECONDS ||
+		recorder.read_at < recorder.booted))
+		trail_lose(recorder.trail, 1, "");
+	flows_recall_finished(recorder.flows, now);
+	/* netcfg has replaced the table, which a further daemon cannot read. */
+	child_file_replace(STATE_FILE_FLOWS);
+	child_file_replace(STATE_FILE_RECENT);
+	recorder.has_polled = true;
 }
 
 /* Completes a poll, after netcfg has sent all connections. */
@@ -366,7 +466,14 @@ take_log_end(const struct policy_flow_log_end *end, int64_t now)
 	}
 	flows_lose(recorder.flows, MIN(end->lost, UINT32_MAX), "", "", "", now);
 	trail_lose(recorder.trail, end->lost, "");
+	trail_lose(recorder.trail, end->lost_trail_only, "");
+	if (!recorder.has_polled)
+		end_first_poll(now);
 	flows_retry(recorder.flows, now);
+	recorder.read_at = recorder.trail != NULL ? now : 0;
+	if (recorder.trail != NULL || recorder.flows->nwaiting > 0 ||
+	    recorder.saved_waiting)
+		child_file_changed(STATE_FILE_RECENT);
 	recorder_flush();
 	replicas_adopt(recorder.replicas, now);
 	replicas_tick(recorder.replicas, now);
@@ -483,7 +590,7 @@ recorder_handle_request(void *arg, struct imsg *imsg)
 	struct query query = {imsg->hdr.id};
 	const char *error = NULL;
 
-	if (recorder.enforcer != NULL && recorder.loaded != NULL)
+	if (can_start())
 		apply_setting();
 	if (recorder.enforcer == NULL || !child_settings()->flows)
 		error =

@@ -29,6 +29,7 @@ void recorder_recv(uint32_t type, const void *data);
  */
 void recorder_take_denial(const struct policy_denied *denied);
 void recorder_flush(void);
-dispatch_handler recorder_handle_request, recorder_handle_copy;
+dispatch_handler recorder_handle_request, recorder_handle_copy,
+    recorder_handle_trail_lost;
 
 #endif

@@ -26,10 +26,7 @@
 #include "weaved/kube/policy/ip_owner.h"
 #include "weaved/kube/policy/explain.h"
 
-/* how long an ended pod counts as the holder of its free address */
-#define ENDED_SECONDS 120
 #define ROUNDING_SECONDS 2 /* how late the time of a connection can be */
-#define WAITING_MAX 4096 /* connections that wait for their pods to be listed */
 #define UNLISTED_MAX 1024 /* addresses in flows->unlisted */
 
 /* The holder of an address at some time. At most one pointer is not NULL. */
@@ -44,16 +41,23 @@ struct holder {
 };
 
 void
+flows_add_ended(struct flows *flows, struct ended_pod pod)
+{
+	struct ended_pod *slot =
+	    &flows->ended[flows->next_ended++ % FLOWS_ENDED_MAX];
+
+	flows_unref_end(flows, slot->end);
+	*slot = pod;
+}
+
+void
 flows_pod_unclaimed(struct flows *flows, const struct pod *pod, int64_t now)
 {
-	const size_t i = flows->next_ended++ % FLOWS_ENDED_MAX;
-
-	flows_unref_end(flows, flows->ended[i].end);
-	flows->ended[i].addr = pod_addr(pod);
-	flows->ended[i].ours = pod_is_ours(flows->cluster, pod);
-	flows->ended[i].at = now;
-	flows->ended[i].end =
-	    flows_ref_end(flows, workload_describe(pod), workload_sample(pod));
+	flows_add_ended(flows,
+	    (struct ended_pod){pod_addr(pod), pod_is_ours(flows->cluster, pod),
+		now,
+		flows_ref_end(
+		    flows, workload_describe(pod), workload_sample(pod))});
 }
 
 void
@@ -139,7 +143,7 @@ find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
 	i = find_ended(flows, ipv4,
 	    holder.pod != NULL && holder.pod->address != NULL
 		? at
-		: at - ENDED_SECONDS);
+		: at - FLOWS_ENDED_SECONDS);
 	if (i < FLOWS_ENDED_MAX)
 		return (struct holder){flows->ended[i].end,
 		    .ours = flows->ended[i].ours,
@@ -251,13 +255,13 @@ flows_is_to_group(const struct flows *flows, const struct flow *flow)
 /* Gives the flow to the record and the trail, or counts it as lost. */
 static void
 put_flow(struct flows *flows, const struct flow *flow,
-    const struct holder holders[DIRECTIONS], int64_t now)
+    const struct holder holders[DIRECTIONS], bool trail_only, int64_t now)
 {
 	const struct pod *const pods[DIRECTIONS] = {
 	    holders[0].pod, holders[1].pod};
 
 	if (flow->ends[EGRESS] == NULL || flow->ends[INGRESS] == NULL) {
-		if (flow->is.passed)
+		if (flow->is.passed && !trail_only)
 			flows_lose(flows, 1, namespace_of(&holders[EGRESS]),
 			    namespace_of(&holders[INGRESS]), "", flow->last);
 		trail_lose(flows->trail, 1, "");
@@ -265,7 +269,8 @@ put_flow(struct flows *flows, const struct flow *flow,
 	}
 	if (flows->trail != NULL)
 		trail_note(flows->trail, flow, pods, now);
-	flows_put(flows, flow, true);
+	if (!trail_only)
+		flows_put(flows, flow, true);
 }
 
 /*
@@ -299,30 +304,105 @@ try_record(struct flows *flows, const struct waiting *logged, bool may_wait,
 		return true;
 	for (enum direction i = 0; i < DIRECTIONS; i++)
 		flow_set_end(flows, &flow, i, &holders[i]);
-	put_flow(flows, &flow, holders, now);
+	put_flow(flows, &flow, holders, logged->trail_only, now);
 	flows_unref_end(flows, flow.ends[EGRESS]);
 	flows_unref_end(flows, flow.ends[INGRESS]);
 	return true;
+}
+
+static void
+record_or_wait(struct flows *flows, const struct waiting *logged)
+{
+	const struct policy_denied *connection = &logged->connection;
+	/* The others may fill only half of the queue. */
+	const bool is_urgent = logged->passed && !logged->trail_only;
+	struct waiting *waiting;
+
+	if (ipaddr_equal(connection->client, connection->server))
+		return;
+	if (try_record(flows, logged, connection->ago < FLOWS_WAIT_SECONDS,
+		logged->at))
+		return;
+	if ((waiting = ARRAY_APPEND(flows->waiting, flows->nwaiting,
+		 FLOWS_WAITING_MAX / (is_urgent ? 1 : 2))) != NULL)
+		*waiting = *logged;
+	else
+		try_record(flows, logged, false, logged->at);
 }
 
 void
 flows_resolve(struct flows *flows, const struct policy_denied *connection,
     bool passed, int64_t now)
 {
-	const struct waiting logged = {*connection, passed, now};
-	struct waiting *waiting;
+	record_or_wait(flows, &(struct waiting){*connection, passed, now});
+}
 
-	if (ipaddr_equal(connection->client, connection->server))
-		return;
-	if (try_record(
-		flows, &logged, connection->ago < FLOWS_WAIT_SECONDS, now))
-		return;
-	/* Refused connections may fill only half of the queue. */
-	if ((waiting = ARRAY_APPEND(flows->waiting, flows->nwaiting,
-		 passed ? WAITING_MAX : WAITING_MAX / 2)) != NULL)
-		*waiting = logged;
-	else
-		try_record(flows, &logged, false, now);
+void
+flows_resolve_trail_only(
+    struct flows *flows, const struct policy_denied *connection, int64_t now)
+{
+	struct waiting logged = {*connection, true, now, .trail_only = true};
+
+	if (!flow_has_ports(connection->protocol))
+		logged.connection.port = 0;
+	record_or_wait(flows, &logged);
+}
+
+/* Adds the address to the keys of "wanted" if no known pod has had it. */
+static void
+want_if_unknown(
+    const struct flows *flows, struct ipaddr addr, int64_t at, json_t *wanted)
+{
+	const struct holder holder = find_holder(flows, addr, at);
+	char text[IPV4_STRLEN];
+
+	if (holder.may_be_listed && holder.ended == NULL)
+		json_object_set_new(wanted,
+		    ipv4_format(
+			explain_conn_end(flows->cluster, addr).addr, text),
+		    json_integer(0));
+}
+
+/*
+ * Several finished pods can show one address. The first pass finds the time at
+ * which the newest one was created, and the second pass takes that pod.
+ */
+static void
+visit_finished(struct flows *flows, json_t *wanted, bool take, int64_t now)
+{
+	struct namespace *namespace;
+	char text[IPV4_STRLEN];
+	struct pod *pod;
+	json_t *newest;
+
+	RB_FOREACH(namespace, namespace_tree, &flows->cluster->namespaces)
+		RB_FOREACH(pod, pod_tree, &namespace->pods) {
+			if (!pod->done || pod->host_network ||
+			    (newest = json_object_get(wanted,
+				 ipv4_format(pod->addr, text))) == NULL ||
+			    pod->created < json_integer_value(newest))
+				continue;
+			json_integer_set(newest, pod->created);
+			if (take)
+				flows_pod_unclaimed(flows, pod, now);
+		}
+}
+
+void
+flows_recall_finished(struct flows *flows, int64_t now)
+{
+	json_t *wanted = json_object();
+
+	for (size_t i = 0; i < flows->nwaiting; i++) {
+		const struct waiting *waiting = &flows->waiting[i];
+		const int64_t at = waiting->at - waiting->connection.ago;
+
+		want_if_unknown(flows, waiting->connection.client, at, wanted);
+		want_if_unknown(flows, waiting->connection.server, at, wanted);
+	}
+	visit_finished(flows, wanted, false, now);
+	visit_finished(flows, wanted, true, now);
+	json_decref(wanted);
 }
 
 void
@@ -391,7 +471,7 @@ flows_waiting_namespace(
 	const int64_t at = waiting->at - connection->ago;
 	struct holder client, server;
 
-	if (!waiting->passed)
+	if (!waiting->passed || waiting->trail_only)
 		return NULL;
 	client = find_holder(flows, connection->client, at);
 	server = find_holder(flows, connection->server, at);

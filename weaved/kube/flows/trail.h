@@ -17,10 +17,10 @@ struct flow;
 struct trail;
 
 /*
- * Takes whole lines, at most TRAIL_SEND_MAX bytes. Returns false if they are
- * lost.
+ * Takes whole lines, at most TRAIL_SEND_MAX bytes, each of which stands for
+ * "weight" flows. Returns false if they are lost.
  */
-typedef bool trail_send(const char *text, size_t len);
+typedef bool trail_send(const char *text, size_t len, uint32_t weight);
 #define TRAIL_SEND_MAX 16000
 
 /* Returns NULL if there is no memory. */
@@ -37,9 +37,11 @@ void trail_note(struct trail *trail, const struct flow *flow,
  * may be empty. "trail" may be NULL.
  */
 void trail_lose(struct trail *trail, uint64_t n, const char *workload);
-/* Sends the lines that wait. */
-void trail_flush(struct trail *trail);
-/* Call this every few seconds. It reports what was left out, and flushes. */
+/* Returns how many of these no line has reported yet. "trail" may be NULL. */
+uint64_t trail_unreported(const struct trail *trail);
+/* Sends the lines that wait, and reports what was left out. */
+void trail_flush(struct trail *trail, int64_t now);
+/* Call this every few seconds. */
 void trail_tick(struct trail *trail, int64_t now);
 
 #endif

@@ -4,7 +4,11 @@
  * chain that can record a packet accepts it.
  *
  *   chain  set       contents
- *   pods             skips replies, probes, and TCP before it is established
+ *   pods             skips replies, and TCP before it is established
+ *   marked           finds doctor's probes, by their TTL and lack of contents
+ *   probe  probes    these and resets, which only the trail gets
+ *   other  others    protocols without ports, likewise
+ *          overflow  counts the packets that did not fit in these two sets
  *   note   seen      client, server, protocol and port of each flow
  *   full   spare     the same while "seen" is full, at a limited rate for each
  *                    address; the limits are in "clients" and "servers"
@@ -30,6 +34,7 @@
 #define SEEN_MAX 16384
 /* the same for "spare", which is used when "seen" is full */
 #define SPARE_MAX 8192
+#define PROBES_MAX 4096 /* and for "probes" and "others" */
 /*
  * How fast one address may fill "spare". A server gets more, because it has
  * many clients.
@@ -40,6 +45,9 @@
 /* lifetime of an element after its last packet; "1m" in the rules */
 #define FLOW_LOG_SECONDS 60
 #define TCP_FLAGS "@th,104,8"
+#define COUNT_OVERFLOW \
+	"update @overflow { meta protocol timeout 1m counter } accept"
+#define UDP_LENGTH "@th,32,16"
 
 static struct {
 	struct ruleset_conf conf;
@@ -49,10 +57,12 @@ static struct {
 	uint32_t exempt; /* see flow_log_exempt() */
 	uint64_t read_at; /* time of the last answer, ms */
 	uint64_t lost_total; /* the counter "lost" at read_at */
+	uint64_t overflow_total; /* the same for "overflow" */
 	/* the answer that is being made */
 	struct pipe *kube;
 	uint64_t nlosers; /* pairs of pods that have lost packets */
 	uint64_t share; /* the packets that count for each of them */
+	uint64_t remainder; /* those that count for the first one, too */
 	struct policy_flow_log part;
 } flow_log;
 
@@ -108,7 +118,7 @@ write_loser(struct nft_batch *batch, const struct family *family,
 }
 
 /*
- * Adds one family's sets, and its rules in "note", "full" and "lose". "range"
+ * Adds one family's sets, and the rules that fill them. "range"
  * is the pods' subnet. Each address gets only a share of "spare", so that one
  * pod cannot hide the flows of all others. "losers" names only pods, because
  * other addresses would fill it.
@@ -127,6 +137,9 @@ write_family(
 	add_set(batch, "seen", family, "inet_proto . inet_service", SEEN_MAX);
 	add_set(batch, "spare", family, "inet_proto . inet_service", SPARE_MAX);
 	add_set(batch, "losers", family, "inet_proto . inet_proto", ENDS_MAX);
+	add_set(
+	    batch, "probes", family, "inet_proto . inet_service", PROBES_MAX);
+	add_set(batch, "others", family, "inet_proto . inet_proto", PROBES_MAX);
 	add_set(batch, "clients", family, NULL, ENDS_MAX);
 	add_set(batch, "servers", family, NULL, ENDS_MAX);
 	nft_add_rule(batch, "note", "update @seen%s { %s timeout 1m } accept",
@@ -141,6 +154,12 @@ write_family(
 	    key, suffix, suffix, server);
 	nft_add_rule(batch, "full", "update @spare%s { %s timeout 1m } accept",
 	    suffix, key);
+	nft_add_rule(batch, "probe", "%s @seen%s accept", key, suffix);
+	nft_add_rule(batch, "probe",
+	    "update @probes%s { %s timeout 1m } accept", suffix, key);
+	nft_add_rule(batch, "other",
+	    "update @others%s { %s . %s . meta l4proto . meta l4proto timeout 1m } accept",
+	    suffix, client, server);
 	write_loser(batch, family, range, BOTH_ARE_PODS);
 	write_loser(batch, family, range, SERVER_IS_POD);
 	write_loser(batch, family, range, CLIENT_IS_POD);
@@ -164,20 +183,35 @@ write_exempt(struct nft_batch *batch)
 }
 
 /*
- * Keeps doctor's probes out of the log. The reset for a closed socket lacks the
- * probes' TTL, so skip all resets; a real connection has other packets, too.
+ * Keeps doctor's probes out of the record. Any program can choose their TTL, so
+ * the trail gets them all the same, and a packet with contents is no probe. The
+ * reset for a closed socket lacks that TTL, so treat all resets alike; a real
+ * connection has other packets, too.
  */
 static void
-skip_probes(struct nft_batch *batch)
+divert_probes(struct nft_batch *batch)
 {
 	const unsigned bits = PROBE_TTL & PROBE_TTL_MASK;
 
-	nft_add_rule(
-	    batch, "pods", "ip ttl & %u == %u accept", PROBE_TTL_MASK, bits);
-	nft_add_rule(batch, "pods", "ip6 hoplimit & %u == %u accept",
+	nft_add_chain(batch, "marked");
+	nft_add_rule(batch, "marked",
+	    "meta l4proto tcp ct state established " TCP_FLAGS
+	    " & %u == 0 goto probe",
+	    TH_PUSH);
+	nft_add_rule(batch, "marked",
+	    "meta l4proto udp ct state new,established " UDP_LENGTH
+	    " 0-%u goto probe",
+	    PROBE_UDP_MAX);
+	nft_add_rule(batch, "marked",
+	    "udp dport %u ct state new,established goto probe", PROBE_PORT);
+	nft_add_rule(batch, "pods", "ip ttl & %u == %u jump marked",
+	    PROBE_TTL_MASK, bits);
+	nft_add_rule(batch, "pods", "ip6 hoplimit & %u == %u jump marked",
 	    PROBE_TTL_MASK, bits);
 	nft_add_rule(batch, "pods",
-	    "meta l4proto tcp " TCP_FLAGS " & %u != 0 accept", TH_RST);
+	    "meta l4proto tcp " TCP_FLAGS
+	    " & %u != 0 ct state established goto probe",
+	    TH_RST);
 }
 
 /*
@@ -192,11 +226,13 @@ write_pods(struct nft_batch *batch)
 	nft_add_chain(batch, "exempt");
 	write_exempt(batch);
 	nft_add_rule(batch, "pods", "jump exempt");
-	skip_probes(batch);
+	divert_probes(batch);
 	nft_add_rule(
 	    batch, "pods", "meta l4proto tcp ct state established goto note");
 	nft_add_rule(batch, "pods",
 	    "meta l4proto { udp, sctp } ct state new,established goto note");
+	nft_add_rule(batch, "pods",
+	    "meta l4proto != { tcp, udp, sctp } ct state new,established goto other");
 }
 
 static void
@@ -228,6 +264,8 @@ make_table(void)
 	nft_add_chain(&batch, "note");
 	nft_add_chain(&batch, "full");
 	nft_add_chain(&batch, "lose");
+	nft_add_chain(&batch, "probe");
+	nft_add_chain(&batch, "other");
 	write_pods(&batch);
 	write_hooks(&batch, conf);
 
@@ -238,6 +276,8 @@ make_table(void)
 	    &batch, "lost", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
 	nft_add_set(
 	    &batch, "unnamed", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
+	nft_add_set(&batch, "overflow", "ether_type",
+	    NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
 	nft_add_rule(&batch, "lose",
 	    "update @lost { meta protocol timeout 1m counter }");
 	write_family(&batch, &families[0], subnet_format(range, text));
@@ -248,9 +288,11 @@ make_table(void)
 	nft_add_rule(&batch, "full", "goto lose");
 	nft_add_rule(&batch, "lose",
 	    "update @unnamed { meta protocol timeout 1m counter }");
+	nft_add_rule(&batch, "probe", COUNT_OVERFLOW);
+	nft_add_rule(&batch, "other", COUNT_OVERFLOW);
 	flow_log.made = table_commit(&batch, TABLE_FLOWS);
 	if (flow_log.made)
-		flow_log.lost_total = 0;
+		flow_log.lost_total = flow_log.overflow_total = 0;
 }
 
 /* A new table lacks the unread flows, so a mere suspicion is not enough. */
@@ -306,7 +348,10 @@ report_loser(const struct policy_denied *pair)
 {
 	struct policy_denied counted = *pair;
 
-	counted.packets = flow_log.share;
+	if (!is_unreported(pair))
+		return;
+	counted.packets = flow_log.share + flow_log.remainder;
+	flow_log.remainder = 0;
 	report_if_new(&counted);
 }
 
@@ -338,10 +383,33 @@ report_losses(const char *table, uint64_t lost)
 	if (flow_log.nlosers == 0)
 		return lost;
 	flow_log.share = lost / flow_log.nlosers;
+	flow_log.remainder = lost % flow_log.nlosers;
 	flow_log.part.kind = POLICY_FLOW_LOG_LOST;
 	read_sets(table, "losers", report_loser);
 	send_part();
 	return 0;
+}
+
+/* Returns by how much a counter has risen above *total, and updates that. */
+static uint64_t
+read_counter(const char *table, const char *set, uint64_t *total)
+{
+	const uint64_t before = *total;
+
+	*total = denied_sum_counters(NFPROTO_INET, table, set);
+	/* A counter that has decreased has expired, and began again at 0. */
+	return *total >= before ? *total - before : *total;
+}
+
+/* Sends what only the trail gets. Returns how many such packets were lost. */
+static uint64_t
+report_trail_only(const char *table)
+{
+	flow_log.part.kind = POLICY_FLOW_LOG_TRAIL_ONLY;
+	read_sets(table, "probes", report_if_new);
+	read_sets(table, "others", report_if_new);
+	send_part();
+	return read_counter(table, "overflow", &flow_log.overflow_total);
 }
 
 /*
@@ -356,7 +424,7 @@ flow_log_report(
 {
 	struct policy_flow_log_end end = {0};
 	const char *table = table_name(TABLE_FLOWS);
-	uint64_t lost, newly_lost, now = proc_now();
+	const uint64_t now = proc_now();
 	bool exists;
 
 	flow_log.conf = *conf;
@@ -365,15 +433,14 @@ flow_log_report(
 	exists = read_sets(table, "seen", report_if_new);
 	read_sets(table, "spare", report_if_new);
 	send_part();
+	if (child_settings()->flow_trail)
+		end.lost_trail_only = report_trail_only(table);
 	flow_log.part.kind = POLICY_FLOW_LOG_REFUSED;
 	if (policies != NULL)
 		denied_list(policies, report_if_new);
 	send_part();
-	lost = exists ? denied_sum_counters(NFPROTO_INET, table, "lost") : 0;
-	/* A counter that has decreased has expired, and began again at 0. */
-	newly_lost =
-	    lost >= flow_log.lost_total ? lost - flow_log.lost_total : lost;
-	end.lost = report_losses(table, newly_lost);
+	end.lost = report_losses(
+	    table, read_counter(table, "lost", &flow_log.lost_total));
 	/*
 	 * The table was changed, or its elements have expired unread. The size
 	 * of that loss is unknown, so count one packet.
@@ -384,7 +451,6 @@ flow_log_report(
 		    now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL)))
 		end.lost++;
 	flow_log.interrupted = false;
-	flow_log.lost_total = lost;
 	flow_log.read_at = now;
 	flow_log.has_reported = true;
 	table_keep(TABLE_FLOWS, restore_table);
@@ -416,7 +482,7 @@ void
 flow_log_repeat(void)
 {
 	flow_log.has_reported = false;
-	flow_log.lost_total = 0;
+	flow_log.lost_total = flow_log.overflow_total = 0;
 }
 
 void

@@ -31,7 +31,7 @@ struct line {
 	unsigned to;
 	enum log_level level;
 	char date[32]; /* empty for a line without date and level */
-	char text[LOG_LINE_MAX];
+	char text[]; /* with room for a newline after it */
 };
 
 static struct {
@@ -66,24 +66,26 @@ write_line(struct writer_job *job)
 	    [LOGLEVEL_WARNING] = LOG_WARNING,
 	    [LOGLEVEL_ERROR] = LOG_ERR,
 	};
-	const struct line *line = (struct line *)job;
-	char text[sizeof(line->date) + sizeof(line->text) + 16];
+	struct line *line = (struct line *)job;
+	char text[sizeof(line->date) + LOG_LINE_MAX + 16];
 
-	if (line->to & TO_STDERR) {
-		if (line->date[0] == '\0')
-			snprintf(text, sizeof(text), "%s\n", line->text);
-		else
-			snprintf(text, sizeof(text), "%s %s %s\n", line->date,
-			    log_level_name(line->level), line->text);
-		write_stderr(text);
-	}
-	if (line->to & TO_JOURNAL) {
-		snprintf(text, sizeof(text), "<%d>%s\n",
-		    priorities[line->level], line->text);
-		write_stderr(text);
-	}
 	if (line->to & TO_SYSLOG)
 		syslog(priorities[line->level], "%s", line->text);
+	if ((line->to & (TO_STDERR | TO_JOURNAL)) == 0)
+		return;
+	/* A bare line can be of any length. */
+	if (line->date[0] == '\0') {
+		memcpy(line->text + strlen(line->text), "\n", 2);
+		write_stderr(line->text);
+		return;
+	}
+	if (line->to & TO_JOURNAL)
+		snprintf(text, sizeof(text), "<%d>%s\n",
+		    priorities[line->level], line->text);
+	else
+		snprintf(text, sizeof(text), "%s %s %s\n", line->date,
+		    log_level_name(line->level), line->text);
+	write_stderr(text);
 }
 
 static void
@@ -112,30 +114,40 @@ await_room(void)
 }
 
 static void
-put_line(enum log_level level, const char *text, bool bare)
+format_date(char *date, size_t size)
 {
-	struct line line = {{write_line, free_line}, logging.to, level}, *copy;
 	struct timespec now;
 	struct tm tm;
 	size_t len;
 
 	clock_gettime(CLOCK_REALTIME, &now);
 	gmtime_r(&now.tv_sec, &tm);
-	len = strftime(line.date, sizeof(line.date), "%Y-%m-%dT%H:%M:%S", &tm);
-	snprintf(line.date + len, sizeof(line.date) - len, ".%03ldZ",
-	    now.tv_nsec / 1000000);
-	if (bare)
-		line.date[0] = '\0';
-	strlcpy(line.text, text, sizeof(line.text));
+	len = strftime(date, size, "%Y-%m-%dT%H:%M:%S", &tm);
+	snprintf(date + len, size - len, ".%03ldZ", now.tv_nsec / 1000000);
+}
+
+/* Returns false if there is no memory. */
+static bool
+put_line(enum log_level level, const char *text, bool bare)
+{
+	const size_t size = strlen(text) + 2;
+	struct line *line = malloc(sizeof(*line) + size);
+
+	if (line == NULL)
+		return false;
+	*line = (struct line){{write_line, free_line}, logging.to, level};
+	if (!bare)
+		format_date(line->date, sizeof(line->date));
+	strlcpy(line->text, text, size);
 	if (logging.writer == NULL) {
-		write_line(&line.job);
-	} else if ((copy = malloc(sizeof(*copy))) != NULL) {
-		*copy = line;
-		logging.queued++;
-		writer_add(logging.writer, &copy->job);
-		writer_wait(logging.writer, WAIT_MS);
-	} else
-		logging.dropped++;
+		write_line(&line->job);
+		free(line);
+		return true;
+	}
+	logging.queued++;
+	writer_add(logging.writer, &line->job);
+	writer_wait(logging.writer, WAIT_MS);
+	return true;
 }
 
 static void
@@ -152,19 +164,23 @@ report_dropped(void)
 	put_line(LOGLEVEL_WARNING, text, false);
 }
 
-static void
+/* Returns false if the line was dropped. */
+static bool
 put_or_drop(enum log_level level, const char *text, bool bare)
 {
 	const int error = errno;
+	bool taken = false;
 
 	pthread_mutex_lock(&lock);
 	if (await_room()) {
 		report_dropped();
-		put_line(level, text, bare);
-	} else
+		taken = put_line(level, text, bare);
+	}
+	if (!taken)
 		logging.dropped++;
 	pthread_mutex_unlock(&lock);
 	errno = error;
+	return taken;
 }
 
 static void
@@ -173,10 +189,10 @@ take_line(void *arg, enum log_level level, const char *text)
 	put_or_drop(level, text, false);
 }
 
-void
+bool
 logging_write_bare(const char *text)
 {
-	put_or_drop(LOGLEVEL_INFO, text, true);
+	return put_or_drop(LOGLEVEL_INFO, text, true);
 }
 
 void

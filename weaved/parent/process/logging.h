@@ -24,8 +24,11 @@ void logging_to_both(void);
  * nobody reads standard error any more.
  */
 void logging_to_syslog(void);
-/* Writes a line without date, level and origin, whatever the log level is. */
-void logging_write_bare(const char *text);
+/*
+ * Writes a line of any length without date, level and origin, whatever the log
+ * level is. Returns false if the line was dropped.
+ */
+bool logging_write_bare(const char *text);
 /* Starts the log's thread (writer.h). Returns false with errno. */
 bool logging_start(void);
 /* Call this only after logging_start(). */

@@ -58,6 +58,8 @@ const struct file_entry file_list[STATE_FILES] = {
     [STATE_FILE_ADDRBOOK] = {"address-book", PROC_ENGINE, DISK_RECORDS,
 	.wanted = is_plain_host},
     [STATE_FILE_FLOWS] = {"flows", PROC_KUBE, DISK_RECORDS, FILE_APPENDS},
+    [STATE_FILE_RECENT] = {"recent-flows", PROC_KUBE, DISK_RECORDS,
+	FILE_APPENDS},
     [STATE_FILE_ANSWERS] = {"dns-answers", PROC_KUBE, DISK_RECORDS,
 	FILE_APPENDS},
     [STATE_FILE_DENIALS] = {"refusals", PROC_KUBE, DISK_RECORDS, FILE_APPENDS},

@@ -23,13 +23,20 @@ end_poll(void)
 	    (struct policy_flow_log_end){.recording = 1});
 }
 
+static void
+give_files(const char *recent)
+{
+	give_file(STATE_FILE_FLOWS, "");
+	give_file(STATE_FILE_RECENT, recent);
+}
+
 /* Leaves the recorder idle, but for its first save. */
 static void
 begin(void)
 {
 	settings.flows = true;
 	start_kube(true);
-	give_file(STATE_FILE_FLOWS, "");
+	give_files("");
 	netcfg_is_ready();
 	list_cluster("");
 	end_poll();
@@ -55,7 +62,7 @@ TEST(nothing_is_recorded_without_policies)
 {
 	settings.flows = true;
 	start_kube(false);
-	give_file(STATE_FILE_FLOWS, "");
+	give_files("");
 	CHECK_HAS(list(1), "no flows are recorded");
 }
 
@@ -63,7 +70,7 @@ TEST(polling_waits_for_the_pods)
 {
 	settings.flows = true;
 	start_kube(true);
-	give_file(STATE_FILE_FLOWS, "");
+	give_files("");
 	netcfg_is_ready();
 	CHECK_HAS(list(1), "still reading");
 	ATF_CHECK_EQ(0, netcfg.got[POLICY_FLOW_LOG_REQUEST].count);
@@ -89,13 +96,16 @@ TEST(file_is_replaced_after_a_failed_save)
 	ATF_CHECK_EQ(0, parent.got[IMSG_FILE_APPEND].count);
 }
 
-TEST(switching_off_empties_the_file_and_stops_netcfg)
+TEST(switching_off_empties_the_files_and_stops_netcfg)
 {
 	begin();
 	confirm_save(STATE_FILE_FLOWS, 0);
+	confirm_save(STATE_FILE_RECENT, 0);
+	advance(0);
+	confirm_save(STATE_FILE_FLOWS, 0);
 	settings.flows = false;
 	configure();
-	ATF_CHECK_EQ(1, saves_after(TICK_MS));
+	ATF_CHECK_EQ(2, saves_after(TICK_MS));
 	ATF_CHECK_EQ(0, parent.got[IMSG_FILE_PART].count);
 	ATF_CHECK_EQ(1, netcfg.got[POLICY_FLOW_LOG_STOP].count);
 }
@@ -158,4 +168,47 @@ TEST(parts_of_a_file_must_come_in_order_from_one_client)
 	for (; at + PART <= CTL_FLOWS_FILE_MAX; at += PART)
 		CHECK_TEXT("", upload(9, at));
 	CHECK_HAS(upload(9, at), "larger than 1 MiB");
+}
+
+static uint64_t left_out;
+
+static void
+add_left_out(const struct imsg *imsg)
+{
+	if (imsg->hdr.type == IMSG_TRAIL)
+		left_out += imsg->hdr.id;
+}
+
+/* Begins with a trail, whose last daemon has polled at this time. */
+static void
+begin_after(int seconds, int unreported)
+{
+	char recent[128];
+
+	booted = 1800000000;
+	snprintf(recent, sizeof(recent),
+	    "{\"Read\":%lld,\"LeftOut\":%d,\"Waiting\":[]}\n",
+	    (long long)time(NULL) - seconds, unreported);
+	settings.flows = settings.flow_trail = true;
+	start_kube(true);
+	parent.on_message = add_left_out;
+	give_files(recent);
+	netcfg_is_ready();
+	list_cluster("");
+	end_poll();
+}
+
+TEST(long_absence_is_a_gap_in_the_trail)
+{
+	begin_after(70, 0);
+	ATF_CHECK_EQ(1, left_out);
+}
+
+TEST(losses_of_the_last_daemon_and_of_the_log_are_reported)
+{
+	begin_after(20, 5);
+	ATF_CHECK_EQ(5, left_out);
+	PLAY(&parent, IMSG_TRAIL_LOST, 0, (uint32_t){7});
+	advance(TICK_MS);
+	ATF_CHECK_EQ(12, left_out);
 }

@@ -9,7 +9,7 @@ static json_t *lines;
 static bool congested;
 
 static bool
-take_lines(const char *data, size_t len)
+take_lines(const char *data, size_t len, uint32_t weight)
 {
 	for (const char *end; !congested && len > 0;
 	    len -= (size_t)(end + 1 - data), data = end + 1) {
@@ -46,7 +46,7 @@ logged(const char *members)
 	const char *key;
 	size_t i, n = 0;
 
-	trail_flush(flows->trail);
+	trail_flush(flows->trail, NOW);
 	json_array_foreach(lines, i, line) {
 		bool matches = true;
 
@@ -125,7 +125,9 @@ TEST(datagram_that_another_node_refuses_is_not_logged_as_allowed)
 	    parsed("{'metadata': {'namespace': 'y', 'name': 'far'}, 'spec': "
 		   "{'nodeName': 'there'}, 'status': {'podIP': '10.32.0.9'}}"));
 	put(&policies_watch, parsed(POLICY("y", "{'podSelector': {}}")));
-	flows_resolve(flows, &datagram, true, NOW);
+	/* Nor does it use up the client's lines. */
+	for (int i = 0; i <= TRAIL_WORKLOAD_BURST; i++)
+		flows_resolve(flows, &datagram, true, NOW);
 	ATF_CHECK_EQ(0, logged("{}"));
 	put(&policies_watch,
 	    parsed(POLICY("y", "{'podSelector': {}, 'ingress': [{}]}")));
@@ -154,7 +156,7 @@ left_out(void)
 	json_t *line;
 	size_t i;
 
-	trail_tick(flows->trail, NOW);
+	trail_flush(flows->trail, NOW);
 	json_array_foreach(lines, i, line)
 		sum += json_integer_value(json_object_get(line, "LeftOut"));
 	return sum;
@@ -167,7 +169,7 @@ TEST(scan_is_bounded_and_counted_and_hides_no_other_workload)
 		remember(ADDR(1), ADDR(2), port, false, NOW);
 	remember(ADDR(2), ADDR(1), 80, true, NOW);
 	ATF_CHECK_EQ(1, logged("{'Client': 'x/db'}"));
-	ATF_CHECK(logged("{'Client': 'x/web'}") <= TRAIL_WORKLOAD_BURST + 1);
+	ATF_CHECK_EQ(TRAIL_WORKLOAD_BURST, logged("{'Client': 'x/web'}"));
 	ATF_CHECK_EQ(5000, left_out() + (int)logged("{'Client': 'x/web'}"));
 	ATF_CHECK_EQ(1, logged("{'Workload': 'x/web'}"));
 	end_trail();
@@ -184,7 +186,7 @@ TEST(many_workloads_together_are_bounded_too)
 		for (unsigned port = 1; port <= 100; port++)
 			remember(ADDR(n), ADDR(2), port, true, NOW);
 	}
-	ATF_CHECK(logged("{'Server': 'x/db'}") <= TRAIL_BURST + 1);
+	ATF_CHECK_EQ(TRAIL_BURST, logged("{'Server': 'x/db'}"));
 	ATF_CHECK_EQ(3000, left_out() + (int)logged("{'Server': 'x/db'}"));
 	end_trail();
 }
@@ -194,9 +196,47 @@ TEST(lines_that_the_parent_cannot_take_are_counted)
 	begin_trail();
 	congested = true;
 	remember(ADDR(1), ADDR(2), 80, true, NOW);
+	trail_lose(flows->trail, 70, "x/web");
 	ATF_CHECK_EQ(0, logged("{}"));
+	ATF_CHECK_EQ(71, trail_unreported(flows->trail));
 	congested = false;
-	ATF_CHECK_EQ(1, left_out());
+	ATF_CHECK_EQ(71, left_out());
+	end_trail();
+}
+
+TEST(missing_line_counts_once_and_a_lasting_flow_gets_it_later)
+{
+	const unsigned last = TRAIL_WORKLOAD_BURST + 100;
+
+	begin_trail();
+	for (int64_t at = NOW; at <= NOW + 1; at++)
+		for (unsigned port = 1; port <= last; port++)
+			remember(ADDR(1), ADDR(2), port, false, at);
+	ATF_CHECK_EQ(100, left_out());
+	ATF_CHECK_EQ(TRAIL_WORKLOAD_BURST, logged("{'Client': 'x/web'}"));
+	for (int64_t at = NOW + 10; at <= NOW + 30; at += 10)
+		for (unsigned port = 1; port <= last; port++)
+			remember(ADDR(1), ADDR(2), port, false, at);
+	ATF_CHECK_EQ(100, left_out());
+	ATF_CHECK_EQ(last, logged("{'Client': 'x/web'}"));
+	end_trail();
+}
+
+TEST(probes_and_other_protocols_are_in_the_trail_but_not_in_the_record)
+{
+	static const uint8_t protocols[] = {
+	    IPPROTO_TCP, IPPROTO_ICMP, IPPROTO_GRE};
+
+	begin_trail();
+	for (size_t i = 0; i < NROWS(protocols); i++)
+		flows_resolve_trail_only(flows,
+		    &(struct policy_denied){
+			IPADDR4(ADDR(1)), IPADDR4(ADDR(2)), 0, 9, protocols[i]},
+		    NOW);
+	ATF_CHECK_EQ(1, logged("{'Protocol': 'tcp', 'Port': 9}"));
+	ATF_CHECK_EQ(1, logged("{'Protocol': 'icmp', 'Port': null}"));
+	ATF_CHECK_EQ(1, logged("{'Protocol': '47', 'Client': 'x/web'}"));
+	ATF_CHECK_EQ(0, flows->n);
 	end_trail();
 }
 
