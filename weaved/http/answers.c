@@ -5,7 +5,8 @@
  *  2. answers_ask_next() asks for the view's rows when the pipe is idle, and
  *     sets state.asked.
  *  3. control_row() collects the rows in state.report.
- *  4. control_done() prints the page, or an error.
+ *  4. control_done() prints the page, or an error. If the page shows refusals,
+ *     it first asks for these, which repeats step 3.
  *  5. answers_complete() caches that text, sends it to the view's waiters,
  *     clears state.asked, and goes on at step 2.
  *
@@ -61,6 +62,7 @@ static struct {
 	size_t asked;
 	struct report report;
 	const char *row_error; /* why report_add() refused a row, or NULL */
+	bool asked_denials; /* the present request is CTL_DENIED */
 } state;
 
 static void control_ready(void);
@@ -130,6 +132,13 @@ control_row(uint32_t type, const void *row, size_t len)
 static void
 control_done(const char *error)
 {
+	/* The page itself says that the refusals are unknown. */
+	if (state.asked_denials) {
+		if (error != NULL)
+			state.report.rows[CTL_DENIED_PERIOD].count = 0;
+		answers_print(state.asked);
+		return;
+	}
 	if (error != NULL && report_fault(&state.report) != NULL)
 		error = report_fault(&state.report);
 	if (error == NULL)
@@ -138,7 +147,12 @@ control_done(const char *error)
 		error = "weaved did not send its status";
 	if (error != NULL)
 		answers_fail(state.asked, error);
-	else
+	else if (views[state.asked].denials &&
+	    state.report.rows[CTL_NETPOL].count > 0 &&
+	    report_fault(&state.report) == NULL) {
+		state.asked_denials = true;
+		ctlpipe_query(CTL_DENIED, NULL, 0);
+	} else
 		answers_print(state.asked);
 }
 
@@ -168,6 +182,7 @@ answers_complete(
 	answer->until = proc_now() + views[i].cache_ms;
 	report_free(&state.report);
 	state.row_error = NULL;
+	state.asked_denials = false;
 	state.asked = VIEWS;
 	answers_serve(i);
 	answers_ask_next();

@@ -1,7 +1,8 @@
 /*
  * The http process serves metrics, status and health probes to programs that
  * cannot use the control socket. It is given listening sockets, and a pipe to
- * the control process, on which it can only ask for status. It changes nothing.
+ * the control process, on which it can only ask for the status and for refused
+ * connections. It changes nothing.
  *
  * Each connection serves one request, and holds one slot of its endpoint:
  *

@@ -7,6 +7,7 @@
  * hosts without a direct connection. A "group" is the consecutive gaps of one
  * host that have the same relay.
  */
+#include <jansson.h>
 #include <math.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include "common/output/map.h"
 #include "common/output/mesh.h"
 #include "common/output/paths.h"
+#include "common/output/policy.h"
 #include "common/output/text.h"
 #include "weaved/http/advice.h"
 #include "weaved/http/page.h"
@@ -24,6 +26,7 @@
 #define GROUPS_MAX 100 /* maximum rows in the table "Not connected directly" */
 #define NAMES_MAX 12 /* maximum number of hosts listed in one table row */
 #define FAILED_MAX 100 /* maximum rows in the table of failed connections */
+#define REFUSALS_MAX 20 /* the same for the table of refusals */
 
 /*
  * The picture has this host in the middle and the others on a circle. The
@@ -89,6 +92,7 @@ static const char style[] =
     "svg text{fill:var(--text);stroke:var(--back);stroke-width:6px;"
     "paint-order:stroke}"
     "svg .more{fill:var(--faint);font-size:80%}"
+    "svg .theirs{stroke:var(--line);stroke-width:2}"
     "svg .by{stroke:var(--relayed);stroke-width:4;stroke-dasharray:12 8}"
     "svg .direct circle{fill:var(--direct)}"
     "svg .self circle{fill:var(--text)}"
@@ -106,7 +110,9 @@ static const char style[] =
     "tr:has(+.why) td{border:0}.why td{padding-top:0;color:var(--faint)}"
     "tr:target{background:var(--mark)}"
     "a{color:var(--direct)}"
+    "nav{margin-top:1.5rem}"
     "nav a{display:inline-block;padding:.3rem .8rem .3rem 0}"
+    ".faint{color:var(--faint)}"
     "@media(max-width:40rem){svg text{font-size:32px}"
     "svg.many text{display:none}table{font-size:.8rem}"
     "th,td{padding-right:.3rem}th{white-space:normal}"
@@ -286,6 +292,26 @@ draw_group(FILE *out, const struct map *map, const struct point *points,
 		    out, map, points[gap->relay], points[map->gaps[i].other]);
 }
 
+/*
+ * Draws thin lines between the other hosts of a small mesh in which all are
+ * connected, because the picture would otherwise suggest a star.
+ */
+static void
+draw_full_mesh(FILE *out, const struct map *map, const struct point *points)
+{
+	if (!has_few_hosts(map) || map->missing > 0)
+		return;
+	fputs("<path class=\"theirs\" d=\"", out);
+	for (size_t i = 0; i < map->count; i++)
+		for (size_t j = 0; j < i; j++)
+			if (map->hosts[i].reach == MAP_DIRECT &&
+			    map->hosts[j].reach == MAP_DIRECT)
+				fprintf(out, "M%.0f %.0fL%.0f %.0f",
+				    points[i].x, points[i].y, points[j].x,
+				    points[j].y);
+	fputs("\"/>\n", out);
+}
+
 /* Draws a line to each directly connected host, and arcs for relayed paths. */
 static void
 draw_lines(FILE *out, const struct map *map, const struct point *points)
@@ -463,6 +489,7 @@ draw_map(FILE *out, const struct map *map)
 	    "aria-label=\"The hosts and their connections, as in the "
 	    "tables\">\n",
 	    above_centre, height, many ? " class=\"many\"" : "");
+	draw_full_mesh(out, map, points);
 	draw_lines(out, map, points);
 	for (size_t r = 0; r < REACHES; r++)
 		for (size_t i = 0; i < map->count; i++)
@@ -595,16 +622,73 @@ list_failed(FILE *out, const struct report *report)
 		fprintf(out, "<p>and %zu more\n", n - FAILED_MAX);
 }
 
+static void
+list_refusal(FILE *out, json_t *refusal)
+{
+	const char *client, *server, *protocol;
+	int port, ago, egress, ingress;
+	char age[TEXT_AGE_MAX];
+	json_int_t packets;
+
+	if (json_unpack(refusal, "{s:s, s:s, s:i, s:s, s:I, s:i, s:b, s:b}",
+		"Client", &client, "Server", &server, "Port", &port, "Protocol",
+		&protocol, "Packets", &packets, "SecondsAgo", &ago,
+		"RefusedByEgress", &egress, "RefusedByIngress", &ingress) == -1)
+		return;
+	fputs("<tr><td>", out);
+	put_escaped(out, client);
+	fputs("<td>", out);
+	put_escaped(out, server);
+	fprintf(out,
+	    "<td class=\"number\">%d/%s<td>%s<td class=\"number\">%lld"
+	    "<td class=\"number\">%s ago\n",
+	    port, protocol, egress ? (ingress ? "both" : "client") : "server",
+	    packets, text_age((uint32_t)ago, age));
+}
+
+/* Names no policies, because the page has no authentication. */
+static void
+list_refusals(FILE *out, const struct report *report)
+{
+	const size_t n = report->rows[CTL_DENIAL].count;
+	json_t *refusals;
+
+	if (report->rows[CTL_NETPOL].count == 0)
+		return;
+	fputs("<h2>Recent refusals on this node</h2>\n", out);
+	if (report->rows[CTL_DENIED_PERIOD].count == 0) {
+		fputs("<p>Unknown at the moment.\n", out);
+		return;
+	}
+	if (n == 0) {
+		fputs("<p>None are recorded.\n", out);
+		return;
+	}
+	fputs("<table id=\"refusals\"><tr><th>Client<th>Server<th>Port"
+	      "<th>Refused at<th>Packets<th>Last\n",
+	    out);
+	refusals = output_denials_json(report);
+	for (size_t i = 0; i < n && i < REFUSALS_MAX; i++)
+		list_refusal(out, json_array_get(refusals, i));
+	json_decref(refusals);
+	fputs("</table>\n<p class=\"faint\">", out);
+	if (n > REFUSALS_MAX)
+		fprintf(out, "And %zu older ones. ", n - REFUSALS_MAX);
+	fputs("<code>kubectl weave policy denied</code> has all nodes, and "
+	      "names the policies.\n",
+	    out);
+}
+
 /* Prints relative links to all pages except this one, "/". */
 static void
 list_pages(FILE *out)
 {
-	fputs("<nav><h2>More</h2>\n", out);
+	fputs("<nav><details><summary>As text or JSON</summary>\n", out);
 	for (size_t i = 0; i < VIEWS; i++)
 		if (views[i].path[1] != '\0')
 			fprintf(out, "<a href=\"%s\">%s</a>\n",
 			    views[i].path + 1, views[i].path);
-	fputs("</nav>\n", out);
+	fputs("</details></nav>\n", out);
 }
 
 static void
@@ -684,6 +768,72 @@ put_encryption(FILE *out, const struct report *report)
 	fputc('\n', out);
 }
 
+static void
+put_scope(FILE *out, const struct report *report)
+{
+	static const char *const meanings[] = {
+	    [SCOPE_POD_TO_POD] = "only traffic between pods is encrypted",
+	    [SCOPE_POD_TO_NODE] =
+		"pods' traffic to pods and to other nodes is encrypted",
+	    [SCOPE_NODE_TO_NODE] =
+		"the traffic of pods and of the nodes themselves is encrypted"};
+	const struct ctl_scope *row = report->rows[CTL_SCOPE].data;
+
+	if (row == NULL || !report->status.encryption ||
+	    row->in_force > SCOPE_NODE_TO_NODE)
+		return;
+	fprintf(out, "<p id=\"scope\">Scope: %s; %s",
+	    ctl_scope_name(row->in_force), meanings[row->in_force]);
+	if (row->in_force != SCOPE_POD_TO_POD)
+		fprintf(out,
+		    ", with %u of %u other nodes, except at exempt ports",
+		    row->covered, row->nodes);
+	if (row->in_force != row->setting)
+		fprintf(out, "; <strong>%s is not in force</strong>",
+		    ctl_scope_name(row->setting));
+	fputc('\n', out);
+}
+
+static void
+put_policies(FILE *out, const struct report *report)
+{
+	const struct ctl_netpol *row = report->rows[CTL_NETPOL].data;
+	const struct ctl_tiers *tiers = report->rows[CTL_TIERS].data;
+	char sentence[OUTPUT_POLICIES_MAX];
+
+	if (report->rows[CTL_SCOPE].count == 0)
+		return;
+	fputs("<p id=\"policies\">Network policies: ", out);
+	put_escaped(out, output_policies_sentence(row, sentence));
+	if (row != NULL && row->state != CTL_NETPOL_READING) {
+		fprintf(out, "; %u in namespaces", row->policies);
+		if (tiers != NULL)
+			fprintf(out, " and %u for the cluster",
+			    tiers->admin + tiers->baseline);
+		fprintf(out, "; isolated pods on this node: %u", row->isolated);
+	}
+	fputc('\n', out);
+}
+
+/* In a cluster, the reader has kubectl, but no weavectl. */
+static void
+put_origin(FILE *out, const struct report *report)
+{
+	char when[TEXT_TIME_MAX];
+
+	fputs("<p class=\"faint\">weaved ", out);
+	put_escaped(out, report->status.version);
+	fprintf(out, ", %s", text_time_utc(report->now, when));
+	if (report->rows[CTL_SCOPE].count > 0) {
+		fputs(
+		    ". Run weavectl's commands as <code>kubectl weave --node ",
+		    out);
+		put_escaped(out, report->status.nickname);
+		fputs("</code> COMMAND.", out);
+	}
+	fputc('\n', out);
+}
+
 int
 page_print(const struct report *report, FILE *out)
 {
@@ -707,6 +857,7 @@ page_print(const struct report *report, FILE *out)
 	    style);
 	put_escaped(out, report->status.nickname);
 	fputs("</h1>\n", out);
+	put_origin(out, report);
 	if (findings_summary(report, true, put_finding, out) == 0)
 		fprintf(out, "<p class=\"ok\"><strong>ok:</strong> %s\n",
 		    findings_ok_text(report, ok));
@@ -714,6 +865,8 @@ page_print(const struct report *report, FILE *out)
 	fputs("<p>", out);
 	output_mesh_head(map, out);
 	put_encryption(out, report);
+	put_scope(out, report);
+	put_policies(out, report);
 	fputs("<main><div>\n", out);
 	draw_map(out, map);
 	fputs("</div><div>\n", out);
@@ -721,6 +874,7 @@ page_print(const struct report *report, FILE *out)
 	list_hosts(out, map);
 	list_failed(out, report);
 	fputs("</div></main>\n", out);
+	list_refusals(out, report);
 	list_pages(out);
 	fputs("</body></html>\n", out);
 	map_free(map);

@@ -38,7 +38,7 @@ static int print_readyz(const struct report *, FILE *);
 /* path, parts, cache_ms, metrics, content_type, and how to print the page */
 const struct view views[VIEWS] = {
     {"/", MAP_PARTS, CACHE_MS, false, HTML, .print = page_print,
-	.refresh = "10"},
+	.refresh = "10", .denials = true},
     {"/metrics",
 	READY_PARTS | FINDINGS_PARTS | CTL_SHOW_COUNTERS | CTL_SHOW_SECURITY,
 	CACHE_MS, true, "text/plain; version=0.0.4; charset=utf-8",

@@ -31,6 +31,7 @@ struct view {
 	int (*print)(const struct report *report, FILE *out);
 	/* seconds until browsers load the page again, as text, or NULL */
 	const char *refresh;
+	bool denials; /* the page also needs the answer to CTL_DENIED */
 };
 
 #define VIEWS 13

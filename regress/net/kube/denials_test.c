@@ -7,12 +7,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/clients/web.h"
 #include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/tenants.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define SCAN 5000 /* packets */
+#define PAGE "127.0.0.1:6789"
 
 static struct kubeapi *api;
 static struct host *node;
@@ -27,6 +29,7 @@ begin(void)
 	node = tenants_node(api, net);
 	host_option(node, "flows", "yes");
 	host_option(node, "flow-trail", "yes");
+	host_option(node, "status", PAGE);
 	host_start(node);
 	tenants_pod(api, scanner = net_pod(node, 1376), "evil", "scanner");
 	tenants_pod(api, target = net_pod(node, 1376), "bank", "target");
@@ -153,6 +156,24 @@ TEST(compliance_lists_the_namespaces_without_default_deny)
 	    says(node, "config compliance", "for ingress:\n  evil\n  shop\n"));
 	ATF_CHECK(
 	    says(node, "config compliance", "for egress:\n  bank\n  evil\n"));
+}
+
+TEST(page_shows_scope_policies_and_refusals_but_names_no_policy)
+{
+	const char *page;
+
+	begin();
+	tenants_put(api, "networkpolicies",
+	    "{'metadata':{'namespace':'shop','name':'secret'},'spec':{'podSelector':{}}}");
+	NET_WAIT(says(node, "policy", "Policies: 3,"));
+	send_to(web, db, 1, 0);
+	NET_WAIT(
+	    strstr(page = web_get(node, PAGE, "/")->body,
+		"<td>shop/web<td>shop/db<td class=\"number\">1/udp<td>server") !=
+	    NULL);
+	ATF_CHECK(strstr(page, "Scope: pod-to-pod") != NULL);
+	ATF_CHECK(strstr(page, "policies: in force; 3 in namespaces") != NULL);
+	ATF_CHECK(strstr(page, "secret") == NULL);
 }
 
 static void

@@ -241,6 +241,7 @@ star(struct report *report, size_t hosts, size_t hub)
 {
 	const struct ctl_status status = {.peer_id = SAMPLE_NAME(1),
 	    .nickname = "host1",
+	    .version = "0.11.0",
 	    .encryption = 1,
 	    .tap = "tap",
 	    .connections = {hub == 1 ? (uint32_t)hosts - 1 : 1}};

@@ -174,7 +174,8 @@ process_permissions(enum clients_who who, const uint32_t *allowed, size_t n)
 		else if (type == CTL_GUARD)
 			peer_send(&peer, type, 1, &(struct ctl_guard_ask){0},
 			    sizeof(struct ctl_guard_ask));
-		else if (type == CTL_RELOAD || type == CTL_RESET)
+		else if (type == CTL_RELOAD || type == CTL_RESET ||
+		    type == CTL_DENIED)
 			peer_send(&peer, type, 1, NULL, 0);
 		else
 			peer_send(&peer, type, 1, &target, sizeof(target));
@@ -190,9 +191,9 @@ process_permissions(enum clients_who who, const uint32_t *allowed, size_t n)
 
 TEST(http_process_may_only_read)
 {
-	static const uint32_t allowed[] = {CTL_SHOW};
+	static const uint32_t allowed[] = {CTL_SHOW, CTL_DENIED};
 
-	process_permissions(CLIENTS_HTTP, allowed, 1);
+	process_permissions(CLIENTS_HTTP, allowed, NROWS(allowed));
 }
 
 TEST(kube_process_has_only_its_requests)
