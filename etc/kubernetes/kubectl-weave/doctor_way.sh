@@ -94,13 +94,25 @@ try_host_port() {
 	    doctor "$client_address" "$server_at_tcp"
 }
 
+# Succeeds if a policy isolates the client for ingress.
+client_is_closed() {
+	on_node "$client_node" empty policy explain "$server" "$client" &&
+	    holds '.Server | .IsolatedBy[0] // .ClusterRules[0] | . != null' "$work/said"
+}
+
+# An isolated pod would refuse a node's probes, which tells nothing, and is logged.
+# So for such a pod, the path to its node is examined.
 follow_to_pod() {
 	judge_ingress || return
+	server_is_closed=$(jq -s 'last.Isolated == true' "$work/lines")
 	if ! $server_attached && [ -n "$tcp" ]; then
 		try_host_port || return
 	fi
-	if [ "$client_node" != "$server_node" ] && ! $in_clear; then
-		probe_server && doctor_on "$server_node" "$client_address"
+	[ "$client_node" != "$server_node" ] && ! $in_clear || return 0
+	if $server_is_closed; then
+		on_node "$client_node" 'path_to_node($error)' doctor "$server_node"
+	else
+		probe_server && { client_is_closed || doctor_on "$server_node" "$client_address"; }
 	fi
 }
 
