@@ -174,7 +174,12 @@ struct ctl_denial_count {
 	char namespace[64];
 };
 
-/* Namespaces without default deny. Each direction has at least one row. */
+/*
+ * Namespaces without default deny. In CTL_OPEN_PORTS, those that have default
+ * deny but open ports to everybody, as "NAME=PORTS=PORTS": first the ports of
+ * all pods, then those of some, such as "53/udp,80-89/tcp". Each type has at
+ * least one row for each direction.
+ */
 struct ctl_open_namespaces {
 	uint32_t ingress; /* 0 for egress */
 	char names[4092]; /* each is followed by a blank */

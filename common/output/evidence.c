@@ -155,9 +155,12 @@ evidence_unencrypted(const struct report *report)
 }
 
 static void
-add_problem(json_t *list, const char *subject, const char *text)
+add_problem(
+    json_t *list, enum cause number, const char *subject, const char *text)
 {
-	json_array_append_new(list, json_sprintf("%s%s", subject, text));
+	json_array_append_new(list,
+	    json_pack(
+		"{s:i, s:s+}", "Number", (int)number, "Text", subject, text));
 }
 
 static void
@@ -165,7 +168,7 @@ add_warning(void *list, const struct finding *finding)
 {
 	char line[TEXT_CLEAN_MAX];
 
-	add_problem(list, "", findings_line(finding, line));
+	add_problem(list, finding->number, "", findings_line(finding, line));
 }
 
 static void
@@ -178,16 +181,25 @@ add_encryption_problems(json_t *list, const struct report *report)
 	size_t i;
 
 	add_mesh(traffic, report);
-	json_array_foreach(traffic, i, item)
-		add_problem(list, "not encrypted: ",
+	json_array_foreach(traffic, i, item) {
+		const char *kind =
+		    json_string_value(json_object_get(item, "Kind"));
+
+		add_problem(list,
+		    strcmp(kind, "relayed") == 0 ? CAUSE_RELAYS_READ
+						 : CAUSE_PEER_UNENCRYPTED,
+		    "not encrypted: ",
 		    json_string_value(json_object_get(item, "Text")));
+	}
 	json_decref(traffic);
 	if (scope != NULL && scope->nodes > 0 &&
 	    scope->in_force != scope->setting)
-		add_problem(list, ctl_scope_name(scope->setting),
+		add_problem(list, CAUSE_SCOPE_NOT_IN_FORCE,
+		    ctl_scope_name(scope->setting),
 		    " encryption is not in force");
 	if (weak != NULL && cause_is_note((enum cause)weak->cause))
-		add_problem(list, "", text_clean(weak->text, clean));
+		add_problem(list, (enum cause)weak->cause, "",
+		    text_clean(weak->text, clean));
 }
 
 json_t *
@@ -202,15 +214,30 @@ evidence_problems(const struct report *report)
 	if (report->status.encryption)
 		add_encryption_problems(list, report);
 	else
-		add_problem(list, "", "encryption is off");
-	if (guard == NULL || !guard->on)
 		add_problem(
-		    list, "the guard is ", output_guard_sentence(report, text));
+		    list, CAUSE_NODE_UNENCRYPTED, "", "encryption is off");
+	if (guard == NULL || !guard->on)
+		add_problem(list, CAUSE_NODE_UNGUARDED, "the guard is ",
+		    output_guard_sentence(report, text));
 	if (in_cluster && policies == NULL)
-		add_problem(list, "network policies are ",
+		add_problem(list, CAUSE_POLICIES_OFF, "network policies are ",
 		    output_policies_sentence(policies, text));
 	/* These include a guard and policies that are on, but not in force. */
 	findings_summary(report, true, add_warning, list);
+	return list;
+}
+
+/* Returns the words between separators, but no empty ones. Changes "text". */
+static json_t *
+split(char *text, const char *separators)
+{
+	char clean[TEXT_CLEAN_MAX], *word;
+	json_t *list = json_array();
+
+	while ((word = strsep(&text, separators)) != NULL)
+		if (*word != '\0')
+			json_array_append_new(
+			    list, json_string(text_clean(word, clean)));
 	return list;
 }
 
@@ -218,20 +245,47 @@ json_t *
 evidence_open_namespaces(const struct report *report)
 {
 	const struct ctl_open_namespaces *row;
-	char names[sizeof(row->names)], clean[TEXT_CLEAN_MAX], *rest, *name;
-	json_t *lists;
+	char names[sizeof(row->names)];
+	json_t *lists, *words;
 
 	if (report->rows[CTL_OPEN_NAMESPACES].count == 0)
 		return NULL;
 	lists = json_pack("{s:[], s:[]}", "Ingress", "Egress");
 	REPORT_FOREACH(row, report, CTL_OPEN_NAMESPACES) {
-		rest = memcpy(names, row->names, sizeof(names));
-		while ((name = strsep(&rest, " ")) != NULL)
-			if (*name != '\0')
-				json_array_append_new(
-				    json_object_get(lists,
-					row->ingress ? "Ingress" : "Egress"),
-				    json_string(text_clean(name, clean)));
+		words = split(memcpy(names, row->names, sizeof(names)), " ");
+		json_array_extend(
+		    json_object_get(lists, row->ingress ? "Ingress" : "Egress"),
+		    words);
+		json_decref(words);
 	}
 	return lists;
+}
+
+json_t *
+evidence_open_ports(const struct report *report)
+{
+	const struct ctl_open_namespaces *row;
+	char words[sizeof(row->names)], clean[TEXT_CLEAN_MAX], *rest, *word;
+	json_t *list;
+
+	if (report->rows[CTL_OPEN_PORTS].count == 0)
+		return NULL;
+	list = json_array();
+	REPORT_FOREACH(row, report, CTL_OPEN_PORTS) {
+		rest = memcpy(words, row->names, sizeof(words));
+		while ((word = strsep(&rest, " ")) != NULL && *word != '\0') {
+			const char *name = strsep(&word, "=");
+			char *of_all = strsep(&word, "=");
+
+			/* clang-format off */
+			json_array_append_new(list,
+			    json_pack("{s:s, s:s, s:o, s:o}",
+				"Namespace", text_clean(name, clean),
+				"Direction", row->ingress ? "ingress" : "egress",
+				"AllPods", split(of_all, ","),
+				"SomePods", split(word, ",")));
+			/* clang-format on */
+		}
+	}
+	return list;
 }

@@ -14,10 +14,15 @@
 
 /* Returns all traffic of this host that weaved does not encrypt: Kind, Text. */
 json_t *evidence_unencrypted(const struct report *report);
-/* Returns sentences about what protects less than it should. */
+/* Returns what protects less than it should: Number, Text. */
 json_t *evidence_problems(const struct report *report);
 /* Returns the names for Ingress and for Egress, or NULL if they are unknown. */
 json_t *evidence_open_namespaces(const struct report *report);
+/*
+ * Returns the ports that namespaces with default deny open to everybody:
+ * Namespace, Direction, AllPods, SomePods. Returns NULL if they are unknown.
+ */
+json_t *evidence_open_ports(const struct report *report);
 /* Returns the finding about a weak password, or NULL. */
 const struct ctl_cause *evidence_weak_password(const struct report *report);
 /* Returns why packets to this peer are not encrypted, or NULL if they are. */

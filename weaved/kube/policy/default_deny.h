@@ -1,4 +1,4 @@
-/* Finds the namespaces that lack default deny. */
+/* Finds the namespaces that lack default deny, and the others' open ports. */
 #ifndef KUBE_POLICY_DEFAULT_DENY_H
 #define KUBE_POLICY_DEFAULT_DENY_H
 

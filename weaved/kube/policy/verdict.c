@@ -225,6 +225,14 @@ port_matches(const struct intern *ports, const struct connection *connection,
 	    ranges_have(ranges, n, connection->port);
 }
 
+bool
+verdict_rule_has_peer(const struct intern *rule,
+    const struct connection *connection, enum direction direction)
+{
+	return peer_list_has(rule->parts[RULE_PEER_LIST],
+	    other_end(connection, direction), direction);
+}
+
 /* Returns true if the rule has both the other end and the server's port. */
 static bool
 rule_matches(const struct intern *rule, const struct connection *connection,
@@ -235,8 +243,7 @@ rule_matches(const struct intern *rule, const struct connection *connection,
 	const bool unknown_pod = has_unknown_pod(peers, connection, direction);
 	const bool unknown_server = unknown_pod && direction == EGRESS;
 
-	if (!unknown_pod &&
-	    !peer_list_has(peers, other_end(connection, direction), direction))
+	if (!unknown_pod && !verdict_rule_has_peer(rule, connection, direction))
 		return false;
 	for (uint32_t i = 0; i < ports->nparts; i++)
 		if (port_matches(ports->parts[i], connection, unknown_server))

@@ -105,6 +105,9 @@ struct ipaddr conn_end_address(const struct conn_end *conn_end);
  */
 struct side verdict_side(
     const struct connection *connection, enum direction direction);
+/* Returns true if the rule has the other end among its peers, at any port. */
+bool verdict_rule_has_peer(const struct intern *rule,
+    const struct connection *connection, enum direction direction);
 /* Returns true if neither end refuses the connection. */
 bool verdict_passes(const struct connection *connection);
 /* Returns the rule of a cluster policy that has decided, or NULL. */
