@@ -49,8 +49,10 @@ void output_terminal(
  */
 void output_details(const struct report *report, bool notes, FILE *out);
 void output_conflicts(const struct report *report, FILE *out);
+/* Returns what output_json() prints. */
+struct json_t *output_json_value(
+    const struct report *report, enum output_view view);
 /* Prints a JSON value and releases it. */
-struct json_t;
 void output_json_print(struct json_t *root, FILE *out);
 
 /* Returns the trusted subnets as a JSON array. */

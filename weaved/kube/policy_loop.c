@@ -423,6 +423,14 @@ handle_explain(void *arg, struct imsg *imsg)
 	service_end(imsg->hdr.id, &why);
 }
 
+bool
+policies_list_namespaces(explain_row *row, void *arg)
+{
+	return policies.enforcer != NULL &&
+	    enforcer_synced(policies.enforcer) &&
+	    default_deny_list(enforcer_cluster(policies.enforcer), row, arg);
+}
+
 static void
 handle_namespaces(void *arg, struct imsg *imsg)
 {
@@ -430,8 +438,7 @@ handle_namespaces(void *arg, struct imsg *imsg)
 		service_end(imsg->hdr.id, REASON(NO_KUBE));
 	else if (!enforcer_synced(policies.enforcer))
 		service_end(imsg->hdr.id, REASON(POLICIES_READING));
-	else if (!default_deny_list(enforcer_cluster(policies.enforcer),
-		     service_row, &imsg->hdr.id))
+	else if (!policies_list_namespaces(service_row, &imsg->hdr.id))
 		service_end(imsg->hdr.id, REASON(NO_MEMORY));
 	else
 		service_end(imsg->hdr.id, REASON(NONE));

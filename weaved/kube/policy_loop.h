@@ -25,6 +25,12 @@ void policies_start(
 void policies_nodes_changed(void);
 /* Returns true if this host enforces network policies. */
 bool policies_are_on(void);
+/*
+ * Calls row() with the answer to CTL_NAMESPACES. Returns false if that is not
+ * known.
+ */
+bool policies_list_namespaces(
+    void (*row)(void *, uint32_t, const void *, size_t), void *arg);
 /* Takes over fd, a pipe on which the control process asks about policies. */
 void policies_serve(int fd);
 /* Takes over fd, the pipe on which the learner sends DNS answers. */

@@ -17,7 +17,8 @@ static void
 poll_cb(evutil_socket_t fd, short what, void *arg)
 {
 	const struct timeval later = {POLL_S, 0};
-	const struct imsg_log_lines message = {log_lines()};
+	const struct imsg_log_lines message = {
+	    log_lines() + parent_logged_reports()};
 
 	evtimer_add(timer, &later);
 	if (!parent.engine_started || message.count == last_sent)

@@ -1,5 +1,5 @@
 /*
- * Writes kube's trail of flows to the log. These lines get no
+ * Writes kube's trail of flows, and its reports, to the log. These lines get no
  * prefix, so they must not be able to pass for the other lines, none of which
  * begins with "{". kube keeps its own rate limits. Those here are twice as
  * high, for a faulty kube.
@@ -14,6 +14,8 @@
 #include "weaved/parent/parent_internal.h"
 #include "weaved/privsep/child.h"
 #include "weaved/ipc/trail.h"
+
+static uint64_t logged_reports;
 
 static bool
 is_bare_line(const char *text, size_t len)
@@ -49,4 +51,25 @@ parent_handle_trail(void *kube, struct imsg *imsg)
 		spawn_send(kube, IMSG_TRAIL_LOST, 0, -1,
 		    &(uint32_t){(uint32_t)MIN(lost, UINT32_MAX)},
 		    sizeof(uint32_t));
+}
+
+/* Nobody counts a lost report, because a reader notices that it is missing. */
+void
+parent_handle_report(void *kube, struct imsg *imsg)
+{
+	static uint64_t ratelimit;
+	const char *text = imsg->data;
+
+	if (text[imsg->len - 1] != '\0' || !is_bare_line(text, imsg->len - 1))
+		spawn_protocol_error(kube);
+	else if (ratelimit_take(&ratelimit, LOGGED_REPORT_MS / 2,
+		     LOGGED_REPORT_BURST * LOGGED_REPORT_MS, proc_now()) &&
+	    logging_write_bare(text))
+		logged_reports++;
+}
+
+uint64_t
+parent_logged_reports(void)
+{
+	return logged_reports;
 }

@@ -48,7 +48,7 @@ kube_count_log(struct host *host, const char *text)
 
 	ATF_REQUIRE(f != NULL);
 	while (fgets(output, sizeof(output), f) != NULL)
-		n += strstr(output, text) != NULL;
+		n += output[0] != '{' && strstr(output, text) != NULL;
 	fclose(f);
 	return n;
 }

@@ -16,7 +16,7 @@ struct kube_net {
 struct kube_net kube_net_new(size_t nodes);
 void kube_net_start(const struct kube_net *it);
 bool kube_has_target(struct host *host, const char *address);
-/* Returns how many lines of the host's log have this text. */
+/* Returns how many lines of the log have this text. JSON does not count. */
 size_t kube_count_log(struct host *host, const char *text);
 
 #endif

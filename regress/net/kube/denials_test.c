@@ -156,6 +156,11 @@ TEST(compliance_lists_the_namespaces_without_default_deny)
 	    says(node, "config compliance", "for ingress:\n  evil\n  shop\n"));
 	ATF_CHECK(
 	    says(node, "config compliance", "for egress:\n  bank\n  evil\n"));
+	tenants_policy(
+	    api, "bank", "target", "'ingress':[{'ports':[{'port':5432}]}]");
+	NET_WAIT(says(node, "config compliance",
+	    "  bank, ingress; some pods: 5432/tcp\n"));
+	NET_WAIT(host_log_has(node, "\"SomePods\":[\"5432/tcp\"]"));
 }
 
 TEST(page_shows_scope_policies_and_refusals_but_names_no_policy)

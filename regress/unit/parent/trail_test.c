@@ -55,3 +55,19 @@ TEST(kube_learns_how_many_flows_the_dropped_lines_stood_for)
 	ATF_REQUIRE_EQ(1, sent[IMSG_TRAIL_LOST].count);
 	ATF_CHECK_EQ(3, *(uint32_t *)sent[IMSG_TRAIL_LOST].data);
 }
+
+TEST(longest_report_is_one_line_and_no_report_can_forge_another)
+{
+	static char text[LOGGED_REPORT_MAX];
+	struct imsg imsg = {{.type = IMSG_REPORT}, text, sizeof(text)};
+	struct stat st;
+
+	log_to_file();
+	memset(text, '{', sizeof(text) - 1);
+	parent_handle_report(parent.procs[PROC_KUBE], &imsg);
+	ATF_CHECK(stat("log", &st) == 0 && st.st_size == sizeof(text));
+	text[9] = '\n';
+	parent_handle_report(parent.procs[PROC_KUBE], &imsg);
+	ATF_CHECK_EQ(1, take(&killed));
+	ATF_CHECK_EQ(1, parent_logged_reports());
+}
