@@ -11,7 +11,8 @@
 # With "stay", it looks at the configuration again whenever that has changed, and
 # restores a deleted plugin. A deleted configuration may make way for another
 # network, so it stays away. It also keeps what it finds in a file that the pod's
-# containers share, so that "kubectl weave" needs only one call for each node.
+# containers share, so that "kubectl weave" needs only one call for each node,
+# and logs it for users who may not make that call.
 #
 # The kubelet reports its node as Ready as soon as there is a configuration. So
 # with WAIT_FOR_BRIDGE, the configuration appears only when that bridge has an
@@ -287,6 +288,7 @@ if [ "${1:-}" = stay ]; then
 		if [ "$now" != "$seen" ]; then
 			[ ! -s "$ours" ] || fit_chain || :
 			found=$(describe_node || :)
+			echo "for kubectl weave: $(printf '%s\n' "$found" | base64 | tr -d '\n')"
 		fi
 		seen=$now
 		printf '%s\n' "$found" 2>/dev/null >"$report" || :

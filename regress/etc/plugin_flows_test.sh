@@ -125,15 +125,23 @@ refusals_of_nodes_are_listed_body() {
 compliance_joins_the_reports_of_all_nodes_body() {
 	cluster
 	jq '.Problems = [] | .Passwords = [{Hardened: false, Written: "2027-01-02T00:00:00Z", Age: 60, MayBeOlder: false}] |
-	    .WithoutDefaultDeny = {Ingress: ["shop"], Egress: []}' "$WEAVED_SRCDIR/regress/golden/compliance.json" >a.flows
-	jq '.Passwords[0] += {Written: "2027-01-03T00:00:00Z", MayBeOlder: true} |
+	    .WithoutDefaultDeny = {Ingress: ["shop"], Egress: []} | del(.Findings)' \
+	    "$WEAVED_SRCDIR/regress/golden/compliance.json" >a.flows
+	# Node a runs 0.11.0.
+	jq 'del(.Peers) + {Ciphers: ["aegis-256"], OldestKeyAge: 5, Findings: [],
+	    OpenPorts: [{Namespace: "bank", Direction: "ingress", AllPods: ["1/tcp", "2/udp"], SomePods: ["all"]}]} |
+	    .Passwords[0] += {Written: "2027-01-03T00:00:00Z", MayBeOlder: true} |
 	    .Unencrypted += [{Kind: "x", Text: "only here"}]' a.flows >b.flows
 	weave_says 0 '^Result: +no problem$' compliance
 	atf_check -o match:'^Password: +last changed 2027-01-02T00:00:00Z' -o match:'^Date: +20[0-9T:-]+Z$' \
 	    -o match:'^  with machines outside' -o match:'^  b: only here$' -o match:'^  ingress: shop$' \
 	    -o match:'^  egress: none$' -o match:'^a .*xsalsa20-poly1305 ' -o match:'protocol 3, packets' cat out
-	change b.flows '.Problems = ["the guard is off"]'
-	weave_says 1 '^  b: the guard is off$' compliance
+	atf_check -o match:'^  bank, ingress; all pods: 1/tcp, 2/udp; some pods: all$' cat out
+	change a.flows '.Problems = ["the guard is off"]'
+	weave_says 1 '^  a: the guard is off$' compliance
+	change a.flows '.Problems = []'
+	change b.flows '.Findings = [{Number: 868, Text: "the guard is off"}]'
+	weave_says 1 '^  b: the guard is off \(868\)$' compliance
 	change nodes.json '.items += [{metadata: {name: "w", labels: {"kubernetes.io/os": "windows"}}}]'
 	weave_says 1 '^  w: all traffic, because' compliance
 	rm b.flows

@@ -6,7 +6,12 @@ print_status() {
 }
 
 command_status() {
-	find_nodes
-	ask_nodes
+	if may_exec; then
+		find_nodes
+		ask_nodes
+	else
+		find_nodes_as_viewer
+		read_logged_nodes
+	fi
 	print_status
 }

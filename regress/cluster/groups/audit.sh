@@ -2,7 +2,7 @@
 # The evidence for an audit: the trail of flows, and "kubectl weave compliance".
 
 group_audit() {
-	! is_default_cluster || echo start network audit_trail audit_reader audit_wire
+	! is_default_cluster || echo start network audit_trail audit_viewer audit_wire
 }
 
 # The user "reader" may read pods, nodes and logs, but run nothing.
@@ -95,13 +95,51 @@ step_audit_trail() {
 	kubectl delete networkpolicy/some pod/{vault,far,near} >/dev/null
 }
 
-step_audit_reader() {
-	make_reader
-	nodes run kubectl config view --raw -o json | jq '.users[0].user.as = "reader"' >"$work/reader.conf"
-	! kubectl weave --kubeconfig "$work/reader.conf" status >"$work/said" 2>&1 || fail "the status is ok"
-	cat "$work/said"
-	[ "$(grep -c '^node. *unknown' "$work/said")" = 3 ] || fail "a node is not unknown"
-	[ "$(grep -c pods/exec "$work/said")" = 1 ] || fail "the missing permission is not named once"
+# Writes NAME.conf, a kubeconfig with a token of this ServiceAccount.
+log_in_as() {		# namespace name
+	local token
+	token=$(kubectl -n "$1" create token "$2")
+	kubectl config view --raw -o json | token=$token jq '.users[].user = {token: env.token}' >"$work/$2.conf"
+}
+
+cannot_get_password() {	# name
+	! kubectl --kubeconfig "$work/$1.conf" -n kube-system get secret weave-passwd 2>/dev/null ||
+	    fail "$1 can read the Secret"
+	! kubectl --kubeconfig "$work/$1.conf" -n kube-system exec "$(daemon_on 1)" -- true 2>/dev/null ||
+	    fail "$1 can run a program beside weaved"
+}
+
+# Prints what a user gets from both commands, without ages and counters.
+facts_for() {		# option...
+	{ kubectl weave "$@" compliance -j || echo "$?"; } | jq -S 'del(.. | objects | .Time, .Age, .ReportAge,
+	    .OldestKeyAge, .Context, .Refused)'
+	{ kubectl weave "$@" status || echo "$?"; } | sed -E 's/ +(LOGGED|[0-9]+ [a-z]+ ago)$//; s/( +-)+$//' | tr -s ' '
+}
+
+viewer_sees_the_same() {
+	diff <(facts_for) <(facts_for --kubeconfig "$work/auditor.conf")
+}
+
+step_audit_viewer() {
+	kubectl create serviceaccount auditor >/dev/null
+	kubectl create clusterrolebinding auditor --clusterrole view --serviceaccount default:auditor >/dev/null
+	log_in_as default auditor
+	cannot_get_password auditor
+	kubectl create namespace shop >/dev/null
+	jq -n '{apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: {name: "db"},
+	    spec: {podSelector: {}, ingress: [{ports: [{port: 6379}]}]}}' | kubectl -n shop create -f - >/dev/null
+	eventually 60 prints 'shop, ingress; all pods: 6379/tcp' kubectl weave --kubeconfig "$work/auditor.conf" compliance
+	eventually 90 kubectl weave --kubeconfig "$work/auditor.conf" status
+	cat "$work/last"
+	eventually 90 viewer_sees_the_same
+	nodes stop 3
+	! kubectl weave --kubeconfig "$work/auditor.conf" compliance >/dev/null || fail "the silent node counts as good"
+	eventually 120 prints 'node3: the node is down' kubectl weave status
+	eventually 120 viewer_sees_the_same
+	! kubectl weave --kubeconfig "$work/auditor.conf" compliance || fail "the node that is down counts as good"
+	nodes start 3
+	kubectl delete namespace/shop clusterrolebinding/auditor serviceaccount/auditor >/dev/null
+	eventually 180 kubectl weave status
 }
 
 # Prints the kind of traffic in the report that a row of capture.sh belongs to.

@@ -2,11 +2,6 @@
 # Variables: cluster texts
 
 include "answers";
-# Takes the lines that pod/foreign.sh and pod/plugins.sh print. They tell whether
-# a node's next pods get our network; the daemon knows it of those that run. Only
-# the "type" of an entry or of its "ipam" names a plugin.
-def cni: [.[2:] | join("\n") | fromjson? | .plugins[]? | (.type, .ipam.type)?] as $plugins |
-	{foreign: (.[0] // ""), misfits: (.[1] // "" | split(" ") | map(select(IN($plugins[] | strings))))};
 def first_logged_error: first(.log[]? | capture("^(weaved|[0-9T:.-]*Z error [a-z]*): (?<text>.*)").text) // "";
 each_node(if printed | length >= 2 then
 	(printed | {status: .[0], connections: .[1], doctor: .[2]}) + {stale: extra.stale} +

@@ -1,8 +1,6 @@
 # Functions for the flows that the nodes have recorded. Both nodes of a
 # connection record it, so equal flows are merged.
 
-def age: if . < 120 then "\(.) s" elif . < 7200 then "\(. / 60 | floor) min"
-	elif . < 172800 then "\(. / 3600 | floor) h" else "\(. / 86400 | floor) days" end;
 def port: "\(.Port)\(.EndPort // "" | if . == "" then . else "-\(.)" end)/" +
 	"\(.Protocol)\(if .IPv6 then "6" else "" end)";
 def flow: "\(.Client.Name) to \(.Server.Name):\(port)";
