@@ -2,7 +2,7 @@
 # The evidence for an audit: the trail of flows, and "kubectl weave compliance".
 
 group_audit() {
-	! is_default_cluster || echo start network audit_trail audit_viewer audit_wire
+	! is_default_cluster || echo start network audit_trail audit_job audit_viewer audit_wire
 }
 
 # The user "reader" may read pods, nodes and logs, but run nothing.
@@ -140,6 +140,43 @@ step_audit_viewer() {
 	nodes start 3
 	kubectl delete namespace/shop clusterrolebinding/auditor serviceaccount/auditor >/dev/null
 	eventually 180 kubectl weave status
+}
+
+# Our image has neither kubectl nor jq, so the job gets those of this machine.
+give_job_its_programs() {
+	local files
+	mapfile -t files < <(realpath "$(type -P kubectl)" "$(type -P jq)"
+	    ldd "$(type -P jq)" | awk '/libjq|libonig/ { print $3 }' | xargs -r realpath -s)
+	kubectl label namespace weaved-audit pod-security.kubernetes.io/enforce- >/dev/null
+	kubectl -n weaved-audit get cronjob compliance -o json | jq --arg image "$image" '
+	    .spec.jobTemplate.spec.template.spec |= reduce $ARGS.positional[] as $path (.;
+		"v\(.volumes | length)" as $name | .volumes += [{$name, hostPath: {$path}}] |
+		.containers[0].volumeMounts += [{$name, mountPath: ("/usr/" +
+		    (if $path | contains(".so") then "lib/" else "bin/" end) + ($path | split("/")[-1]))}]) |
+	    .spec.jobTemplate.spec.template.spec.containers[0] += {$image, imagePullPolicy: "Never"}' \
+	    --args "${files[@]}" | kubectl replace -f - >/dev/null
+}
+
+job_ends_with() {	# name condition pattern
+	kubectl -n weaved-audit create job "$1" --from cronjob/compliance >/dev/null
+	eventually 180 prints 'Complete|Failed' kubectl -n weaved-audit get job "$1"
+	kubectl -n weaved-audit logs "job/$1" >"$work/said"
+	cut -c 1-200 "$work/said"
+	grep -q "$2" "$work/last" || fail "the job $1 is not $2"
+	grep -q "$3" "$work/said" || fail "the job $1 has not printed $3"
+}
+
+step_audit_job() {
+	kubectl apply -f etc/kubernetes/nightly-audit.yaml --warnings-as-errors >/dev/null
+	kubectl -n weaved-audit create configmap kubectl-weave --from-file "$work/bin/kubectl-weave" >/dev/null
+	log_in_as weaved-audit compliance
+	cannot_get_password compliance
+	give_job_its_programs
+	eventually 90 kubectl weave --kubeconfig "$work/compliance.conf" compliance
+	job_ends_with good Complete '^passed$'
+	kubectl -n weaved-audit set env cronjob/compliance DEFAULT_DENY=default >/dev/null
+	job_ends_with bad Failed '^failed: the namespace default'
+	kubectl delete -f etc/kubernetes/nightly-audit.yaml >/dev/null
 }
 
 # Prints the kind of traffic in the report that a row of capture.sh belongs to.
