@@ -213,8 +213,10 @@ policies_reconcile(void)
 
 	if (policies.enforcer == NULL)
 		return;
-	if (policies.nodes_changed)
+	if (policies.nodes_changed) {
 		enforcer_set_nodes(policies.enforcer, policies.nodes, now);
+		denials_check_nodes(enforcer_cluster(policies.enforcer), now);
+	}
 	policies.nodes_changed = false;
 	prepare_tiers();
 	next = enforcer_tick(policies.enforcer, now);

@@ -1,6 +1,7 @@
 #include <sys/param.h>
 
 #include <netinet/in.h>
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +30,8 @@ static struct denial records[RECORDS_MAX];
 static size_t nrecords;
 /* Each denial since then has a record, unless it has expired. */
 static int64_t complete_since;
+/* A hash of the nodes' names at that time, or 0 if they are unknown. */
+static uint32_t nodes_hash;
 static bool changed; /* since denials_clear_changed() */
 
 /* The current period of the log's rate limit. */
@@ -220,6 +223,42 @@ denials_tick(const struct cluster *cluster, uint64_t now)
 			counters[i] = (struct ctl_denial_count){0};
 			counter_updated[i] = 0;
 		}
+}
+
+/* The order of the nodes does not matter. The result is never 0. */
+static uint32_t
+hash_nodes(const struct cluster *cluster)
+{
+	static const uint8_t key[crypto_shorthash_KEYBYTES];
+	uint8_t hash[crypto_shorthash_BYTES];
+	uint32_t sum = 0, part;
+
+	for (size_t i = 0; i < cluster->nnode_addrs; i++) {
+		const char *name = intern_string(cluster->node_addrs[i].node);
+
+		crypto_shorthash(
+		    hash, (const uint8_t *)name, strlen(name), key);
+		memcpy(&part, hash, sizeof(part));
+		sum += part;
+	}
+	return MAX(sum, 1);
+}
+
+/*
+ * The hash is saved, so this also notices a node that was deleted while no
+ * daemon ran. It cannot tell that from a new node, but the period of a new node
+ * begins now anyway.
+ */
+void
+denials_check_nodes(const struct cluster *cluster, uint64_t now)
+{
+	const uint32_t hash = hash_nodes(cluster);
+
+	if (cluster->nodes == NULL || hash == nodes_hash)
+		return;
+	nodes_hash = hash;
+	complete_since = MAX(complete_since, (int64_t)now);
+	changed = true;
 }
 
 /* Counts a line of the log. Returns false if a rate limit forbids it. */
@@ -426,7 +465,7 @@ denials_list(uint64_t now, size_t rows, explain_row *send, void *arg)
 void
 denials_print(uint64_t since, struct moment moment, FILE *out)
 {
-	denials_file_print_since(complete_since, moment, out);
+	denials_file_print_since(complete_since, nodes_hash, moment, out);
 	for (const struct denial *record = records; record < records + nrecords;
 	    record++)
 		if (record->changed_at >= since && is_listed(record))
@@ -464,7 +503,8 @@ denials_parse(const char *text, size_t len, struct moment moment)
 	while (len > 0 && (end = memchr(text, '\n', len)) != NULL) {
 		json_t *line = json_loadb(text, (size_t)(end - text), 0, NULL);
 
-		if (denials_file_parse_since(line, moment, &since)) {
+		if (denials_file_parse_since(
+			line, moment, &since, &nodes_hash)) {
 			complete_since = MAX(complete_since, since);
 			has_since = true;
 		} else if (denials_file_parse(line, moment, &saved))

@@ -30,6 +30,11 @@ uint64_t denials_take(const struct cluster *cluster,
  */
 void denials_tick(const struct cluster *cluster, uint64_t now);
 /*
+ * Call this when the nodes may have changed. A node takes its record with it,
+ * so the period that all nodes cover together begins anew if they have.
+ */
+void denials_check_nodes(const struct cluster *cluster, uint64_t now);
+/*
  * Answers CTL_DENIED, with the newest connection first. Sends at most so many
  * "rows", and then the period that they cover.
  */

@@ -1,7 +1,7 @@
 /*
  * The file has lines of JSON. Times are in ms since 1970.
  *
- *	[COMPLETE-SINCE]
+ *	[COMPLETE-SINCE, HASH-OF-NODES]
  *	[LAST, CLIENT-ADDRESS, SERVER-ADDRESS, PROTOCOL, PORT, KERNEL'S-PACKETS,
  *	    CLIENT, SERVER, PACKETS, REFUSED-BY, [ROW...]]
  *
@@ -9,6 +9,7 @@
  *
  *	[POSITION, BY-DOMAIN, RULE, BASELINE, ACTION, UNCERTAIN, POLICY, NAME]
  *
+ * The files of 0.11.0 have no HASH-OF-NODES.
  * Further fields are ignored. A later line may replace an earlier one.
  */
 #include <sys/param.h>
@@ -47,9 +48,10 @@ pack_row(const struct denial_row *row)
 }
 
 void
-denials_file_print_since(int64_t since, struct moment moment, FILE *out)
+denials_file_print_since(
+    int64_t since, uint32_t nodes, struct moment moment, FILE *out)
 {
-	fprintf(out, "[%lld]\n", (long long)to_wall(since, moment));
+	fprintf(out, "[%lld,%u]\n", (long long)to_wall(since, moment), nodes);
 }
 
 void
@@ -75,12 +77,15 @@ denials_file_print(const struct denial *record, struct moment moment, FILE *out)
 }
 
 bool
-denials_file_parse_since(json_t *line, struct moment moment, int64_t *since)
+denials_file_parse_since(
+    json_t *line, struct moment moment, int64_t *since, uint32_t *nodes)
 {
-	json_int_t at;
+	json_int_t at, hash = 0;
 
-	if (json_unpack(line, "[I!]", &at) != 0)
+	if (json_unpack(line, "[II!]", &at, &hash) != 0 &&
+	    json_unpack(line, "[I!]", &at) != 0)
 		return false;
+	*nodes = (uint32_t)hash;
 	*since = from_wall(at, moment);
 	return true;
 }

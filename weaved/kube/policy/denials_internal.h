@@ -53,12 +53,13 @@ evaluation_add(void *arg, uint32_t type, const void *data, size_t len)
 }
 
 /* Each function of denials_file.c prints or parses one line. */
-void denials_file_print_since(int64_t since, struct moment moment, FILE *out);
+void denials_file_print_since(
+    int64_t since, uint32_t nodes, struct moment moment, FILE *out);
 void denials_file_print(
     const struct denial *record, struct moment moment, FILE *out);
 /* These return false for another kind of line. */
 bool denials_file_parse_since(
-    json_t *line, struct moment moment, int64_t *since);
+    json_t *line, struct moment moment, int64_t *since, uint32_t *nodes);
 /* record->evaluation must have room for all rows. */
 bool denials_file_parse(
     json_t *line, struct moment moment, struct denial *record);

@@ -10,6 +10,8 @@
 #include "common/log.h"
 #include "regress/lib/test.h"
 #include "weaved/kube/policy/denials.h"
+#include "weaved/kube/policy/node_addresses.h"
+#include "weaved/kube/policy/tiers.h"
 
 #define ADDR(n) (0x0a200000u + (n))
 
@@ -250,6 +252,56 @@ TEST(period_begins_after_what_the_list_lacks)
 	refuse_packet(9, 0, 0);
 	now += 7000;
 	ATF_CHECK(count_listed() == 2 && covered == 7);
+}
+
+/* The daemon starts again, with what it has saved. */
+static void
+restart(void)
+{
+	const struct moment moment = {now, INT64_C(1800000000000)};
+	char *text;
+	size_t len;
+	FILE *out = open_memstream(&text, &len);
+
+	denials_print(0, moment, out);
+	fclose(out);
+	denials_parse("[0]\n", 4, moment); /* forgets the nodes */
+	denials_parse(text, len, moment);
+	free(text);
+}
+
+static void
+see_nodes(unsigned n)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	for (unsigned i = 1; i <= n; i++) {
+		json_t *node = json_pack("{s:{s:o}, s:{s:[{s:s, s:o}]}}",
+		    "metadata", "name", json_sprintf("node%u", i), "status",
+		    "addresses", "type", "InternalIP", "address",
+		    json_sprintf("192.0.2.%u", i));
+
+		nodes_watch.put(nodes, node);
+		json_decref(node);
+	}
+	ATF_REQUIRE(node_addresses_set(cluster, nodes));
+	ATF_REQUIRE(tiers_set_nodes(cluster, nodes));
+	denials_check_nodes(cluster, now);
+	tiers_set_nodes(cluster, NULL);
+	nodes_free(nodes);
+}
+
+TEST(period_begins_anew_if_a_node_went_while_no_daemon_ran)
+{
+	begin();
+	see_nodes(3);
+	now += 50000;
+	restart();
+	see_nodes(3);
+	ATF_CHECK(count_listed() == 0 && covered == 50);
+	restart();
+	see_nodes(2);
+	ATF_CHECK(count_listed() == 0 && covered == 0);
 }
 
 static void
