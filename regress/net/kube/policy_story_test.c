@@ -140,9 +140,17 @@ labels_of(const struct workload *it)
 static json_t *
 controller_of(const struct workload *it)
 {
+	json_t *labels = labels_of(it);
 	json_t *spec = json_pack("{s:{s:{s:o}, s:{}}}", "template", "metadata",
-	    "labels", labels_of(it), "spec");
+	    "labels", labels, "spec");
 
+	/* A trial includes a CronJob's template, so a pod must be like it. */
+	EACH_ACTOR(actor)
+		if (it->kind == CRON_JOB && actor->conn_end == it - workloads)
+			json_object_set(labels, it->stamp,
+			    json_object_get(
+				cni_get(actor->pod, "metadata.labels"),
+				it->stamp));
 	if (it->kind == CRON_JOB)
 		spec = json_pack("{s:{s:o}}", "jobTemplate", "spec", spec);
 	else

@@ -289,6 +289,7 @@ dry_run_read(
 		    syntax.line, syntax.column);
 		return dry_run->error;
 	}
+	dry_run->cron_jobs = json_incref(json_object_get(root, "cronJobs"));
 	if (items == NULL)
 		error = take_object(dry_run, root, NULL);
 	for (size_t i = 0; error == NULL && i < json_array_size(items); i++)
@@ -315,6 +316,7 @@ dry_run_clear(struct dry_run *dry_run)
 		if (strchr(key, '/') == NULL)
 			tiers_watch.remove(&dry_run->cluster, object);
 	json_decref(dry_run->policies);
+	json_decref(dry_run->cron_jobs);
 	while ((tiered = TAILQ_FIRST(&dry_run->cluster.tiers)) != NULL) {
 		TAILQ_REMOVE(&dry_run->cluster.tiers, tiered, entry);
 		free(tiered);

@@ -13,6 +13,8 @@ struct dry_run {
 	struct cluster *real;
 	struct cluster cluster; /* a shallow copy, with tiers of its own */
 	json_t *policies; /* those of the file, by "NAMESPACE/NAME" or "NAME" */
+	/* the pod templates of the cluster's CronJobs, by "NAMESPACE/NAME" */
+	json_t *cron_jobs; /* or NULL */
 	size_t left_out; /* number of objects that are not policies */
 	bool has_tiers; /* the file has a ClusterNetworkPolicy */
 	/* the namespaces of the file's NetworkPolicies */
@@ -23,8 +25,9 @@ struct dry_run {
 
 /*
  * Reads an object or a List, in JSON. A policy with the member "$patch":
- * "delete" counts as deleted. "dry_run" must be zeroed. Returns NULL, or an
- * error message; in both cases call dry_run_clear() afterwards.
+ * "delete" counts as deleted, and a List may have the member "cronJobs".
+ * "dry_run" must be zeroed. Returns NULL, or an error message; in both cases
+ * call dry_run_clear() afterwards.
  */
 const char *dry_run_read(struct dry_run *dry_run, struct cluster *real,
     const char *file, size_t len);

@@ -395,6 +395,36 @@ copy_as_tried(struct dry_run *dry_run, const struct namespace *current,
 }
 
 /*
+ * Returns the pod that the workload's next run will have, or NULL unless the
+ * dry run has the workload's CronJob. That pod keeps the labels of the
+ * "recorded" one that do not come from a template.
+ */
+static json_t *
+next_run(
+    const struct dry_run *dry_run, const json_t *shown, const json_t *recorded)
+{
+	const char *kind = workload_owner_kind(shown);
+	const char *name = json_string_value(json_object_get(shown, "Name"));
+	json_t *pod, *labels;
+
+	if (dry_run == NULL || name == NULL || kind == NULL ||
+	    strcmp(kind, "CronJob") != 0)
+		return NULL;
+	pod = json_deep_copy(json_object_get(dry_run->cron_jobs, name));
+	labels = json_object_get(json_object_get(pod, "metadata"), "labels");
+	for (const char *const *key = workload_volatile_labels; *key != NULL;
+	    key++)
+		if (json_object_get(labels, *key) == NULL)
+			json_object_set(labels, *key,
+			    json_object_get(
+				json_object_get(
+				    json_object_get(recorded, "metadata"),
+				    "labels"),
+				*key));
+	return pod;
+}
+
+/*
  * Returns the end's stand-in, and makes it on the first call: parses the
  * recorded pod, copies the namespace as it is now and as in the dry run, and
  * collects the running pods. evaluator_end() also frees a stand-in that is
@@ -407,8 +437,8 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	struct stand_in *stand_in = end->scratch;
 	struct namespace *namespaces;
 	const char *addr;
-	json_t *json;
-	bool good;
+	json_t *json, *template;
+	bool good, has_template;
 
 	if (stand_in != NULL)
 		return stand_in;
@@ -417,10 +447,14 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	stand_in->next = evaluator->stand_ins;
 	evaluator->stand_ins = stand_in;
 	namespaces = stand_in->namespaces;
-	json = json_loads(end->pod, 0, NULL);
-	good = json != NULL && pod_parse(cluster, json, &stand_in->last);
-	json_decref(json);
 	stand_in->shown = json_loads(end->shown, 0, NULL);
+	json = json_loads(end->pod, 0, NULL);
+	template = next_run(evaluator->dry_run, stand_in->shown, json);
+	has_template = template != NULL;
+	good = json != NULL &&
+	    pod_parse(cluster, has_template ? template : json, &stand_in->last);
+	json_decref(json);
+	json_decref(template);
 	namespaces[CURRENT].name =
 	    intern_text(cluster->interns, end->namespace);
 	if (!good || stand_in->shown == NULL ||
@@ -436,7 +470,7 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	if (addr != NULL)
 		ipaddr_parse(addr, &stand_in->addr);
 	collect_pods(evaluator, stand_in);
-	if (stand_in->npods == 0)
+	if (stand_in->npods == 0 || has_template)
 		stand_in->pods[stand_in->npods++] = &stand_in->last;
 	end->scratch = stand_in;
 	return stand_in;

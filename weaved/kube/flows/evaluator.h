@@ -20,13 +20,14 @@ struct stand_in {
 	json_t *shown; /* the end as users see it */
 	struct ipaddr addr; /* address of a node */
 	/*
-	 * the running pods that policies treat differently, or only "last" if
-	 * none runs
+	 * the running pods that policies treat differently; then "last", if
+	 * none runs or if that is a template
 	 */
-	const struct pod *pods[EVALUATOR_PODS_MAX];
+	const struct pod *pods[EVALUATOR_PODS_MAX + 1];
 	size_t npods;
 	bool more; /* more than EVALUATOR_PODS_MAX pods differ */
-	struct pod last; /* the workload's last pod in the record */
+	/* the workload's last pod in the record, or its CronJob's template */
+	struct pod last;
 	/* [0] as it is now, [1] with the dry run's policies */
 	struct namespace namespaces[2];
 	struct stand_in *next;

@@ -359,6 +359,34 @@ add_ended_workloads(const struct query *query, struct selection *selection)
 			    json_true());
 }
 
+/* Adds the CronJobs whose next pod is selected, also if they have never run. */
+static void
+add_cron_jobs(const struct query *query, struct selection *selection)
+{
+	struct cluster *cluster = query->flows->cluster;
+	const json_t *template;
+	const char *name;
+
+	json_object_foreach(query->dry_run->cron_jobs, name, template) {
+		const char *in = object_name(template, "namespace");
+		struct namespace *namespace =
+		    in != NULL ? namespace_find(cluster, in) : NULL;
+		struct pod pod;
+
+		if (namespace == NULL ||
+		    (selection->policy != NULL &&
+			selection->policy->namespace->name != namespace->name))
+			continue;
+		if (pod_parse(cluster, template, &pod)) {
+			pod.namespace = namespace;
+			if (should_name(selection, &pod))
+				json_object_set(
+				    selection->names, name, json_true());
+		}
+		pod_clear(cluster->interns, &pod);
+	}
+}
+
 /*
  * Names the running and the recorded workloads that a policy selects. "key" is
  * NAMESPACE/NAME for a NetworkPolicy, and only NAME for a cluster policy.
@@ -389,6 +417,7 @@ workloads_of_policy(struct query *query, const char *key, const json_t *object)
 		add_running_workloads(&selection, namespace);
 	}
 	add_ended_workloads(query, &selection);
+	add_cron_jobs(query, &selection);
 	json_object_foreach(selection.names, name, value)
 		json_array_append_new(list, json_string(name));
 	json_decref(selection.names);
