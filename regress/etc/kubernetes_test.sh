@@ -55,7 +55,7 @@ manifest_is_well_formed_body() {
 	    docs['ClusterRoleBinding']['roleRef']['name']]"
 	# The daemon may access only nodes, what network policies need, and its
 	# one ConfigMap, and watch another and the Services of its namespace.
-	says "nodes pods list watch, nodes/status patch, namespaces list watch, networkpolicies list watch, clusternetworkpolicies list watch, customresourcedefinitions list watch" \
+	says "nodes pods list watch, nodes/status patch, namespaces list watch, networkpolicies list watch, clusternetworkpolicies list watch, customresourcedefinitions list watch, events create update" \
 	    "', '.join(' '.join(r['resources'] + r['verbs']) for r in docs['ClusterRole']['rules'])"
 	says "[(['configmaps'], ['get', 'update'], ['weave-net']), (['configmaps'], ['create'], None), (['services'], ['list', 'watch'], None), (['configmaps'], ['list', 'watch'], ['weave-net-uninstall'])]" "[(r['resources'], r['verbs'], r.get('resourceNames'))
 	    for r in docs['Role']['rules']]"

@@ -154,6 +154,7 @@ struct settings {
 	struct ipnet policy_dns[SUBNETS_MAX];
 	size_t npolicy_dns;
 	uint32_t policy_dns_grace; /* added to their TTLs, s */
+	bool policy_events; /* write refused connections as Events */
 	bool flows; /* record flows between pods */
 	bool flow_trail; /* log them, too */
 	bool guard;

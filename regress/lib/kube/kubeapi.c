@@ -272,6 +272,22 @@ kubeapi_map(struct kubeapi *api)
 	return map;
 }
 
+unsigned
+kubeapi_events(struct kubeapi *api, const char *pod, const char *part)
+{
+	const char *path, *name, *message;
+	unsigned n = 0;
+	json_t *event;
+
+	pthread_mutex_lock(&api->lock);
+	json_object_foreach(api->pod_events, path, event)
+		n += json_unpack(event, "{s:{s:s}, s:s}", "involvedObject",
+			 "name", &name, "message", &message) == 0 &&
+		    strcmp(name, pod) == 0 && strstr(message, part) != NULL;
+	pthread_mutex_unlock(&api->lock);
+	return n;
+}
+
 void
 kubeapi_set_map(struct kubeapi *api, json_t *map)
 {

@@ -46,6 +46,7 @@ enum kubeapi_count {
 	KUBEAPI_PATCHES, /* PATCHes of a node's status */
 	KUBEAPI_DENIED, /* requests with a wrong token */
 	KUBEAPI_CONNECTIONS, /* connections that sent a request */
+	KUBEAPI_EVENT_PUTS,
 	KUBEAPI_COUNTS
 };
 
@@ -117,6 +118,8 @@ bool kubeapi_has_bridge(struct kubeapi *api, const char *name);
  * json_decref().
  */
 json_t *kubeapi_map(struct kubeapi *api);
+/* Counts the Events on the pod with this name whose message has this part. */
+unsigned kubeapi_events(struct kubeapi *api, const char *pod, const char *part);
 /* Makes "map" the new ConfigMap. Takes over the caller's reference to it. */
 void kubeapi_set_map(struct kubeapi *api, json_t *map);
 /*

@@ -35,6 +35,7 @@ struct kubeapi {
 	size_t nevents;
 	unsigned version; /* highest resource version of any node */
 	struct objects *objects;
+	json_t *pod_events; /* by their paths; NULL before the first */
 	json_t *map;
 	unsigned map_version;
 	enum kubeapi_fault fault;

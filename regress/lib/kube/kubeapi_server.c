@@ -263,6 +263,21 @@ talk_fault(struct talk *talk)
 }
 
 static void
+serve_event(struct talk *talk, const char *path)
+{
+	struct kubeapi *api = talk->api;
+
+	pthread_mutex_lock(&api->lock);
+	if (api->pod_events == NULL)
+		api->pod_events = json_object();
+	json_object_set_new(
+	    api->pod_events, path, json_loads(talk->body, 0, NULL));
+	api->counts[KUBEAPI_EVENT_PUTS]++;
+	pthread_mutex_unlock(&api->lock);
+	talk_answer(talk, 200, talk->body);
+}
+
+static void
 talk_serve(struct talk *talk)
 {
 	struct kubeapi *api = talk->api;
@@ -295,7 +310,10 @@ talk_serve(struct talk *talk)
 			serve_watch(talk, path);
 		else
 			serve_list(talk, path);
-	} else if (objects_serve(api->objects, path))
+	} else if (strcmp(method, "PUT") == 0 &&
+	    strstr(path, "/events/") != NULL)
+		serve_event(talk, path);
+	else if (objects_serve(api->objects, path))
 		serve_objects(talk, path);
 	else if (strncmp(path, "/api/v1/nodes/", 14) == 0 &&
 	    strcmp(method, "PATCH") == 0)

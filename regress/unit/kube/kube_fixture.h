@@ -25,7 +25,7 @@
 static struct api_call {
 	const struct api_ops *ops;
 	void *arg;
-	char path[512], body[1024];
+	char path[512], body[4096];
 } requests[32];
 static struct played service, netcfg, learner;
 

@@ -411,6 +411,7 @@ pod_take_fields(
 	pod->partly = parsed->partly;
 	pod->done = parsed->done;
 	pod->terminating = parsed->terminating;
+	memcpy(pod->uid, parsed->uid, sizeof(pod->uid));
 }
 
 /*

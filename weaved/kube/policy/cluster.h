@@ -108,6 +108,7 @@ struct pod {
 	bool done; /* the pod's phase is Succeeded or Failed */
 	bool terminating; /* the pod is being deleted */
 	bool bound; /* its address comes from its node, not the API server */
+	uint8_t uid[16]; /* all 0 unless metadata.uid is a UUID */
 	char *name; /* stored behind this structure */
 };
 

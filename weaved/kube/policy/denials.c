@@ -33,6 +33,7 @@ static int64_t complete_since;
 /* A hash of the nodes' names at that time, or 0 if they are unknown. */
 static uint32_t nodes_hash;
 static bool changed; /* since denials_clear_changed() */
+static denials_listener *on_refusal; /* or NULL */
 
 /* The current period of the log's rate limit. */
 static struct {
@@ -44,6 +45,12 @@ static struct {
 static struct ctl_denial_count counters[CTL_DENIAL_COUNTS_MAX];
 static uint64_t
     counter_updated[CTL_DENIAL_COUNTS_MAX]; /* 0 for an unused row */
+
+void
+denials_set_listener(denials_listener *listener)
+{
+	on_refusal = listener;
+}
 
 static bool
 is_same_connection(const struct policy_denied *a, const struct policy_denied *b)
@@ -163,8 +170,8 @@ append_refuser(char by[LOG_LINE_MAX], const struct denial_row *row)
 		    by, "%s the %s policy %s", lead, direction, row->note.text);
 }
 
-static const char *
-protocol_name(unsigned protocol)
+const char *
+denials_protocol_name(unsigned protocol)
 {
 	if (protocol == IPPROTO_TCP)
 		return "tcp";
@@ -194,7 +201,7 @@ log_record(const struct denial *record)
 		append(by, ": %s", cause);
 	log_info("refused %s to %s (%s) port %u/%s%s", denial->client, server,
 	    ipaddr_format(record->denied.server, addr), denial->port,
-	    protocol_name(denial->protocol), by);
+	    denials_protocol_name(denial->protocol), by);
 }
 
 static void
@@ -408,6 +415,13 @@ denials_take(const struct cluster *cluster, const struct policy_denied *denied,
 		return 0;
 	changed = true;
 	add_packets(record, packets, !was_refused || other_pods, now);
+	if (on_refusal != NULL && denied->protocol != 0 &&
+	    evaluation.denial.refused_by != 0) {
+		struct policy_denied added = *denied;
+
+		added.packets = packets;
+		on_refusal(cluster, &added, &evaluation, at);
+	}
 	return denied->protocol == 0 || !was_refused || other_pods ? packets
 								   : 0;
 }

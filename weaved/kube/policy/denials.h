@@ -16,6 +16,37 @@
 #include "common/clock.h"
 #include "weaved/kube/policy/explain.h"
 
+#define EVALUATION_ROWS_MAX 16
+
+/* A row that follows a CTL_DENIAL. Each kind begins with its position. */
+struct denial_row {
+	uint32_t type, len;
+	union {
+		uint32_t position;
+		struct ctl_policy_address address;
+		struct ctl_decider decider;
+		struct ctl_policy_note note;
+	};
+};
+
+/* What explain_denial() says about a connection. */
+struct evaluation {
+	struct ctl_denial denial;
+	size_t n;
+	/* allocated only up to "n" */
+	struct denial_row rows[EVALUATION_ROWS_MAX];
+};
+
+/*
+ * Gets a connection that the policies refuse now. denied->packets are those
+ * since the last call for it, and "at" is the time of the last one.
+ */
+typedef void denials_listener(const struct cluster *cluster,
+    const struct policy_denied *denied, const struct evaluation *evaluation,
+    int64_t at);
+
+void denials_set_listener(denials_listener *listener);
+const char *denials_protocol_name(unsigned protocol);
 /*
  * Handles an entry of the kernel's table. Counts only the packets since the
  * last report, and only if the policies refuse the connection: the kernel also

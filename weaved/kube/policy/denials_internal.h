@@ -6,27 +6,6 @@
 
 #include "weaved/kube/policy/denials.h"
 
-#define EVALUATION_ROWS_MAX 16
-
-/* A row that follows a CTL_DENIAL. Each kind begins with its position. */
-struct denial_row {
-	uint32_t type, len;
-	union {
-		uint32_t position;
-		struct ctl_policy_address address;
-		struct ctl_decider decider;
-		struct ctl_policy_note note;
-	};
-};
-
-/* What explain_denial() says about a connection. */
-struct evaluation {
-	struct ctl_denial denial;
-	size_t n;
-	/* allocated only up to "n" */
-	struct denial_row rows[EVALUATION_ROWS_MAX];
-};
-
 /* The record of a connection. */
 struct denial {
 	struct policy_denied denied; /* as last reported */

@@ -1,3 +1,4 @@
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,8 +15,8 @@ const char *const policy_fields[] = {"spec.podSelector", "spec.policyTypes",
 const char *const pod_fields[] = {"metadata.labels", "metadata.generateName",
     "metadata.ownerReferences.controller", "metadata.ownerReferences.kind",
     "metadata.ownerReferences.name", "metadata.creationTimestamp",
-    "metadata.deletionTimestamp", "spec.nodeName", "spec.hostNetwork",
-    "spec.containers.ports", "spec.initContainers.ports",
+    "metadata.deletionTimestamp", "metadata.uid", "spec.nodeName",
+    "spec.hostNetwork", "spec.containers.ports", "spec.initContainers.ports",
     "spec.initContainers.restartPolicy", "status.phase", "status.podIP",
     "status.podIPs", NULL};
 
@@ -207,6 +208,20 @@ owner_parse(struct interns *interns, const json_t *meta)
 	return intern_text(interns, text);
 }
 
+/* Leaves pod->uid as it is unless the text is a UUID. */
+static void
+uid_parse(const char *text, struct pod *pod)
+{
+	uint8_t uid[sizeof(pod->uid)];
+	size_t len;
+
+	if (text != NULL &&
+	    sodium_hex2bin(
+		uid, sizeof(uid), text, strlen(text), "-", &len, NULL) == 0 &&
+	    len == sizeof(uid))
+		memcpy(pod->uid, uid, sizeof(uid));
+}
+
 bool
 pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 {
@@ -239,6 +254,7 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 	    .terminating =
 		json_is_string(json_object_get(meta, "deletionTimestamp")),
 	};
+	uid_parse(json_string_value(json_object_get(meta, "uid")), pod);
 	pod->partly = !has_all_ports ||
 	    (pod->labels != NULL && labels_unknown(pod->labels));
 	return pod->labels != NULL && pod->ports != NULL && pod->node != NULL;
@@ -259,5 +275,6 @@ pod_equal(const struct pod *a, const struct pod *b)
 	return a->labels == b->labels && a->ports == b->ports &&
 	    a->node == b->node && a->owner == b->owner && a->addr == b->addr &&
 	    a->created == b->created && a->host_network == b->host_network &&
-	    a->done == b->done && a->terminating == b->terminating;
+	    a->done == b->done && a->terminating == b->terminating &&
+	    memcmp(a->uid, b->uid, sizeof(a->uid)) == 0;
 }

@@ -20,22 +20,28 @@ spec:
         apiVersions: [v1]
         operations: [CREATE]
         resources: [configmaps]
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [events]
   matchConditions:
     - name: weaved
       expression: request.userInfo.username == 'system:serviceaccount:kube-system:weave-net'
   variables:
     - name: node
       expression: request.resource.resource == 'nodes'
+    - name: event
+      expression: request.resource.resource == 'events'
+    - name: own
+      expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([])
     - name: before
       expression: oldObject.metadata.?annotations.orValue({})
     - name: after
       expression: object.metadata.?annotations.orValue({})
   validations:
-    - expression: variables.node || object.metadata.name == 'weave-net'
+    - expression: variables.node || variables.event || object.metadata.name == 'weave-net'
       message: weaved may create only the ConfigMap weave-net
-    - expression: >-
-        !variables.node || object.metadata.name in
-        request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([])
+    - expression: "!variables.node || object.metadata.name in variables.own"
       message: weaved may change only its own node
     - expression: >-
         !variables.node ||
@@ -46,6 +52,20 @@ spec:
         [variables.before, variables.after].all(some, some.all(key,
         key.startsWith('weaved/') || variables.before[?key] == variables.after[?key]))
       message: weaved may not change its node's addresses, labels or other metadata
+    # The node that refuses a connection also tells its end on another node.
+    - expression: >-
+        !variables.event || [dyn(object), dyn(oldObject)].all(it, it == null ||
+        it.?reason.orValue('') == 'RefusedByPolicy' && it.involvedObject.?kind.orValue('') == 'Pod' &&
+        it.?source.?component.orValue('') == 'weaved' && it.?source.?host.orValue('') in variables.own)
+      message: weaved may write only its own node's Events about pods' refused connections
+    - expression: >-
+        !variables.event || [dyn(object)].all(it,
+        it.?type.orValue('') == 'Warning' && size(it.?message.orValue('')) <= 1024 &&
+        variables.after.all(key, key == 'weaved/refusal' && size(variables.after[key]) <= 16384) &&
+        !has(it.metadata.labels) && !has(it.metadata.ownerReferences) && !has(it.metadata.finalizers) &&
+        !has(it.related) && !has(it.series) && !has(it.involvedObject.fieldPath) &&
+        it.?action.orValue('') + it.?reportingComponent.orValue('') + it.?reportingInstance.orValue('') == '')
+      message: an Event of weaved may have no further fields, and no long texts
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -45,6 +45,12 @@ rules:
     resourceNames: [clusternetworkpolicies.policy.networking.k8s.io]
     verbs: [list, watch]
   {{- end }}
+  {{- if and $policies (include "weaved.isOn" (get $settings "policy-events")) }}
+  # to report refused connections on their pods
+  - apiGroups: ['']
+    resources: [events]
+    verbs: [create, update]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -11,7 +11,7 @@ the names of those that were given in .Values.given. Each template calls it firs
     {{- end }}
     {{- range $name, $default := dict "range" "" "mtu" "" "policies" true "guard" true "hostRanges" false "flowTrail" false
       "staticPodLabels" (list "component" "tier") "noMasqSubnets" list "encryption" true
-      "encryptionScope" "" "encryptionExemptPorts" list
+      "policyEvents" true "encryptionScope" "" "encryptionExemptPorts" list
       "password.secret" "" "password.key" "weave-passwd" "fromWeaveNet" false "fromFlannel" false "settings" dict
       "extraEnv" list "cni.binDir" "/opt/cni/bin" "cni.confDir" "/etc/cni/net.d"
       "affinity" (dict "nodeAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution"

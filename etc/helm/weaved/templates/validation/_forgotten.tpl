@@ -39,7 +39,7 @@ reads the earlier values from the installed DaemonSet.
   {{- $new := include "weaved.options" .root }}
   {{- $valueOf := dict "guard=no" "guard" "encryption=none" "encryption" "protocol=mixed" "fromWeaveNet"
     "host-ranges=kubernetes" "hostRanges" "flow-trail=yes" "flowTrail" "no-masq-subnets" "noMasqSubnets"
-    "encryption-scope" "encryptionScope" "encryption-exempt-ports" "encryptionExemptPorts" }}
+    "policy-events=no" "policyEvents" "encryption-scope" "encryptionScope" "encryption-exempt-ports" "encryptionExemptPorts" }}
   {{- /* Defaults, and options that the chart writes without being given a value. */}}
   {{- $derived := list "guard=yes" "encryption-scope=auto" "encryption-scope=pod-to-node" "multicast-snooping=yes" }}
   {{- if has "encryption=none" .container.command }}
