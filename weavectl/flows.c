@@ -310,8 +310,10 @@ print_losses(const json_t *answer, const char *prefix, FILE *out)
 	}
 	if (member_int(answer, "Omitted") > 0)
 		fprintf(out,
-		    "%s%lld flows were left out, because the answer was too large or too slow\n",
-		    prefix, (long long)member_int(answer, "Omitted"));
+		    "%s%lld %s left out, because the answer was too large or too slow\n",
+		    prefix, (long long)member_int(answer, "Omitted"),
+		    member_int(answer, "Omitted") == 1 ? "flow was"
+						       : "flows were");
 	return member_int(answer, "Lost") > 0 ||
 	    member_int(answer, "Omitted") > 0;
 }
@@ -449,8 +451,9 @@ print_selects(json_t *answer, bool only_empty, FILE *out)
 	}
 	if (member_int(answer, "LeftOut") > 0 && !only_empty)
 		fprintf(out,
-		    "left out      %lld objects that are no policies\n",
-		    (long long)member_int(answer, "LeftOut"));
+		    "left out      %lld object%s other than policies\n",
+		    (long long)member_int(answer, "LeftOut"),
+		    member_int(answer, "LeftOut") == 1 ? "" : "s");
 	return any_empty;
 }
 
@@ -491,9 +494,9 @@ print_unsure(const json_t *answer, FILE *out)
 		    "cannot tell   a pod has talked that the API server does not list yet; try again in a minute\n",
 		    out);
 	if (member_int(answer, "Uncertain") > 0)
-		fprintf(out,
-		    "cannot tell   %lld flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames, on who listens to a multicast or broadcast, or on a deleted namespace\n",
-		    (long long)member_int(answer, "Uncertain"));
+		fputs(
+		    "cannot tell   some flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames, on who listens to a multicast or broadcast, or on a deleted namespace\n",
+		    out);
 	json_array_foreach(json_object_get(answer, "Doubts"), i, flow) {
 		fprintf(out, "%14s", "");
 		print_flow(flow, out);
@@ -541,10 +544,12 @@ flows_print_trial(json_t *answer)
 	if (status == EXIT_UNCERTAIN)
 		printf("Cannot tell whether flows would be refused.");
 	else
-		printf("%zu flows would be refused.", json_array_size(flows));
+		printf("%zu flow%s would be refused.", json_array_size(flows),
+		    json_array_size(flows) == 1 ? "" : "s");
 	if (json_array_size(opened) > 0)
-		printf(
-		    " %zu refused flows would pass.", json_array_size(opened));
+		printf(" %zu refused flow%s would pass.",
+		    json_array_size(opened),
+		    json_array_size(opened) == 1 ? "" : "s");
 	printf(" Recorded for %s. Nothing was changed.\n",
 	    text_age((uint64_t)member_int(answer, "RecordedSeconds"), age));
 	return status;

@@ -6,6 +6,7 @@
 #   objects.json               an array of all other objects
 #   pod-NAME                   a program that gets what shall run in that pod
 #   log                        the logs of all pods
+#   developer                  if it exists, "auth can-i" says no
 #   calls                      gets a line for each call
 set -eu
 
@@ -26,6 +27,7 @@ done
 name=${words##* }
 # shellcheck disable=SC2086 # $files is a list of words
 case $call in
+'auth can-i'*) if [ -e "$CLUSTER/developer" ]; then echo no; else echo yes; fi ;;
 *' exec '*) shift 3; exec "$CLUSTER/$name" "$@" ;;
 *' logs '*) cat "$CLUSTER/log" ;;
 'get nodes'*) cat "$CLUSTER/nodes.json" ;;

@@ -107,7 +107,7 @@ refusals_of_nodes_are_listed_body() {
 	    {Since: "2027-01-01T00:00:00Z", Refusals: .}' >a.flows
 	jq '.Refusals |= map(del(.EgressClusterRules) | .Client = "x/y" | .ClientIsolatedBy = ["x/q"]) |
 	    .Since = "2027-01-02T00:00:00Z"' a.flows >b.flows
-	weave_says 0 '^b: x/y to .* refused by x/q' policy denied
+	weave_says 0 '^b: x/y to .* refused by the egress policy x/q' policy denied
 	weave_says 0 '^a: shop/job to a.org .192.0.2.1. port 443/tcp, .* rule 3 of the cluster policy p: why$' \
 	    policy denied -n shop
 	atf_check -o not-match:x/y cat out
@@ -299,12 +299,13 @@ try_expects_no_zone_in_the_file_of_a_pod_body() {
 }
 
 # Writes the file "rules", with a line for each selector, and for each peer and port.
+# shellcheck disable=SC2120 # the arguments are optional
 suggest_rules() {
-	weave policy suggest -n shop >out.yaml || atf_fail "suggest has failed"
+	weave policy suggest -n shop "$@" >out.yaml || atf_fail "suggest has failed"
 	kubectl annotate --local -f out.yaml | jq -r 'def selector: [(.matchLabels // {} |
 	    to_entries[] | "\(.key)=\(.value)"), (.matchExpressions[]? | "\(.key):\(.operator)")] | join(",");
 	    (.metadata.name | ltrimstr("suggested-")) as $name | .spec | "\($name) is \(.podSelector | selector)",
-	    ((.ingress[], .egress[]) | select(.ports) | "\($name) \(if .from then "from" else "to" end) " +
+	    ((.ingress[]?, .egress[]?) | select(.ports) | "\($name) \(if .from then "from" else "to" end) " +
 	    ((.from // .to)[] | if .ipBlock then .ipBlock | [.cidr, .except[]?] | join("-")
 		else .podSelector // {} | "pods(\(selector))" end) + " " +
 	    (.ports[] | "\(.port)\(.endPort // "" | if . == "" then . else "-\(.)" end)/\(.protocol)"))' >rules
@@ -390,13 +391,13 @@ suggestions_survive_moving_pods_body() {
 		flow(app("web"); app("db"); 49500)]'
 	suggest_rules
 	has_rules 'deployment-hook from 10.0.0.0/22 9443/TCP' 'deployment-agent from 10.0.0.0/22 9100/TCP' \
-	    'deployment-lb from 0.0.0.0/0-10.32.0.0/12 80/TCP' 'deployment-local from 203.0.113.9/32 80/TCP' \
+	    'deployment-lb from 0.0.0.0/0-10.32.0.0/12 80/TCP' 'deployment-local from 0.0.0.0/0-10.32.0.0/12 80/TCP' \
 	    'deployment-web from 10.0.0.0/22 80/TCP' 'deployment-web to 10.0.0.0/22 6443/TCP' \
 	    'deployment-web to 192.168.0.0/17 443/TCP' 'deployment-db from pods() 53/UDP' \
 	    'deployment-web to 0.0.0.0/0-10.0.0.0/8-100.64.0.0/10-169.254.0.0/16-172.16.0.0/12-192.168.0.0/16 443/TCP' \
 	    'deployment-db to 169.254.20.10/32 53/TCP' 'deployment-db from pods(app=web) 30000-49500/TCP' \
 	    'deployment-db from pods(app=web) 5432/TCP'
-	atf_check -o not-match:'8081|probed|10.32.0.9|local from 10' cat rules
+	atf_check -o not-match:'8081|probed|10.32.0.9|(local|lb) from [12]' cat rules
 }
 
 suggestion_admits_the_next_visitor_or_says_so_body() {
@@ -475,4 +476,109 @@ tunnel_of_a_service_mesh_gets_a_comment_body() {
 	cluster
 	change b.flows '.Flows[0].Port = 15008'
 	weave_says 0 '^# If port 15008 is the tunnel' policy suggest -n shop
+}
+
+try_sends_the_templates_of_cron_jobs_body() {
+	cluster
+	change objects.json '. += [object("CronJob"; "backup") + {spec: {jobTemplate: {spec: {template: {
+	    metadata: {labels: {app: "backup"}}, spec: {containers: [{image: "i", ports: [{name: "a", containerPort: 1}]}]}}}}}}]'
+	weave_says 1 '^1 flow would be refused' policy try -f p.json
+	atf_check -o inline:'"backup"\n"backup"\n"a"\n' jq '.cronJobs["shop/backup"] |
+	    (.metadata.labels | .app, .["job-name"]), .spec.containers[0].ports[0].name' a.input
+	# The file for the nodes stays below their limit.
+	change objects.json '. = [range(6000) as $i | .[-1] | .metadata = {namespace: "a", name: "job-\($i)"}] + .'
+	weave_says 1 '^1 flow would be refused' policy try -n shop -f p.json
+	[ "$(wc -c <a.input)" -lt 1048576 ] || atf_fail "the file is too large"
+	atf_check -o inline:'true\n' jq '.cronJobs | has("shop/backup") and length > 3000' a.input
+}
+
+unchanged_file_needs_no_answer_of_a_node_body() {
+	cluster
+	change a.flows '.Flows = []'
+	rm b.flows
+	change objects.json '. += [object("NetworkPolicy"; "p") + {apiVersion: "networking.k8s.io/v1", spec: {}}]'
+	weave_says 0 '^0 flows would be refused, because the file changes no policy' policy try -n shop -f p.json
+	change p.json '.spec.policyTypes = ["Egress"]'
+	weave_says 2 '^Not all nodes have judged' policy try -n shop -f p.json
+}
+
+# The nodes have refused these, and web may still talk to db.
+refuse_flows() {	# program
+	change a.flows "def refused(\$by): . + {Passed: false, Allowed: false, Refusers: \$by}; .Flows += [$1]"
+}
+
+refused_rules() {	# workload
+	suggest_rules --refused "$1"
+	kubectl annotate --local -f out.yaml | jq -r '"\(.metadata.name) \(.spec.policyTypes | join(","))"' >types
+}
+
+suggestion_admits_only_the_refusing_sides_of_one_workload_body() {
+	cluster
+	change objects.json '. += [deployment("new"), (object("Pod"; "new-1") | .metadata.labels = {app: "new"})]'
+	refuse_flows '(flow(app("new"); app("db"); 5432) | refused({Egress: "NetworkPolicy", Ingress: "NetworkPolicy"})),
+	    (flow(app("web"); app("new"); 80) | refused({Ingress: "Baseline"})),
+	    (flow(app("web"); app("db"); 22) | refused({Ingress: "NetworkPolicy"})),
+	    (flow(app("new"); {Name: "192.0.2.1", Address: "192.0.2.1"}; 25) | refused({Egress: "Admin"})),
+	    (flow(app("new"); {Name: "kube-system/coredns", Namespace: "kube-system", Kind: "Deployment",
+		Labels: {"k8s-app": "kube-dns"}}; 53) | .Protocol = "udp" | refused({Egress: "NetworkPolicy"})),
+	    (flow(app("new"); app("db"); 81) + {Passed: false})'
+	for name in new deploy/new shop/new new-1 pod/new-1; do
+		refused_rules $name
+		atf_check -o inline:'suggested-deployment-db-from-new-5432-tcp Ingress
+suggested-deployment-new-from-web-80-tcp Ingress
+suggested-deployment-new-to-db-5432-tcp Egress
+suggested-deployment-new-to-kube-system-coredns-dns Egress\n' cat types
+	done
+	has_rules 'deployment-db-from-new-5432-tcp is app=db' 'deployment-db-from-new-5432-tcp from pods(app=new) 5432/TCP' \
+	    'deployment-new-to-kube-system-coredns-dns to pods(k8s-app=kube-dns) 53/TCP'
+	atf_check -o match:'^# No policy for shop/new to 192.0.2.1:25/tcp: a cluster policy denies' \
+	    -o match:'^# So far only a cluster policy .* all other ingress of shop/new' cat out.yaml
+	weave_says 1 'no refused connection of shop/new is known; these have some: db, new, web$' \
+	    policy suggest -n shop --refused cronjob/new
+	weave_says 2 'needs -n' policy suggest --refused new
+	weave_says 2 'needs a workload of the namespace' policy suggest -n shop --refused bank/new
+}
+
+# The user may read only objects, among them these Events.
+as_developer() {
+	touch developer
+	change objects.json 'def event($pod; $ago; $refusal): object("Event"; "e") + {count: 3, source: {host: "a"},
+		involvedObject: {namespace: "shop", name: $pod}, lastTimestamp: (now - $ago | todate),
+		metadata: {namespace: "shop", annotations: {"weaved/refusal": $refusal | tojson}}};
+	    {Client: "shop/web-1", Server: "shop/db-1", ServerAddress: "10.32.0.2", Port: 5432, Protocol: "tcp",
+		ClientWorkload: app("web"), ServerWorkload: app("db"), ClientIsolatedBy: ["shop/deny"],
+		ServerIsolatedBy: ["shop/deny"], Refusers: {Egress: "NetworkPolicy", Ingress: "NetworkPolicy"}} as $own |
+	    ($own + {Server: "bank/vault-1", Port: 443, ClientIsolatedBy: null, ServerIsolatedBy: null,
+		ServerWorkload: (app("vault") + {Name: "bank/vault", Namespace: "bank"})}) as $far |
+	    . += [event("web-1", "db-1"; 5; $own), event("web-1"; 1800; $far + {Refusers: {Egress: "NetworkPolicy"}}),
+		event("web-1"; 9; $far + {Refusers: {Ingress: "OtherNamespace"}}),
+		event("web-1"; 9; $far + {Port: 444, Refusers: {Egress: "NetworkPolicy"}, DNS: "\u001b[2J"}),
+		event("web-1"; 1; 7, $own + ({Server: 1}, {ClientIsolatedBy: [{}]}, {Refusers: 1},
+		    {ServerWorkload: {Name: "x", Namespace: "x", Labels: 1}}, {Client: "x/y", Server: "x/z"}))]'
+}
+
+developer_gets_refusals_from_events_body() {
+	cluster
+	as_developer
+	weave_says 0 '^a: shop/web-1 to shop/db-1 .10.32.0.2. port 5432/tcp, 3 packets, .* by the egress policy shop/deny and the ingress policy shop/deny$' \
+	    policy denied -n shop
+	atf_check -o match:'443/tcp, .* by the ingress of a pod in another namespace$' -o match:':  \[2J$' \
+	    -o match:'^incomplete: this is from Events' -o not-match:'is complete' cat out
+	atf_check -o inline:'3\n' grep -c '^a: ' out
+	weave policy denied -n shop --since 1h -j >out
+	atf_check -o inline:'[443,443,444,5432]\n' jq -c 'map(.Port) | sort' out
+	atf_check -o not-match:'kube-system (get|exec)|get nodes' cat calls
+	weave_says 1 'with a namespace.s permissions, use policy denied' policy flows -n shop
+}
+
+developer_gets_suggestions_from_events_body() {
+	cluster
+	as_developer
+	refused_rules web
+	has_rules 'deployment-web-to-db-5432-tcp to pods(app=db) 5432/TCP' \
+	    'deployment-db-from-web-5432-tcp from pods(app=web) 5432/TCP' \
+	    'deployment-web-to-bank-vault-444-tcp to pods(app=vault) 444/TCP'
+	atf_check -o inline:'3\n' grep -c . types
+	atf_check -o match:'^# No policy for shop/web to bank/vault:443/tcp: .* -n bank --refused vault$' \
+	    -o match:'^# Ask the owners of bank/vault' cat out.yaml
 }

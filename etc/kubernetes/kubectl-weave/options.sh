@@ -18,6 +18,8 @@ usage() {
 	  policy try --delete TYPE/NAME
 	                          show which flows would be refused without it
 	  policy suggest -n NS    print policies that allow the recorded flows
+	  policy suggest -n NS --refused WORKLOAD
+	                          print policies that admit what was refused
 	  password rotate         change the password on all nodes
 	  password finish         bring the password of the Secret to all nodes
 	  version                 print the version of this plugin
@@ -40,8 +42,9 @@ usage() {
 
 run_weavectl() {	# node argument...
 	# In an update, only the older pod is sure to run. Both reach the daemon.
-	pod=$(kube -n kube-system get pods -l name=weave-net --sort-by .metadata.creationTimestamp \
-	    --field-selector "spec.nodeName=$1" -o name | head -n 1)
+	pods=$(kube -n kube-system get pods -l name=weave-net --sort-by .metadata.creationTimestamp \
+	    --field-selector "spec.nodeName=$1" -o name)
+	pod=$(echo "$pods" | head -n 1)
 	[ -n "$pod" ] || die "$1 is no node with a pod of weaved$(kube get nodes -o json 2>/dev/null |
 	    jq -r '.items[].metadata.name' 2>/dev/null | did_you_mean "$1")"
 	shift
@@ -71,7 +74,7 @@ for word; do
 	word=$option$word option=
 	case $word in
 	-[fklno] | -Rf | --context | --kubeconfig | --node | --namespace | --output | --filename | \
-	    --kustomize | --selector | --field-manager | --since) option=$word= ;;
+	    --kustomize | --selector | --field-manager | --since | --refused) option=$word= ;;
 	--context=*) context=${word#*=} ;;
 	--kubeconfig=*) kubeconfig=${word#*=} ;;
 	--node=*) node=${word#*=} ;;

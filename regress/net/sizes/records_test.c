@@ -250,7 +250,7 @@ TEST(policy_try_judges_16_different_pods_of_a_workload)
 	send_from(0, 1, 5000);
 	check_twice(host, check_sure);
 	add_replica(16);
-	NET_WAIT(try_says(host, "1 flows stand for several pods"));
+	NET_WAIT(try_says(host, "some flows stand for several pods"));
 	require_intact(host);
 }
 

@@ -740,6 +740,36 @@ evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
 	return sample_verdict == PASSES ? OUTCOME_PASSES : OUTCOME_UNCERTAIN;
 }
 
+json_t *
+evaluate_refusers(const struct evaluator *evaluator, const struct flow *flow)
+{
+	const struct cluster *cluster = evaluator->flows->cluster;
+	struct sample sample = last_sample(flow);
+	struct connection connection = {
+	    .protocol = flow->is.protocol, .port = sample.port};
+	json_t *refusers = json_object();
+	struct pod client, server;
+
+	choose_pods(&sample, 0);
+	connection.client =
+	    sample_conn_end(cluster, &sample, EGRESS, CURRENT, &client);
+	connection.server =
+	    sample_conn_end(cluster, &sample, INGRESS, CURRENT, &server);
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct side side = verdict_side(&connection, i);
+		const char *tier =
+		    side.tiers[1].rule != NULL ? "Baseline" : "Admin";
+
+		if (verdict_refuses(side.verdict))
+			json_object_set_new(refusers,
+			    i == INGRESS ? "Ingress" : "Egress",
+			    json_string(side.verdict == VERDICT_DENIED
+				    ? tier
+				    : "NetworkPolicy"));
+	}
+	return refusers;
+}
+
 enum outcome
 evaluate_dry_run(
     const struct evaluator *evaluator, const struct flow *flow, json_t *reasons)

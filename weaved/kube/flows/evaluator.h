@@ -76,6 +76,12 @@ enum outcome evaluate_present(const struct evaluator *evaluator,
     const struct flow *flow, json_t *deciders);
 enum outcome evaluate_dry_run(const struct evaluator *evaluator,
     const struct flow *flow, json_t *reasons);
+/*
+ * Returns the JSON member Refusers of a flow that is refused now: for each side
+ * that refuses, "NetworkPolicy" or the tier of the cluster policy.
+ */
+json_t *evaluate_refusers(
+    const struct evaluator *evaluator, const struct flow *flow);
 /* Returns true if the dry run allows a part of the flow that is refused now. */
 bool evaluate_opens(const struct evaluator *evaluator, const struct flow *flow);
 /*

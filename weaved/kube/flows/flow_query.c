@@ -195,6 +195,9 @@ list_flow(struct query *query, const struct flow *flow)
 		json_object_set_new(line, "Doubt", json_string(unknown));
 	else if (json_object_size(deciders) > 0)
 		json_object_set(line, "DecidedBy", deciders);
+	if (outcome == OUTCOME_REFUSED_NOW)
+		json_object_set_new(line, "Refusers",
+		    evaluate_refusers(&query->evaluator, flow));
 	json_decref(deciders);
 	print_line(line, query->out);
 }

@@ -17,6 +17,7 @@ def unrecorded: gaps[],
 	(selects | select(.values == [] and (.key | IN($changes[0].same[]) | not)) |
 		"\(.key) selects no workload; check its labels and namespace");
 def unknown: $changes[0].doubts[], (select($changes[0].changed != []) | unrecorded);
+def counted($noun): "\(length) \($noun)\(if length == 1 then "" else "s" end)";
 # A cluster policy's rule is a phrase, while the name of a NetworkPolicy is one word.
 def reason: (.key | ascii_downcase) as $side | .value |
 	if .[0] // "" | contains(" ") then "denied by \($side) \(.[0])"
@@ -31,12 +32,14 @@ flows as $flows | ([.[].record.Opens[]?] | merged) as $opened |
 (selects | select(.values != []) | "policy        \(.key) selects " +
 	(.values | (.[:8] | join(", ")) + if length > 8 then " and more" else "" end) | clean),
 ($others[0] | select(. != []) |
-	"left out      \(length) objects that are no policies: \(names)" | clean),
+	"left out      \(counted("object")) other than policies: \(names)" | clean),
 (unknown | "cannot tell   " + clean),
-(if $flows == [] and any(.record | not) then "Not all nodes have judged the file."
+(if $flows == [] and $changes[0].changed == [] and $changes[0].doubts == []
+	then "0 flows would be refused, because the file changes no policy."
+elif $flows == [] and any(.record | not) then "Not all nodes have judged the file."
 else if $flows == [] and [unknown] != [] then "Cannot tell whether flows would be refused."
-	else "\($flows | length) flows would be refused." end +
-	if $opened == [] then "" else " \($opened | length) refused flows would pass." end +
+	else "\($flows | counted("flow")) would be refused." end +
+	if $opened == [] then "" else " \($opened | counted("refused flow")) would pass." end +
 	" Recorded for \(recorded | age)." end +
 	" Nothing was changed."),
 exit(if $flows != [] then 1 elif [unknown] != [] then 2 else 0 end)

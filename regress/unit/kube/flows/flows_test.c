@@ -288,6 +288,49 @@ TEST(cron_job_is_one_workload)
 	end();
 }
 
+#define BY_NEW_LABEL                                                 \
+	POLICY("x",                                                  \
+	    "{'podSelector': {'matchLabels': {'app': 'db'}}, "       \
+	    "'ingress': [{'from': [{'podSelector': {'matchLabels': " \
+	    "{'new': 'yes'}}}]}]}")
+#define WITH_TEMPLATE(policy, name, labels)                                \
+	"{'items': [" policy "], 'cronJobs': {'x/" name "': {'metadata': " \
+	"{'namespace': 'x', 'labels': {" labels "}}}}}"
+
+TEST(cron_job_is_tried_with_its_template)
+{
+	json_t *gone = parsed("{'metadata': {'namespace': 'x', 'name': 'p9'}}");
+
+	begin();
+	put_owned("Job/backup-29808480", "{'app': 'backup'}", 9);
+	remember(ADDR(9), ADDR(2), 80, true, NOW);
+	/* The running pod still has the old labels. */
+	ATF_CHECK_STREQ("partly",
+	    verdict(WITH_TEMPLATE(BY_NEW_LABEL, "backup", "'new': 'yes'")));
+	pods_watch.remove(cluster, gone);
+	json_decref(gone);
+	ATF_CHECK_STREQ("refused", verdict(BY_NEW_LABEL));
+	ATF_CHECK_STREQ("harmless",
+	    verdict(WITH_TEMPLATE(BY_NEW_LABEL, "backup", "'new': 'yes'")));
+	ATF_CHECK_STREQ("refused",
+	    verdict(WITH_TEMPLATE(BY_NEW_LABEL, "other", "'new': 'yes'")));
+	/* This one has never run. */
+	ATF_CHECK_EQ(1,
+	    count(WITH_TEMPLATE(BY_NEW_LABEL, "other", "'app': 'db'"),
+		"'Selects':{'x/p':['x/db','x/other']}"));
+	end();
+}
+
+TEST(refused_flow_says_which_side_refuses_it)
+{
+	begin();
+	remember(ADDR(1), ADDR(2), 80, false, NOW);
+	ATF_CHECK_EQ(0, count(NULL, "'Refusers'"));
+	put(&policies_watch, parsed(DENY));
+	ATF_CHECK_EQ(1, count(NULL, "'Refusers':{'Ingress':'NetworkPolicy'}"));
+	end();
+}
+
 /* The file replaces a policy of its name, and adds to the others. */
 TEST(file_replaces_policy_of_same_name)
 {

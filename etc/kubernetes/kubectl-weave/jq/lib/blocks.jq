@@ -12,6 +12,9 @@ def single: . + if is_ipv6 then "/128" else "/32" end;
 def lies_in($outer): ($outer | prefix_length) as $length |
 	is_ipv6 == ($outer | is_ipv6) and prefix_length > $length and
 	if is_ipv6 then $length == 0 else leading($length) == ($outer | leading($length)) end;
+# Of two IPv6 networks, this never knows it.
+def is_apart_from($other): . as $self | is_ipv6 != ($other | is_ipv6) or
+	(is_ipv6 or . == $other or lies_in($other) or ($other | lies_in($self)) | not);
 def block(holes): . as $cidr | [holes | select(lies_in($cidr))] as $holes |
 	{ipBlock: ({cidr: $cidr} + ($holes | map(select(. as $hole |
 		any($holes[]; . as $other | $hole | lies_in($other)) | not)) | unique |
