@@ -1,12 +1,7 @@
 # The Events about refused connections, for users who may not ask the nodes.
 
-# Fails if the API server cannot tell.
-is_forbidden() {	# arguments of "kubectl auth can-i"
-	case $(kube auth can-i "$@" 2>/dev/null </dev/null) in no | no\ *) ;; *) false ;; esac
-}
-
 may_ask_nodes() {
-	! is_forbidden create pods --subresource=exec -n kube-system && ! is_forbidden list nodes
+	may_exec && ! is_forbidden list nodes
 }
 
 get_refusal_events() {	# [option...]

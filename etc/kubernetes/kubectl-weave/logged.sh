@@ -3,12 +3,6 @@
 
 REPORT_SECONDS=360 # a daemon repeats its report after 300 s at most
 
-may_exec() {
-	case $(kube -n kube-system auth can-i create pods --subresource exec 2>/dev/null) in
-	no*) return 1 ;;
-	esac
-}
-
 last_report() {
 	grep -a '^{"Report":' | tail -n 1
 }
