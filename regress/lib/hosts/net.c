@@ -168,21 +168,25 @@ net_clean(int status, void *arg)
 static void
 net_print_log(const struct host *host)
 {
-	static char buf[LOG_TAIL + 1];
-	size_t len;
-	long size;
-	FILE *f;
+	static const char report[] = "{\"Report\":";
+	char *line = NULL, *text = NULL;
+	size_t size = 0, len = 0;
+	FILE *in, *out;
 
-	if ((f = fopen(host->log, "re")) == NULL)
+	if ((in = fopen(host->log, "re")) == NULL)
 		return;
-	fseek(f, 0, SEEK_END);
-	size = ftell(f);
-	fseek(f, size > LOG_TAIL ? size - LOG_TAIL : 0, SEEK_SET);
-	len = fread(buf, 1, LOG_TAIL, f);
-	buf[len] = '\0';
-	fclose(f);
-	fprintf(
-	    stderr, "--- end of the log of host%d\n%s\n", host->number, buf);
+	/* Leave the reports out, because one of them would fill the excerpt. */
+	if ((out = open_memstream(&text, &len)) != NULL) {
+		while (getline(&line, &size, in) != -1)
+			if (strncmp(line, report, strlen(report)) != 0)
+				fputs(line, out);
+		fclose(out);
+		fprintf(stderr, "--- end of the log of host%d\n%s\n",
+		    host->number, text + (len > LOG_TAIL ? len - LOG_TAIL : 0));
+	}
+	fclose(in);
+	free(line);
+	free(text);
 }
 
 static int
