@@ -120,6 +120,18 @@ TEST(status_and_metrics_show_refusals)
 		    "%s", printed);
 }
 
+/* Ignores multicast, because the daemon's IGMP queries reach every pod. */
+static size_t
+count_unicast(int fd)
+{
+	uint8_t first;
+	size_t n = 0;
+
+	while (recv(fd, &first, 1, MSG_DONTWAIT) == 1)
+		n += (first & 1) == 0;
+	return n;
+}
+
 /* A pod that takes its neighbour's MAC address gets none of its frames. */
 TEST(stolen_mac_attracts_no_frames)
 {
@@ -144,7 +156,7 @@ TEST(stolen_mac_attracts_no_frames)
 	    "ip neigh add " OTHER " lladdr " NEW_MAC " dev eth0 && "
 	    "! ping -qc1 -W0.05 " OTHER " >/dev/null");
 	NET_WAIT(pod_pings(web, db, 56));
-	ATF_CHECK_EQ(0, traffic_drain(fd));
+	ATF_CHECK_EQ(0, count_unicast(fd));
 	/* Asking the runtime for that address does not help either. */
 	snprintf(keys, sizeof(keys),
 	    ", \"runtimeConfig\": {\"mac\": \"%02x:%02x:%02x:%02x:%02x:%02x\"}",
