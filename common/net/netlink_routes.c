@@ -105,8 +105,8 @@ netlink_list_routes(struct netlink *netlink,
 }
 
 /*
- * The kernel applies the filter, so a host's other routes cost little. It would
- * refuse the filter for all families at once if it has MPLS.
+ * The kernel applies the filter, so a host's other routes cost little. Ask for
+ * one family at a time: a kernel with MPLS refuses a filtered dump of all.
  */
 int
 netlink_list_local_routes(struct netlink *netlink,

@@ -62,7 +62,7 @@ begin(const char *policies, unsigned crowd)
 	list_cluster(pods);
 }
 
-/* Reports a further packet of this connection, as netcfg does. */
+/* Reports one more refused packet of this connection, as netcfg does. */
 static void
 refuse_from(uint32_t client, unsigned server, uint16_t port)
 {

@@ -1,9 +1,9 @@
 /*
  * Makes the Kubernetes Event that tells one pod about a refused connection.
  *
- * Whoever may read the pod's namespace reads the Event. So of another namespace
- * it has only the peer's name, address and naming labels, and whether that side
- * has dropped the packet.
+ * Anyone with access to the pod's namespace can read the Event. So if the peer
+ * is in another namespace, the Event gives only its name, address and naming
+ * labels, and says whether the peer's side dropped the packet.
  */
 #ifndef KUBE_EVENTS_EVENT_OBJECT_H
 #define KUBE_EVENTS_EVENT_OBJECT_H

@@ -446,7 +446,7 @@ end_first_poll(int64_t now)
 		recorder.read_at < recorder.booted))
 		trail_lose(recorder.trail, 1, "");
 	flows_recall_finished(recorder.flows, now);
-	/* netcfg has replaced the table, which a further daemon cannot read. */
+	/* Save now: the old table is gone, so no later daemon can read it. */
 	child_file_replace(STATE_FILE_FLOWS);
 	child_file_replace(STATE_FILE_RECENT);
 	recorder.has_polled = true;
